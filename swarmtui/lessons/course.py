@@ -30,7 +30,7 @@ class Page:
     is_last: bool = False
     leads_to: Step | None = None
     filter: str = ""
-    commands: str = ""  # those of `plays`, with figures filled in
+    commands: str = ""  # the commands of `plays`, with figures filled in
 
     @property
     def is_off_course(self) -> bool:
@@ -38,7 +38,7 @@ class Page:
 
     @property
     def steps(self) -> list[Step]:
-        """What has to succeed before the next page is shown."""
+        """The steps that must succeed before the next page is shown."""
         steps = [] if self.plays is None else [self.plays]
         if self.leads_to is not None and self.leads_to.requires:
             steps.append(Step(requires=self.leads_to.requires, line=self.leads_to.line))

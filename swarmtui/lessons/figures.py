@@ -23,7 +23,7 @@ OF_CLUSTER = ("leader", "leaders", "term", "commit", "faults", "raft.voters", "r
 OF_LOG = ("term", "first", "last", "commit", "snapshot")
 OF_NODE = ("role", *OF_LOG, "status", "tasks")
 OF_SERVICE = ("running", "failed", "update", "version")
-PLACEHOLDER = re.compile(r"(?<![${])\{([A-Za-z][\w./-]*)\}")  # neither ${VARIABLE} nor {{.Template}}
+PLACEHOLDER = re.compile(r"(?<![${])\{([A-Za-z][\w./-]*)\}")  # excludes ${VARIABLE} and {{.Template}}
 _ORDERS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 _SIGN_WORDS = {"==": "", "!=": "other than ", "<": "below ", "<=": "at most ", ">": "above ", ">=": "at least "}
 
@@ -80,7 +80,7 @@ class Condition:
 
     @classmethod
     def parse(cls, text: str) -> Condition:
-        """Raises ValueError."""
+        """Parse a condition such as `term > 2`. Raises ValueError."""
         words = text.split(maxsplit=2)
         if len(words) != 3 or words[1] not in ("==", "!=", *_ORDERS):
             raise ValueError(
@@ -100,7 +100,7 @@ class Condition:
         return (found == wanted) == (self.sign == "==")
 
     def told(self, figures: Figures) -> str:
-        """The condition in words, to follow "waiting for" or "expected"."""
+        """Describe the condition, to follow "waiting for" or "expected"."""
         found, wanted = figures.get(self.figure, NONE), filled(self.value, figures)
         if (self.figure, self.sign) == ("leader", "!="):
             return "a leader" if wanted == NONE else f"a leader other than {wanted}"

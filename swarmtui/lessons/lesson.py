@@ -7,7 +7,7 @@ import attrs
 from swarmtui.lessons.figures import Condition
 from swarmtui.project.cluster_file import ClusterFile
 
-PANES = ("raft", "services", "tasks", "output", "events")  # as the console numbers them from 1
+PANES = ("raft", "services", "tasks", "output", "events")  # in the console's order, numbered from 1
 WITHIN_S = 30.0
 
 
@@ -27,7 +27,7 @@ class Step:
     then: str = ""
     read: str = ""
     pane: str = ""
-    filter: str = ""  # of the pane, for this step only
+    filter: str = ""  # the pane's filter, for this step only
     notes: str = ""
     line: int = 0
 
@@ -35,7 +35,7 @@ class Step:
 @attrs.frozen
 class Prediction:
     question: str
-    answers: tuple[str, ...]  # all that count as right; the first is shown
+    answers: tuple[str, ...]  # all accepted answers; the first is shown
     because: str
 
     def is_right(self, typed: str) -> bool:
@@ -53,6 +53,6 @@ class Lesson:
     prediction: Prediction
     steps: tuple[Step, ...]
     reset: Step
-    alarms: bool = True  # whether the screen judges the cluster's health
-    number: int = 0  # among the packaged ones
-    noun: str = "lesson"  # what messages call it
+    alarms: bool = True  # whether the screen shows warnings about the cluster's health
+    number: int = 0  # position among the built-in lessons
+    noun: str = "lesson"  # the word for this lesson in messages

@@ -54,10 +54,10 @@ _STEP_HEADER = re.compile(r"^[ \t]*\[\[[ \t]*step[ \t]*\]\]", re.MULTILINE)
 
 
 def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
-    """Raises InvalidClusterFile."""
+    """Parse and validate a lesson. Raises InvalidClusterFile."""
     values, problems = read_toml(text), Problems()
     numbers = iter(range(1, len(text) + 1))
-    numbered = _STEP_HEADER.sub(lambda _: f"[step.{next(numbers)}]", text)  # so that each step's keys have their lines
+    numbered = _STEP_HEADER.sub(lambda _: f"[step.{next(numbers)}]", text)  # lets `line_of` tell the steps apart
     lesson = None
     with problems.collecting():
         top = Table(values, "", LESSON_KEYS, problems)
@@ -94,7 +94,7 @@ class _Reader:
         asked = top.table("prediction", ("question", "answer", "because"))
         _require(top, "title", "goal")
         _require(asked, "question", "answer", "because")
-        return Lesson(  # read in the order in which it is played
+        return Lesson(  # read in playing order, because steps define names for later ones
             name=name,
             title=top.read("title", self._text, ""),
             goal=top.read("goal", self._text, ""),
@@ -195,7 +195,7 @@ def _require(table: Table, *keys: str) -> None:
 
 
 def _each(reader: Callable[[str], T]) -> Callable[[Any], tuple[T, ...]]:
-    """Reads one text, or a list of them."""
+    """Return a reader for a string or a list of strings."""
     return lambda value: tuple(reader(as_scalar_text(one)) for one in (value if isinstance(value, list) else [value]))
 
 

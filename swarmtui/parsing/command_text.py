@@ -1,6 +1,6 @@
-"""Parses a command given as a list, or as a string that is split by shell quoting rules. No shell is run.
+"""Parses a command given as a list, or as a string that is split by shell quoting rules.
 
-So what only a shell understands would reach the program as a word: it is refused, with the list that has a shell do it.
+No shell runs the command, so shell operators such as `&&` are rejected with a hint to use `sh -c`.
 """
 
 from __future__ import annotations
@@ -13,19 +13,19 @@ from typing import Any
 from swarmtui.parsing.tables import as_scalar_text, shown
 
 TASK_PORT = "{{.Task.Port}}"
-"""What `$PORT` in a command becomes where the service has a port."""
+"""The template that replaces `$PORT` in the command of a service with a port."""
 
 _FOR_A_SHELL = frozenset(("&&", "||", "|", ";", "&", ">", ">>", "<", "2>", "2>>", "2>&1"))
 _ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=")
 _QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*["]""", re.DOTALL)
 _TEMPLATE = re.compile(r'\{\{[\w -]*\.(?:Volume|Service|Task|Node)\b[\w ."/-]*\}\}')
-# A template's spaces and quotes are its own. While a command is split, surrogates stand for them: valid text has none.
+# Splitting must not touch the spaces and quotes inside a template, so they are swapped for lone surrogates meanwhile.
 _HIDE = str.maketrans(' "', "\ud800\ud801")
 _RESTORE = str.maketrans("\ud800\ud801", ' "')
 
 
 def read_argv(value: Any) -> tuple[str, ...]:
-    """Raises ValueError."""
+    """Parse a process's non-empty argument list, rejecting shell operators in a string. Raises ValueError."""
     if isinstance(value, str):
         words = _split(value)
     elif isinstance(value, list):
@@ -40,7 +40,7 @@ def read_argv(value: Any) -> tuple[str, ...]:
 
 
 def read_program(value: Any) -> tuple[str, ...]:
-    """As `read_argv`, for what begins with the program itself."""
+    """Parse a command like `read_argv`, and also reject a leading `NAME=value`, which needs a shell."""
     words = read_argv(value)
     if isinstance(value, str) and len(words) > 1 and _ASSIGNMENT.match(words[0]):
         raise ValueError(_needs_shell(words[0], value))
@@ -48,7 +48,7 @@ def read_program(value: Any) -> tuple[str, ...]:
 
 
 def split_words(text: str) -> tuple[str, ...]:
-    """Raises ValueError. A backslash at the end of a line continues it, where shlex alone would make a word of the line's end."""
+    """Split text by shell quoting rules, including line continuations, which shlex lacks. Raises ValueError."""
     try:
         return tuple(shlex.split(_QUOTED.sub(lambda part: "" if part[0] == "\\\n" else part[0], text)))
     except ValueError as error:
@@ -70,7 +70,7 @@ def _needs_shell(word: str, text: str) -> str:
 
 
 def read_words(value: Any) -> tuple[str, ...]:
-    """Raises ValueError."""
+    """Parse a container's argument list, which may be empty or contain shell operators. Raises ValueError."""
     if isinstance(value, str):
         return split_words(value)
     if not isinstance(value, list):

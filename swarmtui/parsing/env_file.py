@@ -1,13 +1,13 @@
 """Parses env files as Docker Compose does.
 
-    KEY=value   KEY: value   export KEY=value     blanks around the sign, and around an unquoted value, do not count
+    KEY=value   KEY: value   export KEY=value     blanks around the sign and an unquoted value are ignored
     KEY=value # why                               a comment begins at ` #`, outside of quotes
     KEY='as it is'                                only `\\'` is replaced
-    KEY="${OTHER}\\n"                              escapes and variables are replaced; without quotes variables alone
-    KEY                                           takes the value it has in the shell, if it has one
+    KEY="${OTHER}\\n"                              escapes and variables are replaced; unquoted, only variables
+    KEY                                           takes its value from the shell, if set
 
-A quoted value may go over several lines. A variable has the shell's value before one of the file's own. A statement that
-cannot be read is left out and named, with its line: the caller decides what that means.
+A quoted value may span several lines. In a reference, the shell's value takes precedence over the file's. An invalid
+statement is skipped and reported with its line, and the caller decides whether that is an error.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ import attrs
 
 from swarmtui.parsing.interpolation import interpolate
 
-FAULTS_MAX = 20  # named of one file; one that is no env file at all has as many as lines
-SHOWN_MAX = 30  # characters of a name
-CHARACTERS_MAX = 6 * 1024 * 1024  # of all values together: no system starts a program with more
+FAULTS_MAX = 20  # errors reported per file; in a file of another format every line is one
+SHOWN_MAX = 30  # characters of an invalid name shown in an error
+CHARACTERS_MAX = 6 * 1024 * 1024  # total size of all values; no OS starts a program with more
 
 _BLANK = r"[^\S\n]"
 _COMMENT_OR_SPACE = re.compile(r"(?:\s+|#[^\n]*)*")
@@ -35,8 +35,7 @@ _ESCAPED = {"a": "\a", "b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v
 
 @attrs.frozen
 class EnvFile:
-    """What a file gives, what could not be read of it (`line 7: …`), and notes on what may be meant otherwise. Keys are named;
-    nothing else of the file is shown, for it may be secret."""
+    """The variables of an env file, with its errors and warnings. Messages never show values, which may be secret."""
 
     variables: dict[str, str]
     faults: tuple[str, ...] = ()
@@ -44,11 +43,11 @@ class EnvFile:
 
 
 class _Fault(ValueError):
-    """This statement cannot be read."""
+    """An invalid statement."""
 
 
 def read_raw_env_file(text: str, shell: Mapping[str, str]) -> EnvFile:
-    """Reads `format: raw`, in which quotes, `$` and `#` are part of a value."""
+    """Parse an env file with `format: raw`, in which quotes, `$` and `#` are part of a value."""
     variables, faults = {}, []
     for number, line in enumerate(text.split("\n"), 1):
         key, equals, value = line.removesuffix("\r").lstrip().partition("=")
@@ -62,15 +61,14 @@ def read_raw_env_file(text: str, shell: Mapping[str, str]) -> EnvFile:
 
 
 def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Mapping[str, str] = {}) -> EnvFile:
-    """Returns the file's variables. A value may refer to those of `shell`, of the lines above and of `earlier` files, in
-    that order of precedence."""
+    """Parse an env file. References resolve in `shell` first, then in the lines above, then in `earlier` files."""
     variables: dict[str, str] = {}
     known = ChainMap(dict(shell or {}), variables, dict(earlier))
     faults: list[str] = []
     notes: list[str] = []
     room = CHARACTERS_MAX
     position = _next(text, 0)
-    line, counted = 1, 0  # the line that `counted` is in
+    line, counted = 1, 0  # `line` is the line number at offset `counted`
     while position < len(text):
         missing: set[str] = set()
         try:
@@ -102,16 +100,18 @@ def _first_of(lines: list[str]) -> tuple[str, ...]:
 
 
 def _next(text: str, position: int) -> int:
-    """Where the next statement begins."""
+    """Return the offset of the next statement."""
     match = _COMMENT_OR_SPACE.match(text, position)
     return match.end() if match else position
 
 
 def _statement(text: str, position: int, known: ChainMap[str, str], missing: set[str]) -> tuple[str, str | None, int]:
-    """A variable, its value (None: it has none) and where the statement ends. `known` are the shell's variables above the file's;
-    names that the value refers to and that are not set are added to `missing`."""
+    """Parse one statement into its name, its value (or None) and its end offset.
+
+    The first map of `known` is the shell's. Unset variables that the value refers to are added to `missing`.
+    """
     match = _KEY.match(text, position)
-    assert match is not None  # it matches anything
+    assert match is not None  # the pattern matches any text
     key = match[1].rstrip()
     if not _NAME.fullmatch(key):
         name = repr(f"{key[:SHOWN_MAX]} {match[2][0]}") if match[2][:1] in ("=", ":") else "this"
@@ -128,7 +128,7 @@ def _statement(text: str, position: int, known: ChainMap[str, str], missing: set
 
 
 def _value(text: str, position: int, known: Mapping[str, str], missing: set[str]) -> tuple[str, int]:
-    """The value and where it ends. Raises ValueError, which does not show it."""
+    """Parse a value and return it with its end offset. Raises ValueError, without showing the value."""
     quote = text[position : position + 1]
     if quote not in _QUOTED:
         end = text.find("\n", position)

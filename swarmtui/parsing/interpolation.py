@@ -1,10 +1,12 @@
 """Substitutes `${VAR}` as Docker Compose does.
 
-`$VAR` and `${VAR}`, `${VAR:-default}` (unset or empty) and `${VAR-default}` (unset), `${VAR:?why}` and `${VAR?why}` (refused),
-`${VAR:+other}` and `${VAR+other}`, nested inside one another; `$$` is a dollar sign, and so is a `$` before anything else. A
-variable that is not set and has no default becomes nothing and is named in `missing`, which Compose warns about.
+    $VAR  ${VAR}                       the value; if unset, an empty string and a warning
+    ${VAR-default}  ${VAR:-default}    a default if unset (with a colon: unset or empty)
+    ${VAR?why}  ${VAR:?why}            an error in the same cases
+    ${VAR+other}  ${VAR:+other}        a replacement in the opposite cases
+    $$                                 a dollar sign, as is a `$` before any other character
 
-The text after an operator may contain pairs of braces, and is evaluated only if it is used.
+The text after an operator may contain variables and pairs of braces, and is evaluated only if it is used.
 """
 
 from __future__ import annotations
@@ -13,7 +15,7 @@ import re
 from collections.abc import Mapping
 
 NESTING_MAX = 20
-VALUE_CHARACTERS_MAX = 1024 * 1024  # with its variables; a few that double one another would fill the memory
+VALUE_CHARACTERS_MAX = 1024 * 1024  # after expansion, which can grow exponentially
 
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _DOLLAR = re.compile(rf"\$(\$|\{{|{_NAME.pattern})")
@@ -27,11 +29,11 @@ _NO_OPERATOR = "${ is not closed; use ${NAME} or ${NAME:-default}, and $$ for a 
 
 
 class InvalidInterpolation(ValueError):
-    """The text is no valid interpolation, or asks for a variable that must be set. Never shows the text, which may be secret."""
+    """Invalid syntax, or a required variable is unset. The message never shows the text, which may be secret."""
 
 
 def interpolate(text: str, environment: Mapping[str, str], missing: set[str], depth: int = 0) -> str:
-    """`text` with every variable replaced; names of variables that were not set are added to `missing`."""
+    """Return `text` with its variables substituted, adding the names of unset ones to `missing`."""
     if "$" not in text:
         return text
     if depth > NESTING_MAX:
@@ -59,7 +61,7 @@ def interpolate(text: str, environment: Mapping[str, str], missing: set[str], de
 
 
 def _closing_braces(text: str, braces: re.Pattern[str]) -> dict[int, int]:
-    """Maps the position after each opening brace to the position of its closing brace."""
+    """Map the position after each opening brace to the position of its closing brace."""
     opened: list[int] = []
     closing = {}
     for match in braces.finditer(text):
@@ -71,7 +73,7 @@ def _closing_braces(text: str, braces: re.Pattern[str]) -> dict[int, int]:
 
 
 def _braced(body: str, environment: Mapping[str, str], missing: set[str], depth: int) -> str:
-    """Evaluates what is between `${` and `}`."""
+    """Evaluate the text between `${` and `}`."""
     match = _BODY.fullmatch(body)
     if match is None:
         raise InvalidInterpolation(_NO_OPERATOR if _NAME.match(body) else _NO_NAME)

@@ -1,7 +1,7 @@
 """Pairs each parsed value with its file and line.
 
-A file is read into a tree of `Written`, whatever its format is. So files can be merged, extended and included, and an error
-still names the file and the line that the user has to change.
+Every format is parsed into a tree of `Written`, so that an error still names the right file and line after files have
+been merged, extended and included.
 """
 
 from __future__ import annotations
@@ -19,22 +19,24 @@ _INDEX = re.compile(r"\[(\d+)\]")
 
 @attrs.frozen(eq=False)
 class Source:
-    """A file: how errors name it, the directory that its relative paths begin from (as the project's directory sees it; "" is
-    that one), and the variables that stand in it."""
+    """A source file: its name in errors, and the variables available in it.
+
+    `directory` is the base of its relative paths, and is itself relative to the project's directory.
+    """
 
     name: str
     directory: str = ""
     environment: Mapping[str, str] = {}
 
     def path(self, text: str) -> str:
-        """Returns a path that is written in this file as the project's directory sees it."""
+        """Convert a path in this file to one relative to the project's directory."""
         if not self.directory or not text or text.startswith(("/", "~")):
             return text
         return posixpath.normpath(posixpath.join(self.directory, text))
 
 
 class Merge(enum.Enum):
-    """What a value does to the one that an earlier file has in its place."""
+    """How a value combines with the one at the same key in an earlier file."""
 
     JOIN = "join"
     REPLACE = "replace"  # `!override`
@@ -43,7 +45,7 @@ class Merge(enum.Enum):
 
 @attrs.frozen(eq=False)
 class Written:
-    """A table or a list of `Written`, or a plain value."""
+    """A value with its location. The items of a dict or list are `Written` too."""
 
     value: Any
     source: Source
@@ -51,7 +53,7 @@ class Written:
     merge: Merge = Merge.JOIN
 
     def table(self) -> dict[str, Written]:
-        """Its keys; none where it is no table."""
+        """Return the value if it is a dict, and an empty dict otherwise."""
         return self.value if isinstance(self.value, dict) else {}
 
     def get(self, key: str) -> Written | None:
@@ -61,7 +63,7 @@ class Written:
         return Written(value, self.source, self.line, self.merge)
 
     def with_keys(self, **keys: Any) -> Written:
-        """The table with these keys in it, written where the table is unless they say otherwise."""
+        """Return the table with these keys set, skipping None. Plain values get the table's own location."""
         added = {key: self._here(value) for key, value in keys.items() if value is not None}
         return self.with_value({**self.table(), **added})
 
@@ -72,7 +74,7 @@ class Written:
         return value if isinstance(value, Written) else written(value, self.source, self.line)
 
     def plain(self) -> Any:
-        """The values alone. A key without a value, which only YAML has, is as good as not there."""
+        """Return the value without locations, dropping keys whose value is null."""
         if isinstance(self.value, dict):
             return {key: item.plain() for key, item in self.value.items() if item.value is not None}
         if isinstance(self.value, list):
@@ -80,14 +82,14 @@ class Written:
         return self.value
 
     def place_of(self, key: str) -> Written:
-        """What is written at `key` (`services.web.ports[1]`, in any case), or else the nearest table around it."""
+        """Return the value at a case-insensitive path like `services.web.ports[1]`, or its nearest existing parent."""
         if isinstance(self.value, list):
             index = _INDEX.match(key)
             if index is not None and int(index[1]) < len(self.value):
                 found: Written = self.value[int(index[1])]
                 return found.place_of(key[index.end() :].removeprefix("."))
             return self
-        for name, item in sorted(self.table().items(), key=lambda one: -len(one[0])):  # `a.b` before `a`
+        for name, item in sorted(self.table().items(), key=lambda one: -len(one[0])):  # try the key `a.b` before `a`
             rest = key[len(name) :]
             if key.lower().startswith(name.lower()) and (not rest or rest[0] in ".["):
                 return item.place_of(rest.removeprefix(".")) if rest else item
@@ -95,7 +97,7 @@ class Written:
 
 
 def written(value: Any, source: Source, line: int = 0) -> Written:
-    """Plain values as if all of them stood in this line."""
+    """Wrap a plain value and all its items with the same location."""
     if isinstance(value, dict):
         value = {key: written(item, source, line) for key, item in value.items()}
     elif isinstance(value, list):

@@ -1,10 +1,11 @@
 """Merges a later definition into an earlier one by Compose's rules.
 
-By default, tables are merged key by key, lists are appended, a plain value replaces the earlier one, and null changes nothing.
-`_RULES` has the exceptions, by path. `_IDENTITIES` has the lists in which a later entry replaces an earlier one.
+By default, tables are merged key by key, lists are appended, a plain value replaces the earlier one, and null changes
+nothing. `_RULES` has the exceptions, by path. `_IDENTITIES` has the lists in which a later entry replaces an earlier
+one.
 
-`!reset` removes the earlier value and `!override` replaces it. Both are used up by the merge, so a service that extends or
-includes the result does not inherit them.
+`!reset` removes the earlier value and `!override` replaces it. The merge consumes both tags, so a service that extends
+or includes the result does not inherit them.
 """
 
 from __future__ import annotations
@@ -31,12 +32,12 @@ _DEFAULTS_BY_NAME: Mapping[str, dict[str, object]] = {
 
 
 def merged(base: Written, later: Written, path: KeyPath = ()) -> Written:
-    """Returns `base` with `later` applied to it. `path` is where both are in the project."""
+    """Return `later` merged over `base`. `path` is the position of both in the project."""
     return _merge(without_overridden(base, later), without_tags(later), path)
 
 
 def without_overridden(base: Written, later: Written) -> Written:
-    """Removes from `base` the values that `later` tags with `!reset` or `!override`."""
+    """Remove from `base` the values that `later` tags with `!reset` or `!override`."""
     kept = dict(base.table())
     for key, item in later.table().items():
         if key not in kept:
@@ -44,7 +45,7 @@ def without_overridden(base: Written, later: Written) -> Written:
         if item.merge is Merge.REMOVE:
             del kept[key]
         elif item.merge is Merge.REPLACE:
-            kept[key] = item.with_value(None)  # keeps its position
+            kept[key] = item.with_value(None)  # a placeholder keeps the key's position
         elif any(one.merge is not Merge.JOIN for one in item.table().values()):
             kept[key] = without_overridden(as_table(kept[key], key), item)
         else:
@@ -53,7 +54,7 @@ def without_overridden(base: Written, later: Written) -> Written:
 
 
 def without_tags(one: Written) -> Written:
-    """Drops the values tagged with `!reset`. Tags within `x-swarmtui` stay until it is merged into its service."""
+    """Drop all tags, and the values tagged `!reset`. Tags in `x-swarmtui` stay until it is merged into its service."""
     value = one.value
     if isinstance(value, dict):
         value = {
@@ -67,7 +68,7 @@ def without_tags(one: Written) -> Written:
 
 
 def without_repeats(one: Written, path: KeyPath = ()) -> Written:
-    """Keeps only the last of the entries that mean the same thing, as a merge does."""
+    """Keep only the last of equivalent list entries, as a merge does."""
     if isinstance(one.value, dict):
         return one.with_value({key: without_repeats(item, (*path, key)) for key, item in one.value.items()})
     if isinstance(one.value, list) and (identity := _find(_IDENTITIES, path)):
@@ -76,7 +77,7 @@ def without_repeats(one: Written, path: KeyPath = ()) -> Written:
 
 
 def as_table(one: Written, key: str) -> Written:
-    """Converts a list of `KEY=value`, or of names under `depends_on` or `networks`, to the equivalent table."""
+    """Convert a list of `KEY=value`, or of names under `depends_on` or `networks`, to the equivalent table."""
     if not isinstance(one.value, list) or not all(isinstance(item.value, str) for item in one.value):
         return one
     table: dict[str, Written] = {}
@@ -97,7 +98,7 @@ def _merge(base: Written, later: Written, path: KeyPath) -> Written:
 
 
 def _find(table: Mapping[str, T], path: KeyPath) -> T | None:
-    """A `*` in a key of the table matches any one name."""
+    """Return the table's entry whose pattern matches `path`. A `*` matches any one key."""
     for pattern, found in table.items():
         if pattern.count(".") + 1 == len(path) and all(map(_matches, pattern.split("."), path)):
             return found
@@ -120,12 +121,12 @@ def _by_type(base: Written, later: Written, path: KeyPath) -> Written:
 
 
 def _replace(base: Written, later: Written, path: KeyPath) -> Written:
-    """Applies to null as well."""
+    """Take the later value, even if it is null."""
     return later
 
 
 def _pairs(base: Written, later: Written, path: KeyPath) -> Written:
-    """A name without a value also replaces the earlier value."""
+    """Merge key-value pairs. A name without a value also replaces the earlier value."""
     base, later = as_table(base, path[-1]), as_table(later, path[-1])
     if isinstance(base.value, dict) and isinstance(later.value, dict):
         return base.with_value(base.value | later.value)
@@ -133,7 +134,7 @@ def _pairs(base: Written, later: Written, path: KeyPath) -> Written:
 
 
 def _after(convert: Callable[[Written], Written]) -> Rule:
-    """Returns the default rule for a key with two notations. `convert` turns the short one into the long one."""
+    """Return a rule that converts both values from the short to the long syntax before the default merge."""
     return lambda base, later, path: _by_type(convert(base), convert(later), path)
 
 
@@ -150,7 +151,7 @@ def _as_gpu_list(one: Written) -> Written:
 
 
 def _as_host_list(hosts: Written) -> Written:
-    """A host may have several addresses, so a later file adds to them."""
+    """Convert a table of hosts to a list, so that a later file adds addresses instead of replacing them."""
     if not isinstance(hosts.value, dict):
         return hosts
     pairs = [(name, one) for name, some in hosts.table().items() for one in _as_list(some).value]
@@ -158,13 +159,13 @@ def _as_host_list(hosts: Written) -> Written:
 
 
 def _logging(base: Written, later: Written, path: KeyPath) -> Written:
-    """The options of one driver are invalid for another."""
+    """Merge `logging`, dropping the earlier options if the driver changes."""
     before, after = _plain_at(base, "driver"), _plain_at(later, "driver")
     return later if before and after and before != after else _by_type(base, later, path)
 
 
 def _address_pools(base: Written, later: Written, path: KeyPath) -> Written:
-    """Only the later subnets remain, each with its earlier settings."""
+    """Keep only the later subnets, each merged over its earlier settings."""
     if not isinstance(later.value, list):
         return later
     before = {repr(_plain_at(pool, "subnet")): pool for pool in _as_list(base).value}
@@ -173,7 +174,7 @@ def _address_pools(base: Written, later: Written, path: KeyPath) -> Written:
 
 
 def _one_of(*keys: str) -> Rule:
-    """Returns the rule for a table that may set only one of `keys`: the later choice wins."""
+    """Return the rule for a table that may set only one of `keys`: the later choice wins."""
 
     def rule(base: Written, later: Written, path: KeyPath) -> Written:
         chosen = {key for key in keys if (value := _plain_at(later, key)) and not is_false(value)}

@@ -10,11 +10,12 @@ LOOSELY_SIMILAR = 0.5  # for very short names, such as n9 and n1
 
 
 def did_you_mean(word: str, names: Iterable[str], show: Callable[[str], str] = str, cutoff: float = SIMILAR) -> str:
-    """Returns `did you mean replicas?`, or "" if no name is close. `show` formats the suggested name."""
+    """Return a hint such as `did you mean replicas?`, or "" if no name is close. `show` formats the name."""
     import difflib  # only needed for errors
 
     names = list(names)
-    swapped = [name for name in names if sorted(name) == sorted(word)]  # difflib prefers a name with one letter less
+    # Difflib ranks swapped letters below a missing one.
+    swapped = [name for name in names if sorted(name) == sorted(word)]
     closest = partial(difflib.get_close_matches, word, n=1, cutoff=cutoff)
     close = closest(swapped) or closest(names)
     return f"did you mean {show(close[0])}?" if close else ""

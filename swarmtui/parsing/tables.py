@@ -1,7 +1,7 @@
 """Reads typed values from a table, and rejects unknown keys with a suggestion.
 
-`Table` knows its path (`services.web.deploy`), so that each refusal names the key and what would be valid there. What is wrong is
-noted (`Problems`) and reading goes on with the default, so that a file's errors are told all at once.
+A `Table` knows its path (`services.web.deploy`), so each error names the full key. Errors are collected in `Problems`
+while parsing continues with defaults, so that all errors of a file are reported together.
 """
 
 from __future__ import annotations
@@ -20,16 +20,19 @@ T = TypeVar("T")
 E = TypeVar("E", bound=enum.Enum)
 
 MISSING: Any = object()
-NESTING_MAX = 50  # of tables and lists in a file
-DIGITS_MAX = 300  # of a number; Python cannot convert much longer ones to a float or to text
+NESTING_MAX = 50  # depth of tables and lists in a file
+DIGITS_MAX = 300  # Python cannot convert much longer numbers to a float or a string
 SHOWN_LENGTH_MAX = 100  # characters of a value in an error message
 
 _INTEGER = re.compile(r"[+-]?\d+")
 
 
 class InvalidClusterFile(Exception):
-    """The operator's file is wrong at `key` (a path such as `services.web.deploy.replicas`, empty for the file itself), in this
-    line (0: none in particular) of `file` ("" where there is only one). `others` are what is wrong besides."""
+    """An error in a user's file, at a `key` such as `services.web.deploy.replicas` ("" for the whole file).
+
+    `valid` is a hint for fixing it. `line` is 0 if unknown, and `file` is "" if the project has only one file. `others`
+    are further errors to report with this one.
+    """
 
     def __init__(
         self,
@@ -50,7 +53,7 @@ class InvalidClusterFile(Exception):
         self.others = others
 
     def __str__(self) -> str:
-        """One sentence for each error, a line each."""
+        """Return one line per error."""
         text = f"{self.key}: {self.message}" if self.key else self.message
         text = f"line {self.line}: {text}" if self.line else text
         text = f"{self.file}: {text}" if self.file else text
@@ -63,7 +66,7 @@ def refusal_at(one: Written, key: str, message: str, valid: str = "") -> Invalid
 
 
 class Problems:
-    """What is wrong with a file, as far as it was found."""
+    """The errors and ignored keys found so far in a project."""
 
     def __init__(self) -> None:
         self.found: list[InvalidClusterFile] = []
@@ -73,12 +76,12 @@ class Problems:
         self.found.append(InvalidClusterFile(key, message, valid))
 
     def once_each(self) -> list[InvalidClusterFile]:
-        """The first of each key: what is said of it later follows from that."""
+        """Return only the first error of each key, since later ones are its consequences."""
         return list({problem.key or problem.message: problem for problem in reversed(self.found)}.values())[::-1]
 
     @contextmanager
     def collecting(self) -> Iterator[None]:
-        """What is refused in here ends this part alone, and is told with the rest."""
+        """Record an InvalidClusterFile raised in the block, and continue after the block."""
         try:
             yield
         except InvalidClusterFile as problem:
@@ -86,8 +89,11 @@ class Problems:
 
 
 class Table:
-    """A table under `path` that may hold the keys `known`, in any case, and no other but `x-` keys, which are the user's own.
-    Of the same vocabulary are `later`, which are refused with a reason, and `skipped`, which are passed over and noted."""
+    """A validated table at `path`, with case-insensitive keys.
+
+    Keys outside `known` are errors, except that `x-` extensions are ignored and `skipped` keys are ignored with a
+    warning. `later` maps rejected keys to a specific hint.
+    """
 
     def __init__(
         self,
@@ -120,7 +126,7 @@ class Table:
                 self.refuse(written, "unknown key", nearest(written, names))
 
     def refuse(self, key: str, message: str, valid: str = "") -> None:
-        """This key is wrong; reading goes on."""
+        """Record an error at `key` without raising it."""
         self.problems.add(self.at(key), message, valid)
 
     def at(self, key: str) -> str:
@@ -133,8 +139,10 @@ class Table:
         return self._values.get(key, default)
 
     def read(self, key: str, reader: Callable[[Any], T], default: T = MISSING) -> T:
-        """The value through `reader`, whose ValueError becomes a refusal that names the key; then the default is read in its
-        place. Raises InvalidClusterFile where there is none."""
+        """Return the value converted by `reader`. If it raises ValueError, record the error and return `default`.
+
+        Without a default, a missing or invalid value raises InvalidClusterFile.
+        """
         if key not in self._values:
             if default is MISSING:
                 raise InvalidClusterFile(self.at(key), "is missing")
@@ -160,11 +168,11 @@ class Table:
         return self.read(key, lambda value: as_choice(value, choices), default)
 
     def pairs(self, key: str) -> dict[str, str]:
-        """Compose's map or list: `{A = "1"}` or `["A=1"]`; a list's entry without `=` has an empty value."""
+        """Read a map `{A = "1"}` or a list `["A=1"]`. A list entry without `=` has an empty value."""
         return self.read(key, as_pairs, {})
 
     def table(self, key: str, known: Iterable[str], skipped: Collection[str] = ()) -> Table:
-        """The table under `key`; an absent one is empty."""
+        """Return the table under `key`, which is empty if the key is absent."""
         value = self._values.get(key, {})
         if not isinstance(value, dict):
             self.refuse(key, f"must be a table, not {shown(value)}")
@@ -173,18 +181,18 @@ class Table:
 
 
 def nearest(word: str, valid: Iterable[str]) -> str:
-    """`did you mean replicas? valid: mode, replicas`."""
+    """Return a hint such as `did you mean replicas? valid: mode, replicas`."""
     names = list(valid)
     return f"{did_you_mean(word, names)} valid: {', '.join(names)}".lstrip()
 
 
 def listed(names: Sequence[str]) -> str:
-    """`a`, `a and b`, `a, b and c`."""
+    """Join names in prose: `a, b and c`."""
     return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
 
 
 def shown(value: object) -> str:
-    """A wrong value as errors show it: of a table or a list, which may hold secrets, no more than that it is one."""
+    """Format a value for an error message. The content of a table or list is never shown, since it may be secret."""
     text = "a table" if isinstance(value, dict) else "a list" if isinstance(value, list) else repr(value)
     return text if len(text) <= SHOWN_LENGTH_MAX else f"{text[:SHOWN_LENGTH_MAX]}…"
 
@@ -196,7 +204,7 @@ def as_text(value: Any) -> str:
 
 
 def as_integer(value: Any, low: int, high: int) -> int:
-    """A whole number; a text of digits counts, since that is what `"${N}"` leaves, and so does 3.0."""
+    """Convert a value to an integer within the bounds. `3.0` is accepted, and so is a string, as left by `"${N}"`."""
     number = value
     if (isinstance(value, str) and len(value) <= DIGITS_MAX and _INTEGER.fullmatch(value.strip())) or (
         isinstance(value, float) and value.is_integer()
@@ -209,7 +217,7 @@ def as_integer(value: Any, low: int, high: int) -> int:
 
 
 def as_choice(value: Any, choices: type[E]) -> E:
-    """One of several words, in any case."""
+    """Convert a case-insensitive string to a member of the enum."""
     try:
         return choices(value.strip().lower() if isinstance(value, str) else value)
     except ValueError:
@@ -218,7 +226,7 @@ def as_choice(value: Any, choices: type[E]) -> E:
 
 
 def as_pairs(value: Any) -> dict[str, str]:
-    """Errors name the key and not the value, which may be secret."""
+    """Convert a table or a list of `KEY=value` to a dict. Errors never show a value, which may be secret."""
     if isinstance(value, list):
         return {key: text for key, _, text in (entry.partition("=") for entry in as_entries(value))}
     if not isinstance(value, dict):
@@ -239,7 +247,7 @@ def as_entries(value: list[Any]) -> list[str]:
 
 
 class WrittenFloat(float):
-    """A number with a point, and how it was written: `3.10` is a version, and no 3.1."""
+    """A float that keeps its original spelling, so that the version `3.10` does not become `3.1`."""
 
     written: str
 
@@ -250,11 +258,11 @@ class WrittenFloat(float):
 
 
 class WrittenInteger(int):
-    """A whole number that was written in another base, and has other digits in decimal: `0o755`."""
+    """An integer that was written in another base, such as `0o755`, so its decimal digits differ from the original."""
 
 
 def as_scalar_text(value: Any) -> str:
-    """The text of a TOML scalar as it was written: `true`, `3`, `3.10`."""
+    """Return a scalar's text as it was written: `true`, `3`, `3.10`."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, WrittenInteger):
@@ -270,7 +278,7 @@ _FLAGS = dict.fromkeys(("true", "yes", "y", "on"), True) | dict.fromkeys(("false
 
 
 def is_false(value: object) -> bool:
-    """A variable leaves text where the file means a flag."""
+    """Whether the value means false, as a boolean or as a string left by interpolation."""
     return _FLAGS.get(str(value).strip().lower()) is False
 
 

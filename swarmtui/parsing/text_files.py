@@ -1,7 +1,6 @@
 """Decodes text files, handling byte order marks, UTF-16 and all line endings.
 
-What the file marks is read as marked, so that it gives what the clean file gives. A byte that is no UTF-8 is kept as it is (as a
-lone surrogate, the way Python hands file names around); `foreign_byte` finds it for callers that cannot take it.
+Invalid UTF-8 bytes are kept as lone surrogates (`surrogateescape`). Callers that reject them use `foreign_byte`.
 """
 
 from __future__ import annotations
@@ -9,7 +8,7 @@ from __future__ import annotations
 import codecs
 import re
 
-_MARKS = (  # the longer before the shorter that it begins with
+_MARKS = (  # UTF-32 comes first, because one of its marks begins with UTF-16's
     (codecs.BOM_UTF32_LE, "utf-32"),
     (codecs.BOM_UTF32_BE, "utf-32"),
     (codecs.BOM_UTF8, "utf-8-sig"),
@@ -17,11 +16,11 @@ _MARKS = (  # the longer before the shorter that it begins with
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
 _FOREIGN = re.compile("[\ud800-\udfff]")
-_PROBE_BYTES = 64  # UTF-16 without a mark shows in its first characters, of which one at least is ASCII
+_PROBE_BYTES = 64  # bytes examined to detect UTF-16 without a mark, assuming some ASCII
 
 
 def decode_text(data: bytes) -> str:
-    """The text of a file, its lines ended by a line feed. Never fails."""
+    """Decode a file and normalize its line endings to line feeds. Never raises."""
     encoding = next((name for mark, name in _MARKS if data.startswith(mark)), "") or _without_mark(data)
     text = data.decode(encoding, errors="surrogateescape" if encoding.startswith("utf-8") else "replace")
     return text.replace("\r\n", "\n").replace("\r", "\n")
@@ -37,7 +36,7 @@ def _without_mark(data: bytes) -> str:
 
 
 def foreign_byte(text: str) -> str:
-    """Where and what the first byte is that was no UTF-8: `line 3 contains invalid UTF-8 (0xe9)`; "" if there is none."""
+    """Return an error message for the first invalid UTF-8 byte, or "" if there is none."""
     found = _FOREIGN.search(text)
     if found is None:
         return ""

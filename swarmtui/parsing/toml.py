@@ -1,6 +1,6 @@
 """Parses TOML with readable errors, keeping numbers as written and the line of each key.
 
-`tomllib` gives values without their lines and errors as it meets them; who wrote a wrong one looks for it.
+`tomllib` does not report the lines of values, so a separate scan of the text finds them.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from swarmtui.parsing.located import Source, Written, written
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat, WrittenInteger
 
 FILE_BYTES_MAX = 1024 * 1024
-KEY_DOTS_MAX = 50  # of one key; reading a dotted key takes a step of recursion, and time, for each
+KEY_DOTS_MAX = 50  # per key; each dot costs the parser time and a level of recursion
 
 _PLACE = re.compile(r" \(at line (\d+), column \d+\)$")
 # A closing quote is optional, so that a file with an unclosed string is still scanned only once.
@@ -30,7 +30,7 @@ _PREFIXED_INTEGER = re.compile(rf"{_STRING_OR_COMMENT.pattern}|(?<![\w.-])(0[xob
 
 
 def read_toml(text: str) -> dict[str, Any]:
-    """The tables of a file. Raises InvalidClusterFile."""
+    """Parse TOML into plain tables. Raises InvalidClusterFile."""
     if len(text.encode(errors="surrogateescape")) > FILE_BYTES_MAX:
         raise InvalidClusterFile("", f"the file is larger than {FILE_BYTES_MAX} bytes")
     code = _STRING_OR_COMMENT.sub(lambda match: "s" + "\n" * match[0].count("\n"), text)
@@ -39,7 +39,7 @@ def read_toml(text: str) -> dict[str, Any]:
     try:
         parsed = tomllib.loads(text, parse_float=WrittenFloat)
         _check_limits(parsed)
-        # `tomllib` does not tell how an integer was written, so the file is read again with such integers in quotes.
+        # `tomllib` loses an integer's base, so the file is parsed again with such integers in quotes.
         quoted = _PREFIXED_INTEGER.sub(lambda match: f'"{match[1]}"' if match[1] else match[0], text)
         return parsed if quoted == text else _as_written(parsed, tomllib.loads(quoted))
     except tomllib.TOMLDecodeError as error:
@@ -52,7 +52,7 @@ def read_toml(text: str) -> dict[str, Any]:
 
 
 def _check_limits(value: Any, depth: int = 0) -> None:
-    """Raises InvalidClusterFile for deep nesting, and ValueError for a huge number, as `tomllib` does."""
+    """Raise InvalidClusterFile for deep nesting, and ValueError for a huge number, as `tomllib` does."""
     if depth > NESTING_MAX:
         raise InvalidClusterFile("", "is nested too deeply")
     if isinstance(value, dict | list):
@@ -63,7 +63,7 @@ def _check_limits(value: Any, depth: int = 0) -> None:
 
 
 def read_written_toml(text: str, source: Source) -> Written:
-    """The same with the line of each key. What an inline table holds stands in the table's line."""
+    """Parse TOML into values with their lines. The items of an inline table get the table's line."""
     lines = lines_of(text)
 
     def place(value: Any, path: tuple[str, ...], line: int) -> Written:
@@ -82,7 +82,7 @@ def read_written_toml(text: str, source: Source) -> Written:
 
 
 def _no_toml(why: str, text: str) -> InvalidClusterFile:
-    """What the reader says, with the cause where it sees only the effect."""
+    """Convert a `tomllib` error to ours, naming the likely cause of common mistakes."""
     place = _PLACE.search(why)
     number = int(place[1]) if place else text.rstrip().count("\n") + 1
     line = text.split("\n")[number - 1 :][:1]
@@ -99,7 +99,7 @@ def _no_toml(why: str, text: str) -> InvalidClusterFile:
 
 
 def _as_written(value: Any, quoted: Any) -> Any:
-    """Marks the integers that are strings in `quoted`, unless their digits are the same in decimal, as in `0x1`."""
+    """Mark the integers that are strings in `quoted`, unless their digits are the same in decimal, as in `0x1`."""
     if isinstance(value, dict):
         return {key: _as_written(item, quoted[key]) for key, item in value.items()}
     if isinstance(value, list):
@@ -117,14 +117,14 @@ _INDEX = re.compile(r"\[\d+\]")
 
 
 def line_of(text: str, key: str) -> int:
-    """The line that sets `key` (`services.web.ports`), or else the nearest table around it; 0 if neither is there."""
+    """Return the line of a key such as `services.web.ports`, or of its nearest parent table, or else 0."""
     lines = lines_of(text)
     wanted = tuple(_INDEX.sub("", key).lower().split("."))
     return next((lines[wanted[:depth]] for depth in range(len(wanted), 0, -1) if wanted[:depth] in lines), 0)
 
 
 def lines_of(text: str) -> dict[tuple[str, ...], int]:
-    """The first line of every key and table, by its path in lower case."""
+    """Return the first line of every key and table, by its path in lower case."""
     lines: dict[tuple[str, ...], int] = {}
     table: tuple[str, ...] = ()
     text = _STRING_OR_COMMENT.sub(lambda match: "\n" * match[0].count("\n") or match[0], text)
@@ -141,5 +141,5 @@ def lines_of(text: str) -> dict[tuple[str, ...], int]:
 
 
 def _parts(path: str) -> tuple[str, ...]:
-    """As `line_of` is asked: a name's own dots and blanks are in no quotes there."""
+    """Split a key at every dot, even a quoted one, because the keys passed to `line_of` have no quotes."""
     return tuple(".".join(word.strip("\"'") for word in re.findall(_WORD, path)).lower().split("."))

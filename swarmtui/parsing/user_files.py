@@ -1,7 +1,6 @@
 """Reads users' files with limits on size and time.
 
-A `.env` may be a pipe that a password manager fills whenever it is read, or one that no program writes to; a name may lead
-to a terminal or another device.
+A `.env` may be a named pipe that a password manager fills on demand, a pipe without a writer, or even a device.
 """
 
 from __future__ import annotations
@@ -13,14 +12,14 @@ import time
 from pathlib import Path
 
 BYTES_MAX = 16 * 1024 * 1024
-WRITER_LIMIT_S = 1.0  # for a program to write to a pipe
-PIPE_LIMIT_S = 5.0  # for all that they write
+WRITER_LIMIT_S = 1.0  # time to wait for a writer to open a pipe
+PIPE_LIMIT_S = 5.0  # time to wait for the writer to close it
 LOOK_S = 0.01
 _CHUNK = 64 * 1024
 
 
 def read_user_file(path: Path) -> bytes:
-    """A regular file, or what is written to a pipe. Raises OSError, also for what is neither, is too long or does not end."""
+    """Read a regular file or a pipe. Raises OSError for a device, for too much data, or on a timeout."""
     if "\0" in str(path):
         raise OSError(errno.EINVAL, "its name contains a NUL character", str(path))
     descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_NOCTTY | os.O_CLOEXEC)
@@ -40,14 +39,14 @@ def read_user_file(path: Path) -> bytes:
 
 
 def _read_pipe(descriptor: int, path: Path) -> bytes:
-    """Until every writer has closed it."""
+    """Read a pipe until every writer has closed it."""
     data = b""
     began = time.monotonic()
     while True:
         try:
             chunk = os.read(descriptor, _CHUNK)
         except BlockingIOError:
-            chunk = None  # a program holds it open and writes nothing now
+            chunk = None  # a writer has the pipe open, but there is no data yet
         if chunk:
             data += chunk
             _check_length(data, path)

@@ -1,7 +1,7 @@
 """Parses YAML, keeping `no`, `22:22` and `3.10` as written and recording the line of each value.
 
-The library parses YAML 1.2 into nodes; what a node stands for is decided here, because a Compose file asks for texts where YAML
-sees numbers and dates. It is imported when the first YAML file is read, and not before.
+ruamel.yaml only builds the node tree. This module converts the scalars, because Compose expects strings where YAML sees
+numbers and dates. The library is imported on first use, to keep startup fast.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from swarmtui.parsing.located import Merge, Source, Written
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
 from swarmtui.parsing.text_files import foreign_byte
 
-YAML_BYTES_MAX = 256 * 1024  # some thousand services; the library reads about 100 KiB a second
-VALUES_MAX = 100_000  # with what aliases repeat: a few that name one another would fill the memory
+YAML_BYTES_MAX = 256 * 1024  # a few thousand services; the library parses about 100 KiB per second
+VALUES_MAX = 100_000  # after expanding aliases, which can grow exponentially
 
 _TAG = "tag:yaml.org,2002:"
 _AFTER_INDENTATION = re.compile(r"\S.*")
@@ -24,9 +24,10 @@ _MERGES = {"!reset": Merge.REMOVE, "!override": Merge.REPLACE}
 
 
 def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None = None) -> list[Written]:
-    """Returns a file's documents that are not empty, or else one empty table. Raises InvalidClusterFile.
+    """Return a file's non-empty documents, or else one empty table. Raises InvalidClusterFile.
 
-    `unquoted` makes the value of a date, or of what may be a number but is no plain integer, from its text."""
+    `unquoted`, if given, converts the text of each date and of each number-like scalar that is not a plain integer.
+    """
     from ruamel.yaml import YAML
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
 
@@ -35,7 +36,7 @@ def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None =
     if foreign := foreign_byte(text):
         raise InvalidClusterFile("", foreign, file=source.name)
     yaml = YAML(typ="safe", pure=True)
-    yaml.composer.warn_double_anchors = False  # an anchor may be given again, and the last one counts
+    yaml.composer.warn_double_anchors = False  # an anchor may be redefined, and the last one wins
     try:
         roots = list(yaml.compose_all(_without_separating_tabs(text)))
     except MarkedYAMLError as error:
@@ -55,7 +56,7 @@ def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None =
 
 
 def _without_separating_tabs(text: str) -> str:
-    """Replaces tabs between tokens with spaces: YAML allows them, but the library does not. Tabs in values are kept."""
+    """Replace tabs between tokens with spaces: YAML allows them, but the library does not. Tabs in values are kept."""
     from ruamel.yaml import YAML
     from ruamel.yaml.tokens import ScalarToken
 
@@ -73,7 +74,7 @@ def _without_separating_tabs(text: str) -> str:
 
 
 def _why(error: Any, lines: list[str]) -> str:
-    """The cause in words, where the library names only the character that it met."""
+    """Return the likely cause of a syntax error, since the library only names the unexpected character."""
     problem = str(error.problem or error.context or "syntax error")
     if "\N{NO-BREAK SPACE}" in "".join(lines):
         return "found a no-break space, perhaps copied from a web page; use a regular space"
@@ -94,7 +95,7 @@ def _why(error: Any, lines: list[str]) -> str:
 
 
 class _Reader:
-    """From the library's nodes to values; aliases count each time that they stand for something."""
+    """Converts the library's nodes to values. Every expansion of an alias counts toward `VALUES_MAX`."""
 
     def __init__(self, source: Source, unquoted: Callable[[str], str] | None) -> None:
         self._source = source
@@ -102,7 +103,7 @@ class _Reader:
         self._count = 0
 
     def read(self, node: Any, line: int, depth: int) -> Written:
-        """`line`: where its key stands."""
+        """Convert a node whose key is on `line`."""
         self._count += 1
         if depth > NESTING_MAX or self._count > VALUES_MAX:
             raise self._refusal(
@@ -133,7 +134,7 @@ class _Reader:
         return {**inherited, **own}
 
     def _merged(self, node: Any, line: int, depth: int) -> dict[str, Written]:
-        """What `<<: *one` or `<<: [*one, *two]` brings; the first that has a key wins."""
+        """Return the keys inherited through `<<: *one` or `<<: [*one, *two]`. The first table with a key wins."""
         found: dict[str, Written] = {}
         for item in node.value if node.id == "sequence" else [node]:
             if item.id != "mapping":
@@ -147,7 +148,7 @@ class _Reader:
 
 
 def _scalar(node: Any, unquoted: Callable[[str], str] | None) -> str | int | float | bool | None:
-    """A number only if it is written as one would write it again: `010` and `1_000` are texts, and `3.10` remembers its zero."""
+    """Convert a scalar without losing its spelling: `010` and `1_000` stay strings, and `3.10` keeps its zero."""
     text: str = node.value
     kind = str(node.tag).removeprefix(_TAG)
     if kind == "null" or (node.tag in _MERGES and text in ("", "null", "~")):
@@ -163,5 +164,5 @@ def _scalar(node: Any, unquoted: Callable[[str], str] | None) -> str | int | flo
         try:
             return WrittenFloat(text)
         except ValueError:
-            return text  # `.inf`
+            return text  # such as `.inf`
     return text

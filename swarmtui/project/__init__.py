@@ -1,5 +1,7 @@
 """Loads a project (Compose files, a Procfile or cluster.toml) into cluster settings and service specs.
 
-`cluster_file` is the entry point. It runs three steps: `loader` reads and merges the files with `extends`, `normalize` rewrites
-the services into one common form, and `compose` parses their keys into specs. `export` writes a project back out.
+`cluster_file` is the entry point and runs three steps: `loader` reads and merges the files (with `extends` and
+`procfile`), `normalize` rewrites the services into one common form, and `compose` parses their keys into specs.
+`naming` chooses the project's name, `cluster_nodes` reads its nodes, `timing_profiles` holds the default timeouts, and
+`export` writes a project back out.
 """

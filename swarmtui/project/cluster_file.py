@@ -1,17 +1,16 @@
 """Validates a project in `cluster.toml` form and returns its cluster settings and service specs.
 
-`parse_cluster_file` is a function of its arguments alone (variables and named files are handed in). Whatever it does not
-understand it refuses with `InvalidClusterFile`, naming line and key and what would be valid, all errors of the file at once; so a
-`ClusterFile` in hand is valid.
+Parsing does no I/O of its own: the caller passes in the variables and a function that reads files. All errors are
+reported together in one `InvalidClusterFile`, each with its line, its key and a hint.
 
     [cluster]          name, profile, managers, workers, and single values that override the profile
     [raft]             heartbeat, election_timeout, snapshot_every, keep_entries, disk_reserve, hurry
     [nodes.NAME]       role, address, availability, labels
     [services.NAME]    the keys of a Compose service (`compose`)
     [networks.NAME]    as in Compose
-    [secrets.NAME], [configs.NAME]    where a value comes from (`secret_sources`)
+    [secrets.NAME], [configs.NAME]    the source of each value (`compose.secrets`)
 
-Without `managers` and `workers`, tables of nodes name every node there is; with them they refine n1, n2 and so on.
+Without `managers` and `workers`, the node tables list all nodes. With them, the tables configure n1, n2 and so on.
 """
 
 from __future__ import annotations
@@ -50,7 +49,7 @@ from swarmtui.project.timing_profiles import PROFILES, Profile
 
 __all__ = ["PROFILES", "ClusterFile", "InvalidClusterFile", "NodeDefinition", "bare_cluster_file", "parse_cluster_file"]
 
-ERRORS_MAX = 20  # told at once
+ERRORS_MAX = 20  # most errors shown at once
 MANAGERS_DEFAULT = 3
 
 CLUSTER_KEYS = (
@@ -72,7 +71,7 @@ _MEANINGLESS = ("version", "volumes", "models")
 
 @attrs.frozen(kw_only=True)
 class ClusterFile:
-    """A valid cluster file, its profile's values filled in. Seconds. `notes` are warnings, each a sentence."""
+    """A validated project, with the defaults of its timing profile filled in. `notes` are warnings for the user."""
 
     name: str
     profile: str
@@ -80,20 +79,20 @@ class ClusterFile:
     agent_heartbeat_s: float
     node_timeout_s: float
     restart_delay_s: float
-    restart_delay_max_s: float = 0.0  # to which it grows where the file gives none; 0: it does not
+    restart_delay_max_s: float = 0.0  # limit of the backoff for the default delay; 0 disables backoff
     restart_delay_after_death_s: float
     task_history_limit: int
     task_ports: tuple[int, int]
     nodes: tuple[NodeDefinition, ...]
     services: Mapping[str, ServiceSpec]
-    sources: tuple[ValueSource, ...] = ()  # of its secrets and configs
-    nodes_named: bool = True  # the file itself says which nodes there are, rather than the default
-    others: tuple[str, ...] = ()  # services that the file has besides, as those of a profile that is not wanted
-    builds: Mapping[str, Build] = {}  # by service, the images that are made here
-    service_profiles: frozenset[str] = frozenset()  # all that its services have
-    tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # what all this was read from
+    sources: tuple[ValueSource, ...] = ()  # sources of the secrets and configs
+    nodes_named: bool = True  # false if the nodes are only the default ones
+    others: tuple[str, ...] = ()  # services that are defined but not selected, such as those of an inactive profile
+    builds: Mapping[str, Build] = {}  # images to build, by service
+    service_profiles: frozenset[str] = frozenset()  # every profile that a service names
+    tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # the normalized input
     notes: tuple[str, ...] = ()
-    compose_project: str = ""  # these three as in `Manifest`
+    compose_project: str = ""  # for this field and the next two, see `Manifest`
     uses_compose_volumes: bool = False
     base_directory: str = ".."
 
@@ -111,7 +110,7 @@ def parse_cluster_file(
     workers: int | None = None,
     read_file: ReadFile | None = None,
 ) -> ClusterFile:
-    """The cluster that the text of one `cluster.toml` describes, as `parse_project` reads it."""
+    """Parse the text of a single `cluster.toml`. See `parse_project`."""
     return parse_project(
         [FileText("cluster.toml", text)],
         environment=environment,
@@ -137,10 +136,12 @@ def parse_project(
     name_override: str = "",
     image_prefix: str = "",
 ) -> ClusterFile:
-    """The cluster that these files describe, a later one over an earlier one. `name` is the cluster's where they give none;
-    `managers` and `workers` (of the command line) stand above theirs. The services that are `named` are there with their profiles.
-    `for_all` are variables of every task. `image_prefix` replaces `name` in the names of built images.
-    Raises InvalidClusterFile, which tells all that is wrong."""
+    """Merge and parse a project's files; later files override earlier ones. Raises InvalidClusterFile.
+
+    `name` is the default cluster name. `managers` and `workers` come from the command line and override the files.
+    Services in `named` activate their profiles. `for_all` holds variables for every task. `image_prefix` replaces
+    `name` in the names of built images.
+    """
     problems = Problems()
     reader = ProjectReader(environment, read_file, problems)
     surroundings = Surroundings(environment, read_file, for_all or {})
@@ -173,7 +174,7 @@ def parse_project(
 
 
 def _with_own_variable(source: ValueSource, root: Written) -> ValueSource:
-    """An included file has variables of its own."""
+    """Read a source's variable from the environment of the file that declares it, which differs for includes."""
     if not source.variable:
         return source
     known = root.place_of(f"{source.kind}s.{source.key}.environment").source.environment
@@ -187,12 +188,12 @@ def _no_services(inactive: Sequence[str]) -> str:
 
 
 def _managers_default(root: Written) -> int:
-    """Who brings a Compose file or a Procfile wants its services, and no quorum."""
+    """Return the default number of managers: one for a Compose file or Procfile, whose users only want services."""
     return MANAGERS_DEFAULT if is_cluster_file(root.source.name) else 1
 
 
 def all_of(found: list[InvalidClusterFile], root: Written, several: bool) -> InvalidClusterFile:
-    """One error that tells all, in the order of the files, which are named if there are several."""
+    """Combine errors into one, sorted by file and line. File names are shown only if there are `several` files."""
     every = [one for error in found for one in (error, *error.others)]
     placed = sorted((_placed(error, root, several) for error in every), key=lambda error: (error.file, error.line))
     first, *others = placed[:ERRORS_MAX]
@@ -272,7 +273,7 @@ def _services(top: Table, surroundings: Surroundings) -> dict[str, ServiceSpec]:
 
 
 def bare_cluster_file(name: str, managers: int | None, workers: int | None) -> ClusterFile:
-    """What `up --managers N --workers N` without a file stands for: nodes and no services."""
+    """Return a cluster with nodes and no services, for `up --managers N --workers N` without a file."""
     return parse_cluster_file("", environment={}, name=name, managers=managers, workers=workers)
 
 

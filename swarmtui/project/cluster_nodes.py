@@ -14,15 +14,18 @@ from swarmtui.parsing.tables import InvalidClusterFile, Table, as_integer, shown
 MANAGERS_MAX = 15
 NODES_MAX = 100
 ZONES = ("a", "b", "c")
-RESERVED_NAMES = ("leader", "follower", "worker", "manager", "self")  # words that commands take for nodes
+RESERVED_NAMES = ("leader", "follower", "worker", "manager", "self")  # commands accept these in place of a node name
 
 NODE_KEYS = ("role", "address", "availability", "labels")
 
 
 @attrs.frozen(kw_only=True)
 class NodeDefinition:
-    """A node as the file asks for it; `address` None: a free port, chosen at creation. `written` are the keys that the file itself
-    has, each label as `labels.KEY`: the rest is the default of a new node, and no wish of a node that is there."""
+    """A node as the file defines it. If `address` is None, a free port is chosen when the node is created.
+
+    `written` lists the keys that the file sets, with labels as `labels.KEY`. The other values are defaults for a new
+    node and must not be applied to an existing one.
+    """
 
     name: str
     role: NodeRole
@@ -33,7 +36,7 @@ class NodeDefinition:
 
 
 def named_tables(top: Table, key: str) -> list[tuple[str, Any]]:
-    """The tables `[key.NAME]`."""
+    """Return the name and value of each `[key.NAME]` table."""
     value = top.raw(key, {})
     if not isinstance(value, dict):
         top.refuse(key, f"must contain tables such as [{key}.NAME], not {shown(value)}")
@@ -50,7 +53,7 @@ def read_nodes(
     else:
         nodes = _counted_nodes(cluster, tables, managers, workers, managers_default)
     if top.problems.found:
-        return tuple(nodes)  # what follows from a wrong value is no error of its own
+        return tuple(nodes)  # further errors would only be consequences of the first
     count = sum(node.role is NodeRole.MANAGER for node in nodes)
     if not 1 <= count <= MANAGERS_MAX:
         how = '; set cluster.managers = 3, or role = "manager" under [nodes.NAME]' if not count else ""
@@ -68,7 +71,7 @@ def read_nodes(
 def _counted_nodes(
     cluster: Table, tables: Mapping[str, Table], managers: int | None, workers: int | None, managers_default: int
 ) -> list[NodeDefinition]:
-    """n1, n2 … in zones a, b, c by turns: managers first."""
+    """Generate the nodes n1, n2 and so on, managers first, assigning the zones a, b and c in rotation."""
     managers = _count("--managers", managers, cluster.integer("managers", managers_default, low=1, high=MANAGERS_MAX))
     workers = _count("--workers", workers, cluster.integer("workers", 0, high=NODES_MAX))
     roles = [NodeRole.MANAGER] * managers + [NodeRole.WORKER] * workers

@@ -10,24 +10,24 @@ from swarmtui.parsing.located import Written
 from swarmtui.parsing.merging import SERVICE, merged, without_overridden
 from swarmtui.parsing.tables import nearest, refusal_at
 
-EXTENDS_MAX = 100  # services in one chain
+EXTENDS_MAX = 100  # longest chain of services
 CHAIN_TOO_LONG = f"forms a chain of more than {EXTENDS_MAX} services"
 
 
 @attrs.frozen
 class Scope:
-    """The services that a file can extend by name. `tagged` are its own, still with their `!reset` and `!override`."""
+    """The services that a file can extend by name. `tagged` holds the file's own, with `!reset` and `!override`."""
 
     services: Mapping[str, Written]
     tagged: Mapping[str, Written]
 
 
 OpenScope = Callable[[Written, str], Scope]
-"""Reads the file that a value names, given the key for errors. Raises InvalidClusterFile."""
+"""Loads the scope of the file named by a value, given the key for errors. Raises InvalidClusterFile."""
 
 
 def with_base(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[str, str], ...] = ()) -> Written:
-    """Returns the service merged over all its bases. Raises InvalidClusterFile."""
+    """Return the service merged over all its bases. Raises InvalidClusterFile."""
     service = scope.services[name]
     reference = service.get("extends")
     if reference is None or reference.value is None:
@@ -48,7 +48,7 @@ def with_base(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[
     if not isinstance(base.value, dict | None):
         raise refusal_at(reference, key, f"{base_name} must be a table")
     base = with_base(base_name, base_scope, open_scope, (*seen, place))
-    if (build := base.get("build")) and build.table():  # the default context is the directory of the extending project
+    if (build := base.get("build")) and build.table():  # the default context is the extending project's directory
         base = base.with_keys(build=reference.with_value(build.value))
     base = without_overridden(base, scope.tagged.get(name, service))
     return service.with_value(merged(base, service.without("extends"), SERVICE).value)

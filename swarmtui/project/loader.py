@@ -1,10 +1,9 @@
 """Loads a project's files and merges them into one table.
 
-Each document goes through Compose's steps in order: its variables are filled in, it is merged over the files that it includes,
-its services are merged over those that they extend, and the result is merged over the earlier documents.
+Each document goes through Compose's steps in order: its variables are filled in, it is merged over the files that it
+includes, its services are merged over those that they extend, and the result is merged over the earlier documents.
 
-Three formats say the same: `cluster.toml`, a Compose file and a Procfile. What only a Compose file has is put into the words of
-`cluster.toml` here, so that one reader (`cluster_file`, `compose`) checks them all.
+Compose files and Procfiles are converted to the layout of `cluster.toml`, so that one parser validates all three.
 """
 
 from __future__ import annotations
@@ -28,24 +27,24 @@ from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.extends import CHAIN_TOO_LONG, Scope, with_base
 from swarmtui.project.procfile import is_procfile, read_procfile
 
-FILES_MAX = 5000  # read for one project; a file counts each time that it is included
+FILES_MAX = 5000  # per project; a file counts each time it is included
 INCLUDE_DEPTH_MAX = 100
 ENV_FILE = ".env"
 
 _COMPOSE_KEYS = ("name", "version", "services", "include", "networks", "volumes", "secrets", "configs", "models")
-_SECTIONS = ("services", "networks", "volumes", "secrets", "configs")  # what an included file contributes
+_SECTIONS = ("services", "networks", "volumes", "secrets", "configs")  # the sections taken from an included file
 _REMOTE_PREFIXES = ("https://", "http://", "git://", "ssh://", "oci://", "git@")
 _COMMANDS = ("command", "entrypoint", "healthcheck.test")
 _OF_COMMANDS = {*_COMMANDS, *(f"{OWN_KEY}.{key}" for key in _COMMANDS)}
-"""Of a service: `$PORT` in them is the task's own, which takes a look at the whole service."""
+"""Service keys that are interpolated later, because the meaning of `$PORT` depends on the service's ports."""
 
 ReadFile = Callable[[str], str]
-"""Gives the text of a file by its path from the project's directory; raises OSError."""
+"""Returns the text of a file, given its path relative to the project. Raises OSError."""
 
 
 @attrs.frozen
 class FileText:
-    """A file that was chosen. `name` is its path from the project's directory."""
+    """A project file. `name` is its path relative to the project's directory."""
 
     name: str
     text: str
@@ -56,13 +55,13 @@ def is_yaml(name: str) -> bool:
 
 
 def is_cluster_file(name: str) -> bool:
-    """It is written in the words of `cluster.toml`, whatever it is called."""
+    """Whether the file is in `cluster.toml` format, which is assumed for all but YAML files and Procfiles."""
     return not is_yaml(name) and not is_procfile(name)
 
 
 @attrs.define
 class ProjectReader:
-    """Reads the files of one project. `missing` gathers the variables that are not set, `names` the files that were read."""
+    """Reads the files of one project. `missing` collects the unset variables, and `names` the files read."""
 
     environment: Mapping[str, str]
     _read_file: ReadFile | None
@@ -70,17 +69,20 @@ class ProjectReader:
     _unquoted: Callable[[str], str] | None = None  # see `read_yaml`
     missing: set[str] = attrs.field(factory=set, init=False)
     names: list[str] = attrs.field(factory=list, init=False)
-    documents: list[Written] = attrs.field(factory=list, init=False)  # before they were merged
-    _scopes: dict[tuple[Source, str], Scope] = attrs.field(factory=dict, init=False)  # of the files in `extends`
-    _unresolved: Problems = attrs.field(factory=Problems, init=False)  # errors of `include` and `extends`
+    documents: list[Written] = attrs.field(factory=list, init=False)  # each document before merging
+    # Cache of the files named in `extends`.
+    _scopes: dict[tuple[Source, str], Scope] = attrs.field(factory=dict, init=False)
+    _unresolved: Problems = attrs.field(factory=Problems, init=False)  # errors in `include` and `extends`
 
     @property
     def notes(self) -> list[str]:
         return [f"variable {variable} is not set and defaults to an empty string" for variable in sorted(self.missing)]
 
     def read(self, files: Sequence[FileText]) -> Written:
-        """Merges the files in order. Raises InvalidClusterFile if part of the project is missing, because checking the rest
-        would report errors that only follow from that."""
+        """Merge the files in order.
+
+        Raises InvalidClusterFile if part of the project is missing, since validating the rest would only add noise.
+        """
         with self._unresolved.collecting():
             root = self._merge_files(files, "", self.environment, ())
         if self._unresolved.found:
@@ -92,7 +94,7 @@ class ProjectReader:
     def _merge_files(
         self, files: Sequence[FileText], directory: str, environment: Mapping[str, str], including: tuple[str, ...]
     ) -> Written:
-        """`including` is the chain of files that led to these."""
+        """Merge files with their includes and bases. `including` is the chain of files that included them."""
         root: Written | None = None
         for file in files:
             for document in self._documents(file, directory, environment):
@@ -106,7 +108,7 @@ class ProjectReader:
     def _documents(
         self, file: FileText, directory: str, environment: Mapping[str, str], *, only_services: bool = False
     ) -> list[Written]:
-        """Returns them with their variables filled in, except those of commands."""
+        """Parse a file into documents, and interpolate their variables except in commands."""
         source = Source(file.name, directory, environment)
         self.names.append(file.name)
         if is_procfile(file.name):
@@ -119,7 +121,7 @@ class ProjectReader:
         return [without_repeats(self._in_words_of_cluster_file(self._filled(root, ()))) for root in roots]
 
     def _in_words_of_cluster_file(self, root: Written) -> Written:
-        """Compose's `name` and our `x-swarmtui` are what `[cluster]` is in a cluster.toml."""
+        """Convert a Compose document to the layout of `cluster.toml`: `name` and `x-swarmtui` become `[cluster]`."""
         if not isinstance(root.value, dict):
             raise refusal_at(root, "", f"must be a table with keys such as services, not {shown(root.plain())}")
         for key, item in root.table().items():
@@ -147,7 +149,7 @@ class ProjectReader:
         return self.filled_text(one, ".".join(path), one.source.environment)
 
     def filled_text(self, one: Written, key: str, environment: Mapping[str, str]) -> Written:
-        """A text with these variables in it; any other value as it is."""
+        """Interpolate a string value. Any other value is returned unchanged."""
         if not isinstance(one.value, str):
             return one
         if foreign := foreign_byte(one.value):
@@ -160,11 +162,11 @@ class ProjectReader:
             return one
 
     def skip(self, name: str) -> None:
-        """It says nothing to a process, and is noted with what is so besides."""
+        """Record a key as ignored, so that the user gets a warning."""
         self._problems.skipped.add(name)
 
     def collecting(self) -> AbstractContextManager[None]:
-        """What is refused in here ends this part alone."""
+        """Return a context that records an InvalidClusterFile and continues after the block."""
         return self._problems.collecting()
 
     def refuse(self, one: Written, key: str, message: str, valid: str = "") -> None:
@@ -173,7 +175,9 @@ class ProjectReader:
     # ------------------------------------------------------------------------------------------------ extends and include
 
     def _with_bases(self, root: Written, document: Written, earlier: Written | None) -> Written:
-        """Resolves `extends` in `root`, which is `document` with what it includes. A base may also be in an `earlier` file."""
+        """Resolve `extends` in `root`, which is `document` plus its includes. A base may also be in an `earlier`
+        file.
+        """
         services = _section(root, "services")
         scope = Scope(_section(earlier or root, "services") | services, _section(document, "services"))
         extended = dict(services)
@@ -187,7 +191,7 @@ class ProjectReader:
         return root.with_keys(services=root.table()["services"].with_value(extended)) if services else root
 
     def _open_scope(self, name: Written, key: str) -> Scope:
-        """Implements `OpenScope`."""
+        """Load the services of the file that `extends` names."""
         path = _path_in(name.source, str(name.plain()))
         if (name.source, path) not in self._scopes:
             file = self._file(path, name, key)
@@ -197,7 +201,7 @@ class ProjectReader:
         return self._scopes[name.source, path]
 
     def _included(self, document: Written, including: tuple[str, ...]) -> Written:
-        """Returns the definitions of all that `document` includes. As in Compose, an earlier entry overrides a later one."""
+        """Return the definitions that `document` includes. As in Compose, an earlier entry overrides a later one."""
         sections: dict[str, dict[str, Written]] = {key: {} for key in _SECTIONS}
         for reference in _references(document):
             with self._unresolved.collecting():
@@ -211,7 +215,7 @@ class ProjectReader:
         return document.with_value(tables)
 
     def _include(self, reference: Written, including: tuple[str, ...]) -> Written:
-        """Reads one entry of `include`, with its own directory and variables."""
+        """Read one entry of `include`, with its own directory and variables."""
         source = reference.source
         fields = {"path": reference.value} if isinstance(reference.value, str) else reference.plain()
         paths = [_path_in(source, path) for path in _texts(fields.get("path"))] if isinstance(fields, dict) else []
@@ -231,7 +235,7 @@ class ProjectReader:
         return self._merge_files(files, directory, {**variables, **source.environment}, including)
 
     def _variables_of_include(self, reference: Written, env_files: Sequence[str], directory: str) -> dict[str, str]:
-        """Without `env_files`, they come from the `.env` in `directory`, if there is one."""
+        """Read an include's variables from `env_files`, or else from the `.env` in `directory`, if there is one."""
         texts = [self._file(_path_in(reference.source, name), reference, "include").text for name in env_files]
         if not env_files and self._read_file is not None:
             with suppress(OSError):
@@ -259,7 +263,7 @@ def _section(root: Written, key: str) -> dict[str, Written]:
 
 
 def _references(document: Written) -> list[Written]:
-    """Returns the entries of its `include`."""
+    """Return the entries of the document's `include`."""
     references = without_tags(document.with_value({}).with_keys(include=document.get("include"))).get("include")
     if references is None or references.value is None:
         return []
@@ -267,12 +271,12 @@ def _references(document: Written) -> list[Written]:
 
 
 def _is_same_definition(first: Written, second: Written) -> bool:
-    """A file that is included twice must not have its lists, such as hooks, appended to themselves."""
+    """Whether both come from one file included twice, in which case merging would duplicate lists such as hooks."""
     return first.source.name == second.source.name and first.plain() == second.plain()
 
 
 def _with_own_profiles(root: Written) -> Written:
-    """TOML has no `!override`, so its `profiles` replace the inherited ones."""
+    """Make a TOML file's `profiles` replace the inherited ones, since TOML has no `!override`."""
     services = {
         name: service.with_keys(profiles=attrs.evolve(profiles, merge=Merge.REPLACE))
         for name, service in _section(root, "services").items()
@@ -286,14 +290,14 @@ def _with_own_profiles(root: Written) -> Written:
 
 
 def _texts(value: Any) -> Iterator[str]:
-    """One text or a list of them."""
+    """Yield the non-empty strings of a value that is a string or a list."""
     for item in value if isinstance(value, list) else [value]:
         if isinstance(item, str) and item:
             yield item
 
 
 def _path_in(source: Source, path: str) -> str:
-    """Returns the normalized path from the project's directory, which itself is ""."""
+    """Return the normalized path relative to the project's directory, or "" for that directory itself."""
     if path.startswith(_REMOTE_PREFIXES):
         return path
     normal = posixpath.normpath(source.path(path))

@@ -25,20 +25,23 @@ _MAY_HAVE_NAME = re.compile(r"\bname\W*:")
 
 @attrs.frozen
 class Naming:
-    override: str = ""  # the cluster's name, whatever the files say
-    compose_project: str = ""  # as in `Manifest`
+    override: str = ""  # a cluster name that overrides the one in the files
+    compose_project: str = ""  # see `Manifest`
     notes: tuple[str, ...] = ()
 
     @property
     def variables(self) -> dict[str, str]:
-        """What the files may refer to."""
+        """The variables that the name adds for interpolation."""
         return {NAME_VARIABLE: self.compose_project} if self.compose_project else {}
 
 
 def name_project(
     files: Sequence[FileText], environment: Mapping[str, str], option: str, directory: str, existing: Manifest | None
 ) -> Naming:
-    """`option` is the value of -p. Raises ValueError for a name that is invalid or is not the existing cluster's."""
+    """Choose the project's name. `option` is the value of -p.
+
+    Raises ValueError if the requested name is invalid or differs from the existing cluster's.
+    """
     is_compose = is_yaml(files[0].name)
     asked = option or (environment.get(NAME_VARIABLE, "") if is_compose else "")
     source = "--project-name" if option else NAME_VARIABLE
@@ -64,12 +67,12 @@ def name_project(
 
 
 def compose_name(text: str) -> str:
-    """Compose drops the characters that it does not allow: `My Shop.v2` is `myshopv2`."""
+    """Normalize a name as Compose does: `My Shop.v2` becomes `myshopv2`."""
     return re.sub("[^a-z0-9_-]", "", text.lower()).lstrip("_-")
 
 
 def _valid_name(written: str, directory: str) -> str:
-    """Compose accepts any `name`, and uses the directory's if nothing is left of it."""
+    """Return a valid cluster name. Compose accepts any `name`, and uses the directory's if nothing is left of it."""
     try:
         return check_name(written, "name")
     except ValueError:
@@ -77,7 +80,7 @@ def _valid_name(written: str, directory: str) -> str:
 
 
 def _written_name(files: Sequence[FileText], environment: Mapping[str, str]) -> str | None:
-    """Read ahead of the other keys, which may refer to it as ${COMPOSE_PROJECT_NAME}."""
+    """Read the files' `name` before the other keys, which may refer to it as ${COMPOSE_PROJECT_NAME}."""
     for file in reversed(files):
         if is_yaml(file.name) and _MAY_HAVE_NAME.search(file.text):
             with suppress(InvalidClusterFile, InvalidInterpolation):  # reported when the whole project is read

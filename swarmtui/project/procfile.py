@@ -1,7 +1,6 @@
 """Parses a Procfile: one shell command per line, such as `web: python app.py`.
 
-Each gets `PORT` as foreman gives it: 5000 for the first line, 5100 for the second, and so on, or from `PORT` on, if that is set;
-the second task of a line gets the next number.
+As in foreman, `PORT` is 5000 (or the shell's `PORT`) for the first line, and rises by 100 per line and by 1 per task.
 """
 
 from __future__ import annotations
@@ -22,13 +21,13 @@ _LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*:\s*(\S.*?)\s*")
 
 
 def is_procfile(name: str) -> bool:
-    """`Procfile`, `Procfile.dev`, `dev.procfile`."""
+    """Whether the file has a name like `Procfile`, `Procfile.dev` or `dev.procfile`."""
     base = posixpath.basename(name).lower()
     return base.partition(".")[0] == "procfile" or base.endswith(".procfile")
 
 
 def read_procfile(text: str, source: Source) -> Written:
-    """Its processes as services. Raises InvalidClusterFile, which tells all lines that are wrong."""
+    """Convert a Procfile to services. Raises InvalidClusterFile, listing every invalid line."""
     services: dict[str, Written] = {}
     wrong: list[InvalidClusterFile] = []
 
@@ -48,7 +47,7 @@ def read_procfile(text: str, source: Source) -> Written:
             refuse(number, f"{found[1]!r} is defined twice; keep one")
         else:
             port = _first_port(source) + PORT_STEP * len(services)
-            line = as_plain_text(found[2]).replace("$", "$$")  # a shell is to see it as it was written
+            line = as_plain_text(found[2]).replace("$", "$$")  # the shell must receive the command unchanged
             service = {
                 "command": ["sh", "-c", line],
                 "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}"},

@@ -11,7 +11,7 @@ from swarmtui.objects.specs import ServiceSpec
 
 
 def chosen(services: Mapping[str, ServiceSpec], names: Collection[str], alone: bool = False) -> dict[str, ServiceSpec]:
-    """`alone`: without what they depend on, which is then not waited for either. All of `names` are there."""
+    """Return the named services and their dependencies. With `alone`, dependencies are neither added nor awaited."""
     if alone:
         return {name: attrs.evolve(services[name], depends_on=()) for name in services if name in names}
     depends_on = names_of(services.values())

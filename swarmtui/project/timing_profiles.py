@@ -1,7 +1,7 @@
 """Defines the three timing profiles, which set a cluster's heartbeats and timeouts.
 
-`fast` finds a death at once and is the default; `classroom` is slow enough to watch an election; `docker` is what Docker
-swarm mode does. Single values of a cluster file override them.
+`fast`, the default, detects a dead node at once. `classroom` is slow enough to watch an election, and `docker` has the
+timing of Docker Swarm. A cluster file can override single values.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from swarmtui.objects.manifest import RaftSettings
 
 @attrs.frozen(kw_only=True)
 class Profile:
-    """Seconds throughout. `raft.early_pre_vote`: a refused dial hurries an election, and a death is Down at once."""
+    """A set of timeouts. With `raft.hurry`, a refused connection starts an election or marks a node Down at once."""
 
     raft: RaftSettings
     agent_heartbeat_s: float
     node_timeout_s: float
     restart_delay_s: float
-    restart_delay_max_s: float  # to which it grows; 0: it does not
+    restart_delay_max_s: float  # limit of the backoff; 0 disables it
     restart_delay_after_death_s: float
 
 
@@ -51,4 +51,4 @@ PROFILES: Mapping[str, Profile] = {
         restart_delay_after_death_s=5.0,
     ),
 }
-"""By name. Election timeouts are drawn from [1x, 2x)."""
+"""The profiles by name. An actual election timeout is random, from one to two times the value here."""

@@ -1,4 +1,5 @@
 """Parses the keys of a Compose service, which cluster.toml also uses.
 
-`service` assembles the spec and `keys` lists the accepted keys. The other modules are named after the key that they parse.
+`service` assembles the spec, `keys` lists the accepted keys, and `ignored` warns about those without effect. The other
+modules are named after the keys that they parse.
 """

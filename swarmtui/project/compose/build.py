@@ -20,18 +20,18 @@ _KEYS = ("context", "dockerfile", "dockerfile_inline", "target", "args")
 
 @attrs.frozen
 class Build:
-    """`context` as the project's directory sees it, `dockerfile` as the context does; "" is the usual one."""
+    """An image build. `context` is relative to the project, and `dockerfile` to the context ("": the default)."""
 
     image: str
     context: str
     dockerfile: str = ""
     target: str = ""
-    args: Mapping[str, str | None] = {}  # None: as in `variables`, which stay off the command line
+    args: Mapping[str, str | None] = {}  # None takes the value from `variables`, keeping it off the command line
     variables: Mapping[str, str] = {}
     dockerfile_inline: str = ""
     flags: tuple[BuildFlag, ...] = ()
-    bases: tuple[str, ...] = ()  # the services whose images are its additional contexts
-    is_remote: bool = False  # `context` is a URL
+    bases: tuple[str, ...] = ()  # services whose images are additional build contexts
+    is_remote: bool = False  # whether `context` is a URL
 
     @property
     def file_argument(self) -> str:
@@ -40,7 +40,7 @@ class Build:
 
     @property
     def options(self) -> tuple[str, ...]:
-        """Of `docker build`, without those that say where its files are."""
+        """The options of `docker build` that contain no paths."""
         words = ["--tag", self.image]
         if self.target:
             words += ["--target", self.target]
@@ -50,13 +50,13 @@ class Build:
 
 
 def default_image(project: str, service: str) -> str:
-    """Docker takes no capitals, and between two words only `.`, `_`, `__` or dashes."""
+    """Return a valid name for a built image: lower case, with only `.`, `_`, `__` or dashes as separators."""
     name = f"{project}-{service}".lower().strip("._-")
     return re.sub(r"[._-]{2,}", lambda run: run[0] if re.fullmatch("__|-+", run[0]) else "-" * len(run[0]), name)
 
 
 def read_build(service: Written, key: str, image: str, reader: ProjectReader, root: Written, project: str) -> Build:
-    """Reads the service's `build`, a path or a table. It may refer to secrets and other services of the project `root`."""
+    """Read a service's `build`, a path or a table, which may refer to secrets and services of the project `root`."""
     written = service.table()["build"]
     said = written if isinstance(written.value, dict) else written.with_value({"context": written})
     if platform := service.get("platform"):

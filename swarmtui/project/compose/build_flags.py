@@ -16,7 +16,7 @@ from swarmtui.project.loader import ProjectReader
 
 
 def is_url(context: str) -> bool:
-    """True for a context that the builder fetches, such as a Git repository."""
+    """Whether the builder must fetch the context, as for a Git repository."""
     return "://" in context or context.startswith(("git@", "github.com/"))
 
 
@@ -25,7 +25,7 @@ def _if_true(word: str) -> Callable[[Any], list[str]]:
 
 
 def _one_platform(value: Any) -> list[str]:
-    """As for Compose's `up`, a choice of platforms means the engine's own."""
+    """Return the platform if there is exactly one. With several, Compose's `up` builds for the engine's own."""
     platforms = list_of(platform)(value)
     return platforms if len(platforms) == 1 else []
 
@@ -54,7 +54,7 @@ BUILDX_EXTRAS = {"--allow", "--cache-to", "--no-cache-filter", "--provenance", "
 
 @attrs.frozen
 class BuildFlag:
-    """`path` follows the value, and is relative to the project's directory."""
+    """A flag of `docker build`. `path` is relative to the project and is appended to `value`."""
 
     name: str
     value: str
@@ -67,7 +67,7 @@ class BuildFlag:
 
 @attrs.define
 class References:
-    """Resolves the names in a build, and collects the `variables` and `services` that it needs."""
+    """Resolves the names in a build, and collects the `variables` and `services` that the build needs."""
 
     root: Written
     default_image: Callable[[str], str]
@@ -81,7 +81,7 @@ class References:
 
 
 def read_flags(name: str, item: Written, key: str, reader: ProjectReader, references: References) -> list[BuildFlag]:
-    """Returns the flags for the build key `name`, whose path is `key`. Raises InvalidClusterFile."""
+    """Return the flags for the build key `name`. `key` is its full path, for errors. Raises InvalidClusterFile."""
     if item.value is None or name.startswith("x-"):
         return []
     try:
@@ -106,7 +106,7 @@ def read_flags(name: str, item: Written, key: str, reader: ProjectReader, refere
 
 
 def _pairs(item: Written) -> list[tuple[str, str, Written]]:
-    """Returns each name and value with its entry, which may come from any of the merged files. Keeps names without a value."""
+    """Return (name, value, entry) for each pair, including names without a value. `entry` knows its source file."""
     pairs = as_pairs(item.plain())
     return [(text(name), text(pairs.get(name, "")), entry) for name, entry in as_table(item, "args").table().items()]
 

@@ -1,4 +1,4 @@
-"""Parses the service keys that only containers have: the table in `engine_keys`, image selection and lifecycle hooks."""
+"""Parses the container-only service keys: the table in `engine_keys`, image selection and lifecycle hooks."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def with_container_options(
         except OSError as error:
             raise ValueError(f"{name!r} cannot be read: {error.strerror or error}") from None
 
-    table.table("blkio_config", keys_below(ENGINE_KEYS, "blkio_config."))  # refuses unknown keys
+    table.table("blkio_config", keys_below(ENGINE_KEYS, "blkio_config."))  # called only to reject unknown keys
     options = read_rows(table, ENGINE_KEYS)
     if _SECURITY in options:
         options |= table.read("security_opt", lambda _: _security_fields(options[_SECURITY], read), dict[str, Any]())
@@ -58,32 +58,32 @@ def with_container_options(
 
 
 def skip_container_options(table: Table) -> None:
-    """Reports the container keys of a service that runs as a process."""
+    """Record the container-only keys of a process service as ignored."""
     keys = (*(row.key for row in ENGINE_KEYS), *_OTHER_KEYS)
     table.problems.skipped.update(table.at(key) for key in keys if value_at(table, key) is not None)
 
 
 def shared_services(spec: ContainerSpec) -> dict[str, str]:
-    """Maps each service whose namespaces or volumes it uses to the key that names it."""
+    """Map each service whose namespaces or volumes this container shares to the key that refers to it."""
     namespaces = shared_namespaces(spec.engine_options)
     owners = {name: "volumes_from" for is_service, name, _ in volume_owners(spec.engine_options) if is_service}
     return owners | {namespaces[row.field]: row.key for row in ENGINE_KEYS if row.field in namespaces}
 
 
 def with_implied_dependencies(declared: tuple[Dependency, ...], spec: ContainerSpec) -> tuple[Dependency, ...]:
-    """As in Compose, a service depends on those whose namespaces or volumes it uses."""
+    """Add a dependency on each service whose namespaces or volumes the container shares, as Compose does."""
     implied = {name: Dependency(name, restart=key != "volumes_from") for name, key in shared_services(spec).items()}
     return (*declared, *(one for name, one in implied.items() if all(own.service != name for own in declared)))
 
 
 def check_container_signal(value: str | int) -> str:
-    """A container also has Linux's real-time signals, whatever this machine has."""
+    """Validate a container's signal name. Linux's real-time signals are allowed even if this machine lacks them."""
     name = str(value).strip().upper().removeprefix("SIG")
     return f"SIG{name}" if _REAL_TIME_SIGNAL.fullmatch(name) else check_signal(value)
 
 
 def _security_fields(options: list[str], read: Callable[[str], str]) -> dict[str, Any]:
-    """The engine leaves two options to its client: reading a seccomp profile, and `systempaths`."""
+    """Convert `security_opt` to engine fields. The client, not the engine, handles seccomp files and `systempaths`."""
     fields: dict[str, Any] = {_SECURITY: []}
     for option in options:
         match re.split("[:=]", option, maxsplit=1):

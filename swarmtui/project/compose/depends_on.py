@@ -16,7 +16,7 @@ from swarmtui.project.compose.container_options import shared_services
 
 
 def read_dependencies(table: Table) -> tuple[Dependency, ...]:
-    """The key `depends_on` of a service: a list of names, or a table by name."""
+    """Read a service's `depends_on`: a list of names, or a table keyed by name."""
     value = table.raw("depends_on", [])
     if isinstance(value, str):
         value = [value]
@@ -49,13 +49,13 @@ def _dependency(name: str, value: Any, table: Table) -> Dependency:
 
 
 def _condition(value: Any) -> DependencyCondition:
-    """`service_healthy`, or `healthy`: Compose's words with or without their first."""
+    """Parse a condition such as `service_healthy`. The `service_` prefix is optional."""
     word = as_text(value).strip().lower()
     return as_choice(word if word.startswith("service_") else f"service_{word}", DependencyCondition)
 
 
 def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) -> None:
-    """For a service that is not in the file, and in a cycle."""
+    """Report dependencies on unknown services, namespaces shared with a process, and cycles."""
     depends_on = names_of(services.values())
     told: set[str] = set()
     for name, spec in services.items():
@@ -75,7 +75,7 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
 
 
 def with_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
-    """What others wait for to complete is a job, and as swarm's jobs not run again once it has ended well."""
+    """Stop restarting a service after it succeeds if another service waits for its completion."""
     jobs = {
         one.service
         for spec in services.values()

@@ -25,7 +25,7 @@ _LABEL_KEYS = ("node.labels.", "engine.labels.")
 
 
 def read_restart_policy(service: Table, deploy: Table) -> RestartPolicy:
-    """`deploy.restart_policy` says all that `restart` can, and stands above it."""
+    """Read the restart policy. `deploy.restart_policy` takes precedence over the short form `restart`."""
     plain = service.read("restart", read_restart, RestartPolicy())
     if "restart_policy" not in deploy:
         return plain
@@ -39,12 +39,12 @@ def read_restart_policy(service: Table, deploy: Table) -> RestartPolicy:
 
 
 def read_condition(value: Any) -> RestartCondition:
-    """Compose also accepts the values of `restart` here."""
+    """Parse a restart condition. As in Compose, the values of `restart` are accepted too."""
     return _RESTARTS.get(str(value)) or as_choice(value, RestartCondition)
 
 
 def read_restart(value: Any) -> RestartPolicy:
-    """Compose's short form; `on-failure:3` gives up after three."""
+    """Parse the short form `restart`, such as `always` or `on-failure:3` (at most three attempts)."""
     word, colon, attempts = ("no" if value is False else str(value)).strip().lower().partition(":")
     if word not in _RESTARTS or (colon and (word != "on-failure" or not attempts.isdecimal())):
         raise ValueError(f"must be one of {', '.join(_RESTARTS)} or on-failure:3, not {shown(value)}")
@@ -73,7 +73,7 @@ def _preferences(value: Any) -> tuple[str, ...]:
 
 
 def check_constraint(text: str) -> str:
-    """`node.labels.zone != c`. Docker accepts unknown keys and then never finds a node; here they are refused."""
+    """Validate and normalize a constraint such as `node.labels.zone != c`. Unlike Docker, reject unknown keys."""
     match = _CONSTRAINT.fullmatch(text.strip())
     if match is None:
         raise ValueError(f'invalid constraint {text!r}: expected == or !=, as in "node.labels.zone != c"')
@@ -89,14 +89,14 @@ def check_constraint(text: str) -> str:
 
 
 def check_spread(text: str) -> str:
-    """The label descriptor of a placement preference: `node.labels.zone`."""
+    """Validate the label of a placement preference, such as `node.labels.zone`."""
     if not any(text.startswith(prefix) and len(text) > len(prefix) for prefix in _LABEL_KEYS):
         raise ValueError(f'cannot spread over {text!r}: expected a node label such as "node.labels.zone"')
     return text
 
 
 def parse_preference(text: str) -> str:
-    """The command line's `spread=node.labels.zone`."""
+    """Parse a command-line placement preference, such as `spread=node.labels.zone`."""
     strategy, equals, descriptor = text.partition("=")
     if strategy.strip() != "spread" or not equals:
         raise ValueError(

@@ -1,7 +1,7 @@
 """The table of service keys that go straight to the container engine. A new key is one row.
 
-A row has the key, its type (`engine_values`) and the field of the `containers/create` request. Dots separate nested keys and
-fields. Rows that share a field add to its list. The result is stored as `ContainerSpec.engine_options`.
+A row has the key, its type (`engine_values`) and the field of the `containers/create` request. Dots separate nested
+keys and fields. Rows that share a field add to its list. The result is stored as `ContainerSpec.engine_options`.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ ENGINE_KEYS = (
     Row("mem_reservation", size, "HostConfig.MemoryReservation"),
     Row("mem_swappiness", integer(-1, 100), "HostConfig.MemorySwappiness"),
     Row("memswap_limit", values.size_or_unlimited, "HostConfig.MemorySwap"),
-    Row("oci_runtime", text, "HostConfig.Runtime"),  # `runtime` in a Compose file
+    Row("oci_runtime", text, "HostConfig.Runtime"),  # called `runtime` in a Compose file
     Row("oom_kill_disable", as_flag, "HostConfig.OomKillDisable"),
     Row("oom_score_adj", integer(-1000, 1000), "HostConfig.OomScoreAdj"),
     Row("pid", _pid, "HostConfig.PidMode"),
@@ -92,13 +92,13 @@ ENGINE_KEYS = (
 
 
 def keys_below(rows: Iterable[Row], prefix: str = "") -> tuple[str, ...]:
-    """The keys of the table at `prefix`, which is empty or ends with a dot."""
+    """Return the rows' keys directly below `prefix`, which is empty or ends with a dot."""
     below = (row.key.removeprefix(prefix) for row in rows if row.key.startswith(prefix))
     return tuple(dict.fromkeys(key.partition(".")[0] for key in below))
 
 
 def value_at(table: Table, key: str) -> Any:
-    """The value of a dotted key, or None."""
+    """Return the value of a dotted key, or None."""
     first, *rest = key.split(".")
     value = table.raw(first)
     for name in rest:
@@ -107,7 +107,7 @@ def value_at(table: Table, key: str) -> Any:
 
 
 def read_rows(table: Table, rows: Sequence[Row]) -> dict[str, Any]:
-    """Returns the fields that the table sets, and refuses invalid values."""
+    """Return the engine fields that the table sets, and report invalid values."""
     found: dict[str, Any] = {}
     for key, read, field in rows:
         if (written := value_at(table, key)) in (None, ""):

@@ -32,12 +32,12 @@ def text(value: Any) -> str:
 
 
 def items(value: Any) -> list[Any]:
-    """A single value counts as a list of one."""
+    """Return a list as it is, and any other value as a list of one."""
     return value if isinstance(value, list) else [value]
 
 
 def list_of(read: Callable[[Any], str]) -> Callable[[Any], list[str]]:
-    """Drops duplicates, which merged files leave, and empty entries, which unset variables leave."""
+    """Return a list reader that drops duplicates (from merged files) and empty entries (from unset variables)."""
     return lambda value: list(dict.fromkeys(read(item) for item in items(value) if item != ""))
 
 
@@ -88,7 +88,7 @@ def size_or_unlimited(value: Any) -> int:
 
 
 def microseconds(value: Any) -> int:
-    """A number of microseconds, or a duration such as `400ms`."""
+    """Read a number of microseconds, or a duration such as `400ms`."""
     return parse_duration_ns(value) // 1000 if isinstance(value, str) and value[-1:].isalpha() else integer(-1)(value)
 
 
@@ -102,7 +102,7 @@ def address(value: Any) -> str:
 
 
 def hosts(value: Any) -> list[str]:
-    """`name:address` for each of `name=address`, `name:address` or `{name: addresses}`."""
+    """Convert `name=address`, `name:address` or `{name: addresses}` to a list of `name:address`."""
     if isinstance(value, dict):
         value = [f"{name}={one}" for name, some in value.items() for one in texts(some)]
     entries = []
@@ -124,7 +124,7 @@ def exposed_ports(value: Any) -> Json:
 
 
 def log_driver(value: Any) -> str:
-    """Empty for the engine's default."""
+    """Return the driver of a `logging` table, or "" for the engine's default."""
     return text(fields(value, ("driver", "options")).get("driver", ""))
 
 
@@ -164,7 +164,7 @@ def cdi_devices(value: Any) -> list[Json]:
 
 
 def device_requests(value: Any, implied: Collection[str] = ()) -> list[Json]:
-    """`implied` are capabilities that every request gets."""
+    """Read device reservations, adding the `implied` capabilities to each."""
     requests = []
     for item in items(value):
         fields(item, ("capabilities", "count", "device_ids", "driver", "options"), () if implied else ["capabilities"])
@@ -189,7 +189,7 @@ def gpus(value: Any) -> list[Json]:
 
 
 def per_device(key: str, read: Reader) -> Reader:
-    """A list of `{path, KEY}`, as in `blkio_config`."""
+    """Return a reader for a list of `{path, KEY}` tables, as in `blkio_config`."""
 
     def entry(item: Any) -> Json:
         fields(item, ("path", key), ("path", key))

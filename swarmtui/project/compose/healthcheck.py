@@ -38,7 +38,7 @@ _TEST_VALID = 'use a shell command, or a list such as ["CMD", "pg_isready"]'
 
 
 def read_health(table: Table, has_image: bool) -> HealthConfig | None:
-    """The table `healthcheck` of a service; None if it has none."""
+    """Read a service's `healthcheck` table, or return None if it has none."""
     if "healthcheck" not in table:
         return None
     health = table.table("healthcheck", HEALTH_KEYS)
@@ -62,7 +62,7 @@ def read_health(table: Table, has_image: bool) -> HealthConfig | None:
 
 
 def parse_test(value: Any) -> tuple[str, ...]:
-    """Compose's `test`."""
+    """Parse Compose's `test`: a shell command, or a list that starts with CMD, CMD-SHELL or NONE."""
     if isinstance(value, str):
         value = [Kind.SHELL.value, value]
     if not isinstance(value, list):
@@ -82,7 +82,7 @@ def parse_test(value: Any) -> tuple[str, ...]:
 
 
 def parse_retries(value: str | int) -> int:
-    """How many failures in a row make a task unhealthy; 0 is the default."""
+    """Parse the number of consecutive failures that make a task unhealthy. 0 selects the default."""
     return as_integer(value, 0, RETRIES_MAX)
 
 
@@ -116,7 +116,7 @@ def _tcp(value: Any) -> tuple[str, ...]:
 
 
 def _example_of(text: str) -> str:
-    """Returns what the templates could expand to, so that the text around them can be validated. Raises ValueError."""
+    """Fill the templates with sample values, so that the surrounding text can be validated. Raises ValueError."""
     check_template(text)
     return fill_template(text, lambda field: "1" if field in ("Task.Port", "Task.Slot") else "name", lambda _: "1")
 

@@ -1,4 +1,4 @@
-"""Writes the warnings for keys that are accepted but not applied. Each names the service, the keys and the consequence."""
+"""Builds the warnings for keys that are accepted but not applied, naming the service, keys and consequence."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from swarmtui.objects.specs import ServiceSpec
 
 HARMLESS = frozenset({"version", "expose", "ports.name", "ports.app_protocol", "volumes.consistency"})
-"""Keys that only document a service wherever they are ignored. They get no warning."""
+"""Keys that are purely informational, and are ignored without a warning."""
 
 CONSEQUENCES: Mapping[str, str] = {
     "attach": "`up` shows the service's output",
@@ -39,7 +39,7 @@ UNSUPPORTED = "not supported, so the default applies"
 
 
 def ignored_notes(paths: Iterable[str], services: Mapping[str, ServiceSpec]) -> list[str]:
-    """`paths` are as in `Problems.skipped`: `services.web.volumes[0].bind`."""
+    """Return warnings for the ignored keys at `paths`, such as `services.web.volumes[0].bind`."""
     grouped: dict[tuple[str, str], list[str]] = {}
     for path in sorted(paths):
         name = max((name for name in services if path.startswith(f"services.{name}.")), key=len, default="")

@@ -59,7 +59,7 @@ NOT_HERE: Mapping[str, str] = {
     **{key: f"use deploy.{key}" for key in DEPLOY_KEYS if key not in SERVICE_KEYS},
     "replicas": "use deploy.replicas, or scale",
 }
-"""Compose's keys that are refused with a reason of their own."""
+"""Misplaced keys, which are rejected with a specific hint."""
 
 
 MEANINGLESS = (
@@ -73,4 +73,4 @@ MEANINGLESS = (
     "pull_refresh_after",
     "use_api_socket",
 )
-"""Accepted with a warning (`ignored`)."""
+"""Keys that are ignored with a warning (see `ignored`)."""

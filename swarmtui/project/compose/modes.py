@@ -28,12 +28,12 @@ def check_mode(value: object) -> str:
 
 
 def new_mode(word: str, *, has_schedule: bool) -> ServiceMode:
-    """What has a schedule is a job, whether it says so or not."""
+    """Create the named mode. A service with a schedule always becomes a job."""
     return MODES[f"{word.removesuffix('-job')}-job" if has_schedule else word]()
 
 
 def with_setting(mode: ServiceMode, name: str, value: Any) -> ServiceMode:
-    """Raises ValueError if this mode has no such setting."""
+    """Return the mode with one setting changed. Raises ValueError if the mode has no such setting."""
     if not hasattr(mode, name):
         raise ValueError(_ONLY_FOR[name])
     return attrs.evolve(mode, **{name: value})
@@ -46,7 +46,7 @@ def read_mode(service: Table, deploy: Table) -> ServiceMode:
     replicas = deploy.integer("replicas", scale, high=REPLICAS_MAX)
     if "scale" in service and replicas != scale:
         service.refuse("scale", f"is {scale} but deploy.replicas is {replicas}; keep one")
-    schedule = service.read("schedule", _schedule, "@daily")  # in the place of one that is refused
+    schedule = service.read("schedule", _schedule, "@daily")  # a placeholder, used only if the value is invalid
     for holder, key, name, value in (
         (service, "scale", "replicas", scale),
         (deploy, "replicas", "replicas", replicas),
@@ -63,7 +63,7 @@ def read_mode(service: Table, deploy: Table) -> ServiceMode:
 
 
 def _schedule(value: object) -> str:
-    """An empty one, as a variable that is not set leaves it, must not run at once what was meant for the night."""
+    """Validate a schedule. An empty one, left by an unset variable, is rejected because the job would run at once."""
     if schedule := check_schedule(value):
         return schedule
     raise ValueError('is empty; use a schedule such as "0 3 * * *", or omit the key')

@@ -1,4 +1,6 @@
-"""Parses the options of a mount: `:ro,z` in the short syntax, and `bind`, `volume`, `tmpfs` and `image` in the long one."""
+"""Parses the options of a mount: `:ro,z` in the short syntax, and `bind`, `volume`, `tmpfs` and `image` in the long
+one.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +47,7 @@ OPTION_KEYS = keys_below(MOUNT_KEYS)
 
 
 def long_options(options: str, kind: MountType) -> dict[str, Any]:
-    """Translates `ro,z` to keys of the long syntax. Words that mean nothing for this mount are listed under `options`."""
+    """Translate options such as `ro,z` to the long syntax. Those that do not apply are listed under `options`."""
     keys: dict[str, Any] = {}
     for word in options.split(","):
         if word == "ro":
@@ -54,7 +56,7 @@ def long_options(options: str, kind: MountType) -> dict[str, Any]:
             keys["volume"] = {"nocopy": True}
         elif word == "Z" or (kind is MountType.BIND and word in ("z", *_PROPAGATIONS)):
             keys.setdefault("bind", {})["propagation" if word in _PROPAGATIONS else "selinux"] = word
-        elif word not in (*_WITHOUT_EFFECT, "z"):  # the engine labels every volume as `z` does
+        elif word not in (*_WITHOUT_EFFECT, "z"):  # the engine treats every volume as `z` anyway
             keys.setdefault("options", []).append(word)
     return keys
 
@@ -62,12 +64,12 @@ def long_options(options: str, kind: MountType) -> dict[str, Any]:
 def with_mount_options(mount: Mount, table: Table) -> Mount:
     own = mount.type.value
     ignored = {key for key in OPTION_KEYS if key != own and table.raw(key)}
-    table.table(own, keys_below(MOUNT_KEYS, f"{own}."))  # refuses unknown keys
+    table.table(own, keys_below(MOUNT_KEYS, f"{own}."))  # called only to reject unknown keys
     fields = read_rows(table, [row for row in MOUNT_KEYS if row.key.startswith(f"{own}.")])
     flags, create_source = tuple(fields.pop("flags", ())), fields.pop("create_source", True)
     if flags and "BindOptions" in fields:
         table.refuse("bind.selinux", "cannot be combined with bind.recursive")
-    # As in Compose, a named volume takes `Z` unless it has options that need `HostConfig.Mounts`.
+    # As in Compose, a named volume accepts `Z` unless it has options that need `HostConfig.Mounts`.
     if mount.type is MountType.VOLUME and mount.source and not fields and table.raw("bind") == {"selinux": "Z"}:
         flags, ignored = ("Z",), ignored - {"bind"}
     table.problems.skipped.update(map(table.at, ignored))

@@ -38,7 +38,7 @@ _PRIORITY_MIN = -(2**31)
 
 
 def with_networks(services: Mapping[str, ServiceSpec], top: Table, notes: dict[str, None]) -> dict[str, ServiceSpec]:
-    """Returns the services with their network settings. `top` is the whole file. Warnings are added to `notes`."""
+    """Return the services with their network settings. `top` is the whole file. Warnings are added to `notes`."""
     declared = {}
     for key, value in top.read("networks", _by_name, dict[str, Any]()).items():
         with top.problems.collecting():
@@ -84,7 +84,7 @@ def _connected(
             table.refuse(key, f"no such service: {other}", nearest(other, services))
             continue
         dependency = depends_on.get(other, Dependency(other))
-        # A new container has a new network namespace, so those that share it are replaced too.
+        # A replaced container gets a new network namespace, so the services that share it must restart too.
         depends_on[other] = attrs.evolve(dependency, restart=dependency.restart or other == peer)
 
     container = attrs.evolve(
@@ -125,13 +125,13 @@ def _mode_or_attachments(
             table.refuse("network_mode", "cannot be combined with networks")
         return mode, ()
     attachments = _attachments(table, declared)
-    if len(attachments) == 1 and attachments[0].network.name in BUILT_IN_NETWORKS:  # how stack files select a mode
+    if len(attachments) == 1 and attachments[0].network.name in BUILT_IN_NETWORKS:  # stack files select a mode this way
         return attachments[0].network.name, ()
     return "", attachments
 
 
 def _attachments(table: Table, declared: Mapping[str, NetworkSpec]) -> tuple[NetworkAttachment, ...]:
-    """Returns them in Compose's order, by priority and then by name. The plain default network is ()."""
+    """Return a service's networks in Compose's order, by priority and then name, or () for the plain default."""
     ranked = {}
     for key, value in (table.read("networks", _by_name, None) or {DEFAULT_NETWORK: {}}).items():
         one = Table(value, table.at(f"networks.{key}"), _ATTACHMENT_KEYS, table.problems)
@@ -213,7 +213,7 @@ def _texts(value: Any) -> tuple[str, ...]:
 
 
 def _checked(parse: Callable[[str], object], what: str) -> Callable[[Any], str]:
-    """Returns a reader for text that `parse` accepts. Empty text, as left by an unset variable, means no value."""
+    """Return a reader for text that `parse` accepts. Empty text, as left by an unset variable, means no value."""
 
     def read(value: Any) -> str:
         try:

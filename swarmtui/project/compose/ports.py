@@ -1,7 +1,7 @@
-"""Parses the `ports` of a service.
+"""Parses the `ports` of a service, in the long syntax or in one of these short forms.
 
-    process      8080 or "8080:auto" (each task listens on $PORT), "0:auto" (any free port), "8080:80", or the long syntax
-    container    "8080:80", "0.0.0.0:8080:80", "53:53/udp", "80" (any free port), "8000-8009:80", or the long syntax
+    process      8080 or "8080:auto" (each task listens on $PORT), "0:auto" (any free port), "8080:80"
+    container    "8080:80", "0.0.0.0:8080:80", "53:53/udp", "80" (any free port), "8000-8009:80"
 
 Ports from a Compose file first go through `normalize_ports`, which expands ranges and removes duplicates.
 """
@@ -41,7 +41,7 @@ _ONE_AT_A_TIME = "start one of them by name, or change a port"
 def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
     value = table.raw("ports", [])
     if not isinstance(value, list):
-        value = [value]  # one port is a list of one
+        value = [value]
     ports: list[PortConfig] = []
     for position, item in enumerate(value):
         path = table.at("ports") + (f"[{position}]" if len(value) > 1 or isinstance(item, dict) else "")
@@ -51,7 +51,7 @@ def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
             else:
                 ports.append(_short_port(item, path, parse_container_port if is_container else _process_port))
     if is_container:
-        ports = list(dict.fromkeys(ports))  # the same port in two notations
+        ports = list(dict.fromkeys(ports))  # the same port may be given in two notations
     published = Counter(port.binding for port in ports if not port.published_range)
     published.update((number, protocol, "") for number, protocol, address in list(published) if address == "0.0.0.0")
     for port, _, _ in sorted(binding for binding, count in published.items() if count > 1):
@@ -67,8 +67,10 @@ def _short_port(value: Any, path: str, parse: Callable[[Any], PortConfig]) -> Po
 
 
 def parse_port(text: str | int) -> PortConfig:
-    """Docker's short form. `8080` and `8080:auto` publish 8080 and let every task listen on a free port of its own;
-    `8080:80` says that tasks listen on 80, `8000:8000` that the program listens on the published port itself.
+    """Parse a process's port in the short syntax.
+
+    `8080` and `8080:auto` publish 8080 and give each task a free port of its own. With `8080:80` the tasks listen on
+    80, and with `8000:8000` the program listens on the published port itself.
     """
     words, _, protocol = str(text).strip().partition("/")
     if (protocol or "tcp") != "tcp":
@@ -85,7 +87,7 @@ def parse_port(text: str | int) -> PortConfig:
 
 
 def _process_port(text: str | int) -> PortConfig:
-    """In a file, `0:auto`, `127.0.0.1::auto` and `8000-8009:auto` also let `up` choose the published port."""
+    """Parse a process's port in a file, where `0:auto`, `127.0.0.1::auto` and `8000-8009:auto` let `up` pick one."""
     found = _CHOSEN.fullmatch(str(text).strip())
     if found is None or not (found["published"] or found["address"]):
         return parse_port(text)
@@ -97,7 +99,7 @@ def _process_port(text: str | int) -> PortConfig:
 
 
 def _long_port(value: object, path: str, problems: Problems) -> PortConfig:
-    """Compose's long form: `{ published = 8080, target = 80 }`."""
+    """Parse a process's port in the long syntax: `{ published = 8080, target = 80 }`."""
     table = Table(
         value, path, ("published", "target", "protocol", "mode", "name", "app_protocol"), problems, skipped=("host_ip",)
     )
@@ -109,7 +111,7 @@ def _long_port(value: object, path: str, problems: Problems) -> PortConfig:
 
 
 def parse_container_port(text: str | int) -> PortConfig:
-    """`[[ADDRESS:][PUBLISHED]:]TARGET[/udp]`. Raises ValueError."""
+    """Parse `[[ADDRESS:][PUBLISHED]:]TARGET[/udp]`. Raises ValueError."""
     words, slash, protocol = str(text).strip().partition("/")
     outer, _, target = words.rpartition(":")
     address, _, published = outer.rpartition(":")
@@ -120,7 +122,7 @@ def parse_container_port(text: str | int) -> PortConfig:
 
 
 def _container_port(published: str, target: int, text: object) -> PortConfig:
-    """`published` is a port, a range to choose from, "0" for an ephemeral port, or "" for any port, preferably `target`."""
+    """Build a port. `published` is a number, a range, "0" (ephemeral) or "" (any, preferably `target`)."""
     if published in ("", "0"):
         return PortConfig(target, target, published_range=EPHEMERAL_PORTS if published else ANY_PORT)
     first, choices = _port_range(published, text, _CONTAINER_PORT_HINT)
@@ -128,7 +130,7 @@ def _container_port(published: str, target: int, text: object) -> PortConfig:
 
 
 def _port_range(published: str, text: object, hint: str) -> tuple[int, tuple[int, ...]]:
-    """The first port of `8000-8009` and the range, or a single port and ()."""
+    """Parse `8000-8009` into its first port and the range, or a single port into that port and ()."""
     numbers = [_port_number(word, text, hint) for word in published.split("-", 1)]
     first, last = numbers[0], numbers[-1]
     if first > last:
@@ -137,7 +139,7 @@ def _port_range(published: str, text: object, hint: str) -> tuple[int, tuple[int
 
 
 def _long_container_port(value: object, path: str, problems: Problems) -> PortConfig:
-    """Compose's long form."""
+    """Parse a container's port in the long syntax."""
     table = Table(
         value, path, ("published", "target", "protocol", "host_ip"), problems, skipped=("mode", "name", "app_protocol")
     )
@@ -149,7 +151,10 @@ def _long_container_port(value: object, path: str, problems: Problems) -> PortCo
 
 
 def _published_at(port: PortConfig, address: str) -> PortConfig:
-    """Who listens there: the host on 127.0.0.1; for any other address, and for what is no TCP, the engine. Raises ValueError."""
+    """Set the port's address and publish mode. Raises ValueError.
+
+    The host process serves TCP on 127.0.0.1. The container engine publishes UDP and all other addresses.
+    """
     if port.protocol not in _PROTOCOLS:
         raise ValueError(f"unknown protocol {port.protocol!r}: expected {' or '.join(_PROTOCOLS)}")
     if address in ("", "localhost", "127.0.0.1"):
@@ -169,8 +174,11 @@ def _port_number(word: str, text: object, hint: str = _PROCESS_PORT_HINT) -> int
 
 
 def normalize_ports(ports: Written, key: str, is_container: bool, reader: ProjectReader) -> list[Written]:
-    """In a Compose file `8000` is what the program listens on, and a range is many ports. For a process a port is everybody's unless
-    it names an address, and what is sent over udp reaches it by itself."""
+    """Rewrite a Compose file's ports into `cluster.toml` form, expanding ranges and dropping duplicates.
+
+    In a Compose file, `8000` is the port on which the program listens. For a process, a wildcard address is dropped,
+    and so are UDP ports, which need no forwarding.
+    """
     found: list[Written] = []
     for port in ports.value if isinstance(ports.value, list) else [ports]:
         if isinstance(port.value, dict):
@@ -194,7 +202,7 @@ def normalize_ports(ports: Written, key: str, is_container: bool, reader: Projec
 
 
 def _identity(port: Any) -> tuple[str, ...]:
-    """What makes two notations the same port for Compose: address, published port, target and protocol."""
+    """Return the key by which Compose compares ports: address, published port, target and protocol."""
     if isinstance(port, dict):
         address, published, target, protocol = (
             str(port.get(key, "")) for key in ("host_ip", "published", "target", "protocol")
@@ -211,14 +219,14 @@ def _without_published_port(text: str) -> str:
 
 
 def with_published_port(text: str) -> str:
-    """`80`, `:80` and `127.0.0.1::80` are 80 outside as well."""
+    """Fill in a missing published port with the target, as in `80`, `:80` and `127.0.0.1::80`."""
     words, slash, protocol = text.partition("/")
     outer, _, target = words.rpartition(":")
     return text if outer.rpartition(":")[2] else f"{outer}{target}:{target}{slash}{protocol}"
 
 
 def _expand_range(text: str) -> list[str]:
-    """`8000-8002:80-82` as three ports; anything else as it is."""
+    """Expand `8000-8002:80-82` into three ports. Any other text is returned unchanged."""
     found = _RANGES.fullmatch(text)
     if found is None:
         return [text]
@@ -230,7 +238,7 @@ def _expand_range(text: str) -> list[str]:
 
 
 def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:
-    """Returns one sentence for each pair that needs the same port. A file may have such services as alternatives."""
+    """Describe each pair of services that need the same port. A file may define such services as alternatives."""
     owners: dict[tuple[int, str], str] = {}
     conflicts: dict[tuple[str, str], str] = {}
     for name, service in services.items():
@@ -243,7 +251,7 @@ def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:
 
 
 def sharing_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
-    """One sentence for each service whose tasks all listen on one port, which few programs can share."""
+    """Return a warning for each service whose tasks all listen on the same port, which few programs can share."""
     return [
         f"{name}: all its tasks listen on port {port.target_port}, which most programs cannot share; {auto_port_hint(port)}"
         for name, spec in services.items()
@@ -254,7 +262,7 @@ def sharing_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
 
 
 def start_first_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
-    """One sentence for each service that asks for start-first and cannot have it."""
+    """Return a warning for each service that requests start-first updates but cannot use them."""
     return [
         f"{name}: updates use stop-first instead of start-first, because two tasks cannot {why}"
         for name, spec in services.items()

@@ -9,11 +9,11 @@ from swarmtui.objects.quantities import parse_memory_bytes, parse_nano_cpus
 from swarmtui.objects.specs import ResourceRequirements, Resources
 from swarmtui.parsing.tables import Table, as_integer
 
-PIDS_MAX = 4 * 1024 * 1024  # Linux has no more
+PIDS_MAX = 4 * 1024 * 1024  # the maximum on Linux
 
 
 def parse_pids(value: str | int) -> int:
-    """Processes and threads; 0, or Compose's -1, for no limit."""
+    """Parse a limit on processes and threads. 0, or Compose's -1, means no limit."""
     return 0 if str(value) == "-1" else as_integer(value, 0, PIDS_MAX)
 
 

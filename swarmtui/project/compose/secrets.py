@@ -1,6 +1,6 @@
 """Parses `secrets` and `configs`: the source of each value, and the services that receive it.
 
-No value is read here: that waits until it is stored (`commands/deploy/apply_secrets`).
+Their files are not read here, but only when `up` or `stack deploy` stores the values.
 """
 
 from __future__ import annotations
@@ -29,27 +29,30 @@ _NOT_HERE = dict.fromkeys(("driver", "driver_opts", "template_driver"), "use fil
 
 @attrs.frozen
 class ValueSource:
-    """One secret or config, which the file calls `key` and the cluster `name`. Its value is that of `file`, of the variable
-    `variable`, or `content`; an `external` one is in the cluster already. `is_named`: the file itself sets `name`."""
+    """The source of one secret or config, called `key` in the file and `name` in the cluster.
+
+    The value comes from `file`, `variable` or `content`; an `external` one already exists in the cluster. `is_named` is
+    true if the file sets `name` explicitly.
+    """
 
     kind: str
     key: str
     name: str
     file: str = ""
     variable: str = ""
-    content: str | None = attrs.field(default=None, repr=False)  # also of the variable, if it is set
+    content: str | None = attrs.field(default=None, repr=False)  # inline content, or the variable's value if set
     external: bool = False
     is_named: bool = False
     labels: Mapping[str, str] = {}
 
 
 def read_sources(top: Table, environment: Mapping[str, str]) -> tuple[ValueSource, ...]:
-    """What is wrong is added to the table's problems."""
+    """Read the top-level `secrets` and `configs`. Errors are added to `top.problems`."""
     sources: list[ValueSource] = []
     for kind in KINDS:
         origins = ("file", "environment", "external", *(("content",) if kind == CONFIG else ()))
         for key, value in named_tables(top, f"{kind}s"):
-            if not isinstance(value, dict):  # it may be the secret itself, so it is not quoted
+            if not isinstance(value, dict):  # the value may be the secret itself, so no error may quote it
                 value = {}
             table = Table(value, f"{kind}s.{key}", (*origins, "name", "labels"), top.problems, _NOT_HERE)
             source = read_source(kind, key, table, environment)
@@ -62,7 +65,7 @@ def read_sources(top: Table, environment: Mapping[str, str]) -> tuple[ValueSourc
 
 
 def read_source(kind: str, key: str, table: Table, environment: Mapping[str, str]) -> ValueSource:
-    is_old_form = isinstance(table.raw("external"), dict)  # external: {name: NAME}
+    is_old_form = isinstance(table.raw("external"), dict)  # the older `external: {name: NAME}`
     name = (table.table("external", ("name",)) if is_old_form else table).text("name", "")
     try:
         check_value_name(name or key)
@@ -83,10 +86,10 @@ def read_source(kind: str, key: str, table: Table, environment: Mapping[str, str
 
 
 def read_references(service: Table, kind: str, sources: Sequence[ValueSource]) -> tuple[FileReference, ...]:
-    """`db_password`, or `{source: db_password, target: password}`. Raises InvalidClusterFile."""
+    """Read a service's secrets or configs, each a name or `{source, target}`. Raises InvalidClusterFile."""
     names = {source.key: source.name for source in sources if source.kind == kind}
     items = service.raw(f"{kind}s") or []
-    found: dict[tuple[str, str], FileReference] = {}  # a later file may give the same one another mode
+    found: dict[tuple[str, str], FileReference] = {}  # a later duplicate wins, for example to change the mode
     for item in items if isinstance(items, list) else [items]:
         long = item if isinstance(item, dict) else {"source": item}
         reference = read_reference(Table(long, service.at(f"{kind}s"), REFERENCE_KEYS, service.problems))
@@ -105,7 +108,7 @@ def _renamed(reference: FileReference, name: str) -> FileReference:
 
 
 def read_reference(table: Table) -> FileReference:
-    """Of a table with REFERENCE_KEYS. Raises InvalidClusterFile."""
+    """Read one reference in the long syntax. Raises InvalidClusterFile."""
     name = table.text("source")
     uid, gid = (table.read(key, lambda value: as_integer(value, 0, OWNER_MAX), None) for key in ("uid", "gid"))
     return FileReference(
@@ -125,7 +128,10 @@ def used_by(services: Iterable[ServiceSpec], sources: Iterable[ValueSource]) -> 
 def in_namespace(
     services: Mapping[str, ServiceSpec], sources: Iterable[ValueSource], prefix: str, labels: Mapping[str, str]
 ) -> tuple[dict[str, ServiceSpec], tuple[ValueSource, ...]]:
-    """As a stack has them: with its labels, and its prefix unless they are external or named. Tasks find them where they did."""
+    """Apply a stack's labels to the secrets and configs, and its prefix to those not external or explicitly named.
+
+    The services' references are renamed to match, and the files keep their paths inside the tasks.
+    """
     renamed = {
         (source.kind, source.name): attrs.evolve(
             source,

@@ -1,6 +1,6 @@
 """Parses one Compose service into a `ServiceSpec`.
 
-A key of the Compose specification is applied or reported (`ignored`). Any other key is refused.
+Every key of the Compose specification is either applied or reported as ignored. Any other key is an error.
 """
 
 from __future__ import annotations
@@ -63,24 +63,28 @@ OWN_VARIABLE_PREFIX = "SWARMTUI_"
 
 _WHICH_PORT = 'publish one with ports, or specify it: tcp = 5432, http = "http://localhost:9200/"'
 ReadFile = Callable[[str], str]
-"""Gives the text of a file named beside the cluster file; raises OSError."""
+"""Returns the text of a file, given its path relative to the project. Raises OSError."""
 
 
 @attrs.frozen
 class Surroundings:
-    """What a service's file may refer to: variables, and files beside it. `for_all` are variables that every service is given.
-    `notes` gathers warnings about these, each once."""
+    """The variables, files, secrets and configs that a service may refer to.
+
+    `for_all` holds variables that every service receives. `notes` collects warnings, as an ordered set.
+    """
 
     environment: Mapping[str, str]
     read_file: ReadFile | None = None
     for_all: Mapping[str, str] = {}
     notes: dict[str, None] = attrs.field(factory=dict, eq=False)
-    sources: tuple[ValueSource, ...] = ()  # the file's secrets and configs
+    sources: tuple[ValueSource, ...] = ()
 
 
 def read_service(name: str, value: object, path: str, surroundings: Surroundings, problems: Problems) -> ServiceSpec:
-    """`[services.NAME]` at `path` as a spec, what is wrong with it added to `problems`; raises InvalidClusterFile where nothing can
-    be read in the place of a value."""
+    """Parse the service at `path` into a spec, adding errors to `problems`.
+
+    Raises InvalidClusterFile if an invalid value has no default with which parsing could continue.
+    """
     try:
         check_service_name(name)
     except ValueError as error:
@@ -132,23 +136,23 @@ def _process(table: Table, surroundings: Surroundings) -> ContainerSpec:
     )
     spec = _common(table, ContainerSpec(image=table.text("image", ""), args=args, env=env), is_container=False)
     named = tuple(one for one in spec.mounts if one.type is MountType.VOLUME and one.source and not one.external)
-    if named != spec.mounts:  # a process sees the machine's files where they are
+    if named != spec.mounts:  # a process uses the machine's files directly, so other mounts are ignored
         table.problems.skipped.update(table.at(key) for key in ("volumes", "tmpfs") if key in table)
     skip_container_options(table)
     return attrs.evolve(spec, mounts=named)
 
 
 def _container(table: Table, surroundings: Surroundings) -> ContainerSpec:
-    """Its variables are those that it names alone, its command the image's unless it says another one."""
+    """Read a container's spec. Unlike a process, it gets no `for_all` variables and needs no command."""
     if not table.text("image", ""):
         table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
     from_files = read_env_files(table, attrs.evolve(surroundings, for_all={}))
-    for name in _unset_names(table, surroundings):  # as in Compose
+    for name in _unset_names(table, surroundings):  # as in Compose, a bare name hides the env file's value
         from_files.pop(name, None)
     spec = ContainerSpec(
         image=table.text("image", ""),
         command=table.read("entrypoint", lambda value: read_words(value) or NO_ENTRYPOINT, ()),
-        stop_signal="",  # the image's
+        stop_signal="",  # use the image's signal
         args=table.read("command", read_words, ()),
         env=merge_env(_entries(from_files), _environment(table, surroundings)),
     )
@@ -195,7 +199,7 @@ def _with_files(spec: ContainerSpec, table: Table, surroundings: Surroundings) -
 
 
 def _environment(table: Table, surroundings: Surroundings) -> tuple[str, ...]:
-    """`{KEY = value}` or `["KEY=value", "KEY"]`; the bare name takes the value it has here, if it has one."""
+    """Read `environment` as `KEY=value` entries. A bare `KEY` takes its value from the shell, or is dropped."""
     value = table.raw("environment", {})
     if isinstance(value, list):
         entries: list[str] = table.read("environment", as_entries, [])
@@ -216,7 +220,7 @@ def _environment(table: Table, surroundings: Surroundings) -> tuple[str, ...]:
 
 
 def _unset_names(table: Table, surroundings: Surroundings) -> list[str]:
-    """Returns the entries of `environment` that have no value, in the file or in the shell."""
+    """Return the names in `environment` that have no value, either in the file or in the shell."""
     entries = table.read("environment", as_entries, list[str]()) if isinstance(table.raw("environment"), list) else []
     return [entry for entry in entries if "=" not in entry and entry not in surroundings.environment]
 
@@ -226,7 +230,7 @@ def _entries(variables: Mapping[str, str]) -> tuple[str, ...]:
 
 
 def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
-    """As in Compose, a value may refer to the service's `environment` and to earlier files."""
+    """Read a service's env files. As in Compose, a value may refer to its `environment` and to earlier files."""
     value = table.raw("env_file", [])
     variables = dict(surroundings.for_all)
     own = as_pairs(list(_environment(table, surroundings))) if value else {}
@@ -241,7 +245,7 @@ def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
                 table.refuse("env_file", f"{name!r} cannot be read: {error.strerror or error}")
         except ValueError as error:
             table.refuse("env_file", str(error))
-    secret = secret_variables(surroundings.sources)  # a spec is stored as it is
+    secret = secret_variables(surroundings.sources)  # specs are stored unencrypted
     return {key: text for key, text in variables.items() if key not in secret}
 
 
@@ -264,7 +268,7 @@ def _env_file(name: object, syntax: object, surroundings: Surroundings, earlier:
 
 
 def without_own_variables(variables: dict[str, str]) -> dict[str, str]:
-    """An env file ranks below swarmtui's own variables (`agent.task.environment`), but a spec's `env` above them: so drop those."""
+    """Drop the variables that swarmtui sets for each task, which `environment` may override but an env file may not."""
     return {
         key: value
         for key, value in variables.items()

@@ -1,4 +1,4 @@
-"""Parses the `volumes` and `tmpfs` of a service: "./data:/data:ro", "pgdata:/data", "/cache", or the long syntax."""
+"""Parses a service's `volumes` and `tmpfs`: "./data:/data:ro", "pgdata:/data", "/cache", or the long syntax."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from swarmtui.project.compose.engine_values import texts
 from swarmtui.project.compose.mount_options import OPTION_KEYS, long_options, with_mount_options
 
 VOLUME_KEYS = ("name", "external", "driver", "driver_opts")
-"""What a top-level `volumes` entry says of a volume. The long form of a mount takes the same keys."""
+"""The keys of a top-level volume, which the long syntax of a mount also accepts."""
 _VOLUME_VALID = 'expected a form such as "./data:/data", "name:/data" or "/data"'
 
 
 def read_mounts(table: Table) -> tuple[Mount, ...]:
-    """`volumes` and `tmpfs`. As in Compose, the last volume for a target wins."""
+    """Read `volumes` and `tmpfs`. As in Compose, the last volume for a target wins."""
     mounts: list[Mount] = []
     for position, item in enumerate(table.read("volumes", _as_list, list[Any]())):
         path = f"{table.at('volumes')}[{position}]"
@@ -39,7 +39,7 @@ def read_mounts(table: Table) -> tuple[Mount, ...]:
 
 
 def is_path(source: str) -> bool:
-    """Or else it is a volume's name."""
+    """Whether a mount's source is a path rather than a volume name."""
     return source.startswith((".", "/", "~"))
 
 

@@ -1,13 +1,13 @@
 """Parses the `develop.watch` rules of a service.
 
-    path, action            `restart`, `rebuild`, `sync+restart`: a change below `path` restarts the service
-                            `sync`: a container gets the files at `target`; a process sees them anyway
-                            `sync+exec`: and `exec.command` is run in the container
-                            `sync+restart` copies them too; the other two build the image first
-    initial_sync            all files below `path` are copied when the watching begins
-    ignore, include         patterns as in a .gitignore, from `path` on
+    path               the file or directory to watch
+    action             restart: restart the service; rebuild: build its image first
+                       sync: copy the files to `target` in a container (a process already sees them)
+                       sync+restart, sync+exec: copy them, then restart or run `exec.command`
+    initial_sync       copy all files below `path` when watching begins
+    ignore, include    patterns as in a .gitignore, relative to `path`
 
-For a process a text does as well: `develop.watch = ["src"]`.
+A plain path is short for a restart rule: `develop.watch = ["src"]`.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from swarmtui.parsing.command_text import read_words
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_entries, as_scalar_text, shown
 
 ACTIONS = {"restart": True, "rebuild": True, "sync+restart": True, "sync+exec": False, "sync": False}
-"""Whether each restarts a process."""
+"""Maps each action to whether it restarts the service."""
 
 _EXEC_KEYS = ("command", "user", "privileged", "working_dir", "environment")
 _KEYS = ("path", "action", "ignore", "include", "target", "initial_sync", "exec")
@@ -29,7 +29,7 @@ _KEYS = ("path", "action", "ignore", "include", "target", "initial_sync", "exec"
 
 @attrs.frozen
 class WatchRule:
-    """`path` from the directory of the project on. Only a rule that copies files has a `target`."""
+    """A watch rule. `path` is relative to the project. Only a rule that copies files has a `target`."""
 
     path: str
     restarts: bool = True
@@ -38,11 +38,11 @@ class WatchRule:
     target: str = ""
     command: tuple[str, ...] = ()
     initial_sync: bool = False
-    exec_flags: tuple[str, ...] = ()  # of `docker exec`, for `command`
+    exec_flags: tuple[str, ...] = ()  # flags of `docker exec` for `command`
 
 
 def watch_rules(tables: Mapping[str, Any]) -> dict[str, tuple[WatchRule, ...]]:
-    """The rules of each service that has any. `tables` are a project's, as they were read. Raises InvalidClusterFile."""
+    """Return the watch rules by service, from a project's `tables`. Raises InvalidClusterFile."""
     problems = Problems()
     found: dict[str, tuple[WatchRule, ...]] = {}
     services = tables.get("services")

@@ -1,11 +1,11 @@
 """Writes a project as a `cluster.toml` or as a Docker stack file.
 
-cluster_toml, declared_volumes          the cluster.toml
-stack_file, translation                 the stack file, and the state of making one
-stack_service, stack_environment        one service of it
-stack_schema, supported_keys, mounts    what Docker accepts
-wider_access                            what must not be left out
-docker_readings, docker_templates       how Docker reads a value
+cluster_toml, declared_volumes          write the cluster.toml
+stack_file, translation                 write the stack file, and hold the state of that translation
+stack_service, stack_environment        translate one service
+stack_schema, supported_keys, mounts    the keys and syntax that Docker accepts
+wider_access                            restrictions that must not be dropped silently
+docker_readings, docker_templates       how Docker parses values
 docker_merge, comparison, conversions   how Docker merges files, and where our result differs
-earlier_readings                        what a service keeps from swarmtui 0.6
+earlier_readings                        values that a running service keeps from swarmtui 0.6
 """

@@ -17,7 +17,7 @@ from swarmtui.project.export.declared_volumes import with_declared_volumes
 
 
 def tables_of(file: ClusterFile) -> dict[str, Any]:
-    """What counts of its tables, its variables filled in and its defaults written where a cluster.toml has others."""
+    """Return the project's effective tables, with variables filled in and differing defaults made explicit."""
     cluster = {"name": file.name, **file.tables.get("cluster", {})}
     if not file.nodes_named:
         cluster["managers"] = len(file.managers)
@@ -30,7 +30,8 @@ def tables_of(file: ClusterFile) -> dict[str, Any]:
     for name, spec in file.services.items():
         if not spec.task_template.is_container:
             services[name] = {key: item for key, item in services[name].items() if key not in NETWORK_KEYS}
-        if any(one.service not in services[name].get("depends_on", ()) for one in spec.depends_on):  # implied ones
+        # Write out the implied dependencies.
+        if any(one.service not in services[name].get("depends_on", ()) for one in spec.depends_on):
             services[name] = {key: item for key, item in services[name].items() if key.lower() != "depends_on"}
             services[name]["depends_on"] = {
                 one.service: {"condition": one.condition.value, "required": one.required, "restart": one.restart}
@@ -47,7 +48,7 @@ def tables_of(file: ClusterFile) -> dict[str, Any]:
 
 
 def _as_written(value: Any) -> Any:
-    """`3.10` is no number."""
+    """Turn floats such as `3.10` into strings, so that they keep their spelling."""
     if isinstance(value, Mapping):
         return {key: _as_written(item) for key, item in value.items()}
     if isinstance(value, list):
@@ -61,7 +62,7 @@ def as_toml(file: ClusterFile) -> str:
 
 
 def _build_comment(name: str, build: Build) -> str:
-    """A cluster.toml cannot build images."""
+    """Return the build command as a comment, since a cluster.toml cannot build images."""
     file = "-" if build.dockerfile_inline else build.file_argument
     words = [
         *build.options,
@@ -74,7 +75,7 @@ def _build_comment(name: str, build: Build) -> str:
 
 
 def escaped(value: Any) -> Any:
-    """As it has to be written to be read as it is."""
+    """Escape `$` in all strings, so that loading the output does not interpolate them again."""
     return _replaced(value, "$", "$$")
 
 

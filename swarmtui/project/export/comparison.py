@@ -24,7 +24,7 @@ _SENT_KEYS = (*SERVICE, "env_file", "restart", "tmpfs")
 def variable_conversions(
     unlike_docker: Sequence[tuple[str, Written]], root: Written, tables: Mapping[str, Any]
 ) -> Iterator[Conversion]:
-    """Leaves out the values that are not sent, or that a later file has replaced."""
+    """Yield a conversion for each value that Docker would interpolate differently, unless it is unused or replaced."""
     for key, value in unlike_docker:
         kind, name, rest = [*key.split(".", 2), "", ""][:3]
         final = root.place_of(key)
@@ -38,11 +38,11 @@ def variable_conversions(
 
 
 def with_dockers_merge(tables: dict[str, Any], root: Written, how: Translation) -> dict[str, Any]:
-    """Returns `tables` with lists in the order of Docker's merge, and adds a conversion for each other difference."""
+    """Return `tables` with lists in the order of Docker's merge, and record a conversion for each other difference."""
     documents = how.reader.documents
     if len(documents) < 2 or not all(map(_is_for_docker, documents)):
         return tables
-    problems = Problems()  # one file's part of a service need not be valid
+    problems = Problems()  # discarded: one file's part of a service need not be valid
     scratch = attrs.evolve(how, problems=problems, reader=ProjectReader(how.reader.environment, None, problems))
     services = dict(tables["services"])
     for name, ours in tables["services"].items():
@@ -55,7 +55,7 @@ def with_dockers_merge(tables: dict[str, Any], root: Written, how: Translation) 
                 services[name] = in_dockers_order(dockers, ours)
     for kind, shape in DECLARED.items():
         for name in tables.get(kind, ()):
-            if len(parts := _definitions(documents, kind, name)) > 1:  # Docker takes the last one as it is
+            if len(parts := _definitions(documents, kind, name)) > 1:  # Docker uses only the last definition
                 both = (supported(one, shape, "", scratch) for one in (parts[-1], root.table()[kind].table()[name]))
                 with suppress(InvalidClusterFile):
                     keys = changed_keys(*both)

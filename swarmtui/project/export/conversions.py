@@ -1,6 +1,6 @@
 """Lists where a deploy differs from `docker stack deploy` of the same files. Everywhere else the specs are equal.
 
-The manual's table is checked against `Reason`, and so is a comparison with the real Docker.
+Tests check `Reason` against the manual's table and against the real Docker.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class Reason(enum.StrEnum):
 
 @attrs.frozen
 class Conversion:
-    """One value that differs. `service` is empty for a top-level key. `docker` and `ours` are empty if they may be secret."""
+    """One value that differs. `service` is empty for a top-level key; `docker` and `ours` are empty if maybe secret."""
 
     service: str
     key: str

@@ -1,4 +1,4 @@
-"""Moves what mounts say about their volumes back to the top-level `volumes`, where Compose has it."""
+"""Moves volume settings from the mounts back to the top-level `volumes`, where Compose has them."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ DECLARED_KEYS = ("name", "driver", "driver_opts", "labels")
 
 
 def with_declared_volumes(services: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Returns the services and the top-level volumes. Mounts that disagree about a volume stay as they are."""
+    """Return the services and the top-level volumes. Mounts that disagree about a volume stay as they are."""
     found = defaultdict(list)
     for service in services.values():
         for mount in _mounts(service):

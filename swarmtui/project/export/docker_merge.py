@@ -1,7 +1,7 @@
-"""Merges translated services as `docker stack deploy -c A -c B` does, to find the values that Compose's rules change.
+"""Merges translated services as `docker stack deploy -c A -c B` does, to find values that Compose's rules change.
 
-Docker loads each file completely and then merges its own structures. So an env file of a later file overrides `environment`, and
-an empty, false or zero value usually overrides nothing.
+Docker loads each file completely and then merges its own structures. So an env file of a later file overrides
+`environment`, and an empty, false or zero value usually overrides nothing.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def merge_services(definitions: list[Table]) -> Table:
 
 
 def changed_keys(dockers: Table, ours: Table, path: str = "") -> Iterator[str]:
-    """Yields the path of each value that differs. The order of a list does not count, except in a command."""
+    """Yield the path of each value that differs. The order of a list matters only in a command."""
     dockers, ours = (dockers, ours) if path else (_in_one_notation(dockers), _in_one_notation(ours))
     for key in dict.fromkeys([*ours, *dockers]):
         one, other = dockers.get(key), ours.get(key)
@@ -53,7 +53,7 @@ def changed_keys(dockers: Table, ours: Table, path: str = "") -> Iterator[str]:
 
 
 def in_dockers_order(dockers: Table, ours: Table) -> Table:
-    """Docker replaces the tasks if one of these lists has another order."""
+    """Order our mounts and hosts as Docker does, because a different order would replace the tasks."""
     same = _in_one_notation(ours)
     keys = [key for key in ("volumes", "extra_hosts") if _have_same_items(key, dockers.get(key), same.get(key))]
     return ours | {key: dockers[key] for key in keys}

@@ -21,10 +21,10 @@ _TOKEN = re.compile(rf"[ \t\r\n]+|#[^\n]*|((?:{_WORD_PART})++)|(.)", re.DOTALL)
 
 
 class Unquoted(str):
-    """A number or date of a YAML file as it was written, such as `1.10`. Docker parses it, and prints it again for a text."""
+    """An unquoted YAML number or date as written, such as `1.10`. Docker parses it and reprints it as a string."""
 
     def number(self) -> int | float | None:
-        """None for a date, and for what is too large for a number."""
+        """Return the number that Docker parses, or None for a date or a number that is too large."""
         digits = self if self.startswith(".") else self.replace("_", "")
         for base, pattern in _INTEGERS.items():
             is_integer = len(digits) <= _INTEGER_LENGTH_MAX and re.fullmatch(rf"(?i)[-+]?(?:{pattern})", digits)
@@ -44,23 +44,24 @@ class Unquoted(str):
 
 
 def _float_text(number: float) -> str:
-    """Go's default format: the shortest digits, with an exponent for large and small numbers."""
+    """Format a float as Go does by default: the shortest digits, with an exponent for large and small numbers."""
     digits = Decimal(repr(number)).normalize()
     exponent = digits.adjusted()
     return f"{digits:f}" if exponent in _PLAIN_EXPONENTS else f"{digits.scaleb(-exponent):f}e{exponent:+03}"
 
 
 def _time_text(day: str, clock: str, fraction: str, zone: str) -> str:
-    """Go's default format. Raises ValueError for a day that does not exist."""
+    """Format a time as Go does by default. Raises ValueError for a day that does not exist."""
     time = datetime.fromisoformat(f"{day} {clock or '00:00:00'}")
     offset = "+0000 UTC" if zone in ("", "Z") else f"{zone} {zone}".replace(":", "")
     return f"{time}{fraction.rstrip('0').rstrip('.')} {offset}"
 
 
 def split_command(text: str) -> list[str]:
-    """Unlike in a shell, a backslash escapes any character between double quotes, and does not join lines.
+    """Split a command as Docker does. Raises ValueError.
 
-    Raises ValueError."""
+    Unlike in a shell, a backslash escapes any character between double quotes, and does not join lines.
+    """
     words = []
     for token in _TOKEN.finditer(text):
         if token[6]:
@@ -76,7 +77,10 @@ def _without_quotes(part: re.Match[str]) -> str:
 
 
 def fill_variables(text: str, shell: Mapping[str, str]) -> str:
-    """Unlike in Compose, variables do not nest, and `$NAME-text` has the default `text`. What Docker rejects stays as it is."""
+    """Interpolate variables as `docker stack deploy` does, leaving invalid syntax unchanged.
+
+    Unlike in Compose, variables do not nest, and `$NAME-text` has the default `text`.
+    """
 
     def value(found: re.Match[str]) -> str:
         body = found[1] or found[2]

@@ -1,7 +1,7 @@
-"""Tells Docker's templates from other text with braces.
+"""Distinguishes Docker's templates from other text with braces.
 
-Docker expands every variable as a Go template, and rejects a service if that fails. So braces that are meant for the program,
-or are part of a password, must be escaped.
+Docker expands every variable as a Go template, and rejects a service if that fails. So braces that are meant for the
+program, or are part of a password, must be escaped.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _FIELDS = [f".{field}." for field in TEMPLATE_FIELDS if field != "Task.Port"]
 
 
 def is_docker_template(text: str) -> bool:
-    """Whether all braces in `text` are actions with known names, in blocks that are closed. Docker checks the rest."""
+    """Whether all braces in `text` are template actions with known names and closed blocks. Docker checks the rest."""
     if "{{" in _ACTION.sub(" ", text):
         return False
     blocks: list[str] = []
@@ -47,7 +47,7 @@ def has_field(text: str) -> bool:
 
 
 def _is_known(word: str, is_nested: bool) -> bool:
-    """Within `with` and `range`, and after a variable, a field is relative to another one."""
+    """Whether a token is valid in a template. Inside `with` and `range`, or after a variable, fields are relative."""
     if word in (*_KEYWORDS, *_FUNCTIONS) or _OPERAND.fullmatch(word):
         return True
     variable, dot, path = word.partition(".")

@@ -1,7 +1,7 @@
 """Keeps the values that a running service got from swarmtui 0.6, which read some files differently from Docker.
 
-`PASSWORD: 010` was `010` and is now Docker's `8`, and the port `5432` was published under that number. Nothing in a spec says who
-deployed it, so the earlier reading is used wherever the service already has it.
+0.6 read `PASSWORD: 010` as `010` where Docker reads `8`, and published the port `5432` under that number. A spec does
+not record which version deployed it, so the earlier value is kept wherever the service already has it.
 """
 
 from __future__ import annotations
@@ -20,9 +20,10 @@ Spec = Mapping[str, Any]
 
 @attrs.frozen
 class EarlierReading:
-    """The value that 0.6 had at `path` of the stack file. None stands for a variable that it left out.
+    """The value that 0.6 gave to `path` in the stack file. None stands for a variable that it omitted.
 
-    The path of a bind mount ends with its target, and the value is its source."""
+    For a bind mount, the path ends with the target and the value is the source.
+    """
 
     path: Path
     value: Any = attrs.field(repr=False)
@@ -31,7 +32,10 @@ class EarlierReading:
 def keep_earlier_readings(
     tables: dict[str, Any], readings: tuple[EarlierReading, ...], deployed: Mapping[str, Spec]
 ) -> list[Conversion]:
-    """Changes `tables`, which have no escapes. `deployed` has the unredacted specs by the service's key in the file."""
+    """Put the earlier values that are still deployed into the unescaped `tables`, and return them as conversions.
+
+    `deployed` holds the unredacted specs, by the service's key in the file.
+    """
     for key in deployed.keys() & tables["services"].keys():
         _keep_order_of_mounts(tables["services"][key], deployed[key])
     kept = []
@@ -70,7 +74,7 @@ def _put(tables: dict[str, Any], reading: EarlierReading) -> None:
 
 
 def _keep_order_of_mounts(service: dict[str, Any], deployed: Spec) -> None:
-    """The order means nothing, but another one replaces the tasks. 0.6 did not sort the mounts of merged files."""
+    """Keep the deployed order of mounts, which 0.6 did not sort, because a new order would replace the tasks."""
     targets = [mount["Target"] for mount in deployed["TaskTemplate"]["ContainerSpec"].get("Mounts", ())]
     mounts = {mount_target(mount): mount for mount in service.get("volumes", ())}
     if mounts and sorted(mounts) == sorted(targets):
@@ -99,7 +103,7 @@ def published_number(port: Any) -> str:
 
 
 def _has_port(spec: Spec, port: Any) -> bool:
-    """Whether the container's number is published as itself, and Docker does not choose another one for it."""
+    """Whether the spec publishes the target port under its own number, and not also under one that Docker chooses."""
     protocol = (port.get("protocol") if isinstance(port, dict) else port.partition("/")[2]) or "tcp"
     first = published_number(port).partition("-")[0]
     ports = spec.get("EndpointSpec", {}).get("Ports", ())
@@ -112,7 +116,7 @@ def _has_port(spec: Spec, port: Any) -> bool:
 
 
 def _has_pair(value: Any, name: str, text: str) -> bool:
-    """Looks for a label or an option at any depth."""
+    """Whether a label or option with this name and value occurs at any depth."""
     if isinstance(value, dict):
         return value.get(name) == text or _has_pair(list(value.values()), name, text)
     return isinstance(value, list) and any(_has_pair(item, name, text) for item in value)

@@ -1,16 +1,16 @@
-"""Reads a mount of a stack file, which is a table or a text such as `data:/data:ro`."""
+"""Reads a mount of a stack file, which is a table or a string such as `data:/data:ro`."""
 
 from __future__ import annotations
 
 import re
 from typing import Any
 
-_PART = re.compile(r"(?:[A-Za-z]:\\)?[^:]*")  # a Windows drive has a colon of its own
+_PART = re.compile(r"(?:[A-Za-z]:\\)?[^:]*")  # the colon of a Windows drive is not a separator
 _PATH = re.compile(r"[./~]|\\\\|[A-Za-z]:\\")
 
 
 def mount_source(mount: Any) -> str:
-    """Empty for an anonymous volume."""
+    """Return the mount's source, which is empty for an anonymous volume."""
     if isinstance(mount, dict):
         return str(mount.get("source", ""))
     first = _first_part(str(mount))
@@ -33,14 +33,14 @@ def is_bind(mount: Any) -> bool:
 
 
 def volume_of(mount: Any) -> str:
-    """Returns its key in the top-level `volumes`, or an empty string."""
+    """Return the mount's key in the top-level `volumes`, or ""."""
     source = mount_source(mount)
     is_volume = mount.get("type") in ("volume", "cluster") if isinstance(mount, dict) else True
     return source if is_volume and not is_host_path(source) and not source.startswith("group:") else ""
 
 
 def is_host_path(source: str) -> bool:
-    """The nodes may run Windows."""
+    """Whether the source is a path, in Unix or Windows syntax, since a swarm's nodes may run either."""
     return bool(_PATH.match(source))
 
 

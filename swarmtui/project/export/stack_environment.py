@@ -20,7 +20,7 @@ _OWN_TEMPLATE = re.compile(r"\{\{-?\s*(\.Task\.Port|\.Volume|add)\b")
 
 
 def with_environment(name: str, service: Written, table: Table, how: Translation) -> Written:
-    """Adds the variables of its env files, which Docker would read by other rules."""
+    """Merge the service's env files into its `environment`, because Docker would parse them by other rules."""
     own = as_table(service.get("environment") or service.with_value({}), "environment")
     if own.value is not None and not isinstance(own.value, dict):
         table.refuse("environment", "must be a table, or a list of KEY=value")
@@ -31,7 +31,7 @@ def with_environment(name: str, service: Written, table: Table, how: Translation
             how.conversions.append(Conversion(name, f"environment.{key}", Reason.VARIABLES))
     for key, value in list(variables.items()):
         path = ("services", name, "environment", key)
-        if value is None and how.to_deploy:  # Docker removes the image's variable of that name
+        if value is None and how.to_deploy:  # a name without a value unsets the image's variable
             how.remember(path, key, None)
         elif value is None:
             del variables[key]
@@ -41,7 +41,7 @@ def with_environment(name: str, service: Written, table: Table, how: Translation
         elif isinstance(value, str) and not is_docker_template(value):
             how.notes.append(f"{name}: environment {key} is no template of Docker, so its braces are passed as text")
             variables[key] = as_plain_text(value)
-        elif isinstance(value, str) and not has_field(value):  # it may be a password
+        elif isinstance(value, str) and not has_field(value):  # the braces may be part of a password
             how.remember(path, value, as_template(value))
     return service.without("env_file").with_keys(environment=variables)
 
@@ -64,6 +64,6 @@ def _read_as_docker(table: Table, how: Translation) -> dict[str, str]:
     for item in paths if isinstance(paths, list) else [paths]:
         path = item.get("path") if isinstance(item, dict) else item
         if isinstance(path, str) and read_file is not None:
-            with suppress(OSError, ValueError):  # `read_env_files` has reported it
+            with suppress(OSError, ValueError):  # `read_env_files` has already reported the error
                 variables |= read_raw_env_file(read_file(path), how.shell.variables).variables
     return variables

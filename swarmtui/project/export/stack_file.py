@@ -1,6 +1,6 @@
 """Writes a project as one file for `docker stack deploy`: merged, interpolated and restricted to `stack_schema`.
 
-It is made from what the files say, not from the specs that run here: what means nothing here (networks, logging) does there.
+It is built from the files rather than from swarmtui's specs, because some keys have a meaning only in Docker Swarm.
 """
 
 from __future__ import annotations
@@ -41,10 +41,12 @@ _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*"
 
 @attrs.frozen
 class SwarmFile:
-    """`notes` name all that was left out or means something else there, each a sentence. In `tables`, `$` is escaped.
+    """A stack file, and what its translation found. In `tables`, `$` is escaped.
 
-    `left_out` are the services that are not in `tables`, and `built` those whose image the project builds.
-    `ignored_restrictions` are a service and one of its keys: see `wider_access`."""
+    `notes` describe everything that was omitted or has another meaning in Docker. `left_out` are the omitted services,
+    and `built` those whose image the project builds. `ignored_restrictions` are (service, key) pairs: see
+    `wider_access`.
+    """
 
     tables: Mapping[str, Any]
     notes: tuple[str, ...]
@@ -67,9 +69,10 @@ def swarm_file(
     to_deploy: bool = False,
     shell: Shell | None = None,
 ) -> SwarmFile:
-    """`name` is the project's where the files give none. Raises InvalidClusterFile.
+    """Translate a project into a stack file. `name` is the default project name. Raises InvalidClusterFile.
 
-    With `to_deploy`, the caller stores the secrets and configs in `sources`, checks the images, and reports on both."""
+    With `to_deploy`, the caller stores the secrets and configs in `sources`, checks the images, and reports on both.
+    """
     problems, shell = Problems(), shell or Shell(surroundings.environment, directory)
     surroundings = attrs.evolve(surroundings, read_file=surroundings.read_file and cache(surroundings.read_file))
     reader = ComparingReader(
@@ -148,7 +151,7 @@ def _version(services: Mapping[str, Any]) -> str:
 
 
 def _as_texts(value: Any, path: Path, how: Translation) -> Any:
-    """Replaces each `Unquoted` by the text that it stands for."""
+    """Replace each `Unquoted` value by a plain string."""
     if isinstance(value, dict):
         return {str(key): _as_texts(item, (*path, key), how) for key, item in value.items()}
     if isinstance(value, list):
@@ -159,7 +162,7 @@ def _as_texts(value: Any, path: Path, how: Translation) -> Any:
 
 
 def _unused(root: Written, tables: Mapping[str, Any]) -> Iterator[Conversion]:
-    """Docker stores every secret and config, also those of a build or of an inactive profile."""
+    """Yield a conversion for each unused secret and config, which Docker would store anyway."""
     for kind in ("secrets", "configs"):
         for name, one in _part(root, kind).items():
             if name not in tables.get(kind, ()) and not _is_external(one):
@@ -176,7 +179,7 @@ def _note_refused_name(name: str, how: Translation) -> None:
 
 
 def _as_container(service: Written, built_image: str) -> Written | None:
-    """None if it is only a process. One that `x-swarmtui` makes a process here is the container that it is without."""
+    """Return the service as a container, ignoring any process under `x-swarmtui`, or None if it has no image."""
     service = service.with_value({key.lower(): item for key, item in service.table().items()}).without("profiles")
     if is_cluster_file(service.source.name):
         return service.without("runtime") if service.plain().get("runtime") == Runtime.CONTAINER else None
@@ -186,7 +189,7 @@ def _as_container(service: Written, built_image: str) -> Written | None:
 
 
 def _used(kind: str, services: Mapping[str, Any], declared: Collection[str]) -> Iterator[str]:
-    """The names of the networks, volumes, secrets or configs that these services need."""
+    """Yield the names of the networks, volumes, secrets or configs that the services use."""
     if kind == "networks" and "default" in declared:
         yield "default"
     for service in services.values():
@@ -230,7 +233,7 @@ def _is_external(one: Written) -> bool:
 
 
 def as_yaml(tables: Mapping[str, Any]) -> str:
-    """Docker reads YAML 1.1, in which `no` and `22:22` are no texts: all but plain words are quoted."""
+    """Serialize the tables, quoting all but plain words: Docker's YAML 1.1 does not read `no` or `22:22` as strings."""
     from ruamel.yaml import YAML
     from ruamel.yaml.scalarstring import DoubleQuotedScalarString
 
@@ -242,7 +245,7 @@ def as_yaml(tables: Mapping[str, Any]) -> str:
         return DoubleQuotedScalarString(value) if isinstance(value, str) and not _PLAIN.fullmatch(value) else value
 
     yaml, text = YAML(), io.StringIO()
-    yaml.width = 2**20  # no line is folded
+    yaml.width = 2**20  # never fold lines
     yaml.indent(mapping=2, sequence=4, offset=2)
     yaml.dump(quoted(tables), text)
     return text.getvalue()

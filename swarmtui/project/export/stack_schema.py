@@ -1,6 +1,6 @@
 """Lists the keys and types that `docker stack deploy` accepts (Compose file version 3).
 
-A shape is a table of shapes ("*": under any name), a list of one shape, or a function that reads a plain value.
+A shape is a dict of shapes ("*" matches any key), a list of one shape, or a function that reads a plain value.
 """
 
 from __future__ import annotations
@@ -21,16 +21,16 @@ Shape = dict[str, Any] | list[Any] | Callable[[Any], Any]
 
 VERSION = "3.9"  # docker 20.10
 LATER_VERSIONS = {"oom_score_adj": "3.13", "driver_opts": "3.13", "start_interval": "3.12"}
-"""By the key of a service, its health check or one of its networks that needs the version. The newest is first."""
+"""The file version required by a key of a service, its health check or its networks. The newest comes first."""
 
 TEXT_TABLES = ("environment", "labels", "sysctls", "options", "driver_opts")
-"""Tables in which Docker turns a number into text."""
+"""Tables in which Docker converts numbers to strings."""
 
 MEANT_WHEN_EMPTY = (
     *("healthcheck", "logging", "bind", "tmpfs", "driver_opts", "dns", "dns_search"),
     *("update_config", "rollback_config", "restart_policy", "limits", "reservations"),
 )
-"""Keys that give another spec when they are empty than when they are missing."""
+"""Keys for which an empty value gives a different spec than a missing one."""
 
 
 def _number(value: Any) -> Any:
@@ -63,7 +63,7 @@ def words(value: Any) -> list[str]:
 
 
 def texts(value: Any) -> Any:
-    """One text, a list of them, or a table of them, as it was written."""
+    """Read a string, or a list or table of strings, keeping its form."""
     if isinstance(value, dict):
         return {key: item or "" for key, item in _variables(value).items()}
     return [text(item) for item in value] if isinstance(value, list) else text(value)
@@ -74,7 +74,7 @@ def _variables(table: Any) -> Any:
 
 
 def _entry(value: Any) -> str:
-    """Docker also rewrites a plain integer, if it does not fit into 64 bits."""
+    """Read a table value. Integers are marked too, because Docker rewrites one that does not fit into 64 bits."""
     is_number = isinstance(value, Unquoted) or type(value) is int
     return Unquoted(value) if is_number else text(value)
 
@@ -88,7 +88,7 @@ def choice(choices: Any) -> Callable[[Any], str]:
 
 
 def _hosts(value: Any) -> Any:
-    """Compose also takes `name=address`."""
+    """Read `extra_hosts`, converting Compose's `name=address` to `name:address`."""
     return [text(item).replace("=", ":", 1) for item in value] if isinstance(value, list) else texts(value)
 
 
@@ -166,7 +166,7 @@ SERVICE: dict[str, Any] = {
     "deploy": _DEPLOY,
 }
 SHORT_FORMS = ("ports", "volumes", "secrets", "configs")
-"""Lists of tables, in the place of each of which a text may stand."""
+"""Lists whose items may be strings instead of tables."""
 
 _NAMED = {"name": text, "external": _external, "labels": texts}
 _DRIVEN = {**_NAMED, "driver": text, "driver_opts": texts}
@@ -181,4 +181,4 @@ DECLARED: dict[str, dict[str, Any]] = {
     "secrets": {**_DRIVEN, "file": text, "template_driver": text},
     "configs": {**_NAMED, "file": text, "template_driver": text},
 }
-"""What services name, and the top of the file declares."""
+"""The top-level definitions that services refer to by name."""

@@ -30,13 +30,13 @@ _RESOURCES = {
     "cpus": ("limits", "cpus"),
     "pids_limit": ("limits", "pids"),
 }
-_KEYS = (*SERVICE_KEYS, "cgroupns_mode")  # only Docker's stack files have that one
+_KEYS = (*SERVICE_KEYS, "cgroupns_mode")  # `cgroupns_mode` exists only in Docker's stack files
 _OWN_CHECKS = ("http", "tcp", "output")
 _COMMAND_ADVICE = "Docker drops comments and backslashes from a command; write it as a list to keep them"
 
 
 def swarm_service(name: str, service: Written, how: Translation) -> Written:
-    """Keys that are merely unknown to the swarm are still in it. Raises InvalidClusterFile."""
+    """Translate a service. Unsupported keys remain, for `supported` to remove. Raises InvalidClusterFile."""
     key, said = f"services.{name}", list[str]()
     service = with_variables(service, key, how.reader, has_port=False)
     table = Table(service.plain(), key, _KEYS, how.problems, NOT_HERE, MEANINGLESS)
@@ -70,7 +70,7 @@ def _with_commands(name: str, service: Written, how: Translation) -> Written:
         if command and isinstance(command.value, str) and is_yaml(command.source.name):
             with suppress(ValueError):  # reported when the result is checked against Docker's schema
                 dockers = as_written = split_command(command.value)
-                with suppress(ValueError):  # a comment may hold a single quote
+                with suppress(ValueError):  # a comment may contain an unmatched quote
                     as_written = list(split_words(command.value))
                 words = how.choose(("services", name, key), dockers, as_written, _COMMAND_ADVICE)
                 service = service.with_keys(**{key: words})
@@ -78,7 +78,7 @@ def _with_commands(name: str, service: Written, how: Translation) -> Written:
 
 
 def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[str]) -> Written:
-    """Compose's short keys where the swarm looks for them, which stands above them."""
+    """Move short keys such as `scale` and `mem_limit` under `deploy`, whose own values take precedence."""
     deploy = service.get("deploy") or service.with_value({})
     short: dict[str, Any] = {"replicas": table.raw("scale", None)}
     for key, (part, amount) in _RESOURCES.items():
@@ -95,7 +95,7 @@ def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[st
     has_schedule = service.get("schedule") or (service.get(OWN_KEY) or service).get("schedule")
     if (is_awaited or has_schedule) and (restart.get("condition") or restart.with_value("any")).value == "any":
         deploy = deploy.with_keys(restart_policy=restart.with_keys(condition="on-failure"))
-    if has_schedule:  # not a job: one that was deployed with 0 tasks runs none when it is scaled
+    if has_schedule:  # in job mode, a service deployed with 0 replicas would run no task when scaled
         said.append("Docker has no schedules: the job is exported with 0 replicas; scale it to 1 to run it once")
         deploy = deploy.with_keys(mode="replicated", replicas=0)
     if (mode := deploy.get("mode")) and str(mode.value).endswith("-job") and deploy.get("update_config"):
@@ -124,7 +124,7 @@ def _mount(name: str, item: Written, how: Translation) -> Written:
 
 
 def _tmpfs(item: Written) -> Written:
-    """Docker ignores the key `tmpfs`, but obeys a mount of that type."""
+    """Convert a `tmpfs` entry to a mount of that type, because Docker ignores the `tmpfs` key."""
     target, _, text = str(item.value).partition(":")
     options = dict(option.partition("=")[::2] for option in text.split(",") if option)
     read_only = True if options.pop("ro", None) is not None else None
@@ -132,7 +132,7 @@ def _tmpfs(item: Written) -> Written:
 
 
 def _with_ports(name: str, service: Written, how: Translation) -> Written:
-    """The swarm publishes on every address of every node, so a port that was meant for one address is left out."""
+    """Translate the ports, omitting those bound to one address, because Docker Swarm publishes on all addresses."""
     ports: list[Written] = []
     for item in items_of(service.get("ports")):
         address, port, numbered = _port(item)
@@ -148,7 +148,7 @@ def _with_ports(name: str, service: Written, how: Translation) -> Written:
 
 
 def _port(item: Written) -> tuple[str, Written, Any]:
-    """Returns its address, the port without that, and the port with the container's number where it has no published one."""
+    """Return a port's address, the port without it, and the port with `published` defaulting to the target."""
     if isinstance(item.value, dict):
         port = item.without("host_ip")
         numbered = port.with_keys(published=item.get("published") or item.get("target"))

@@ -13,7 +13,7 @@ from swarmtui.project.normalize.containers import items_of
 
 
 def supported(one: Written, shape: Shape, key: str, how: Translation) -> Any:
-    """What fits the shape; the rest is named in one note."""
+    """Return the part of a value that fits `shape`, and list the omitted keys in one note."""
     left_out: list[str] = []
     value = _fitted(one, shape, key, left_out)
     if left_out:
@@ -23,7 +23,7 @@ def supported(one: Written, shape: Shape, key: str, how: Translation) -> Any:
 
 
 def _fitted(one: Written, shape: Shape, key: str, left_out: list[str]) -> Any:
-    """Raises InvalidClusterFile for a value of the wrong kind."""
+    """Fit a value to `shape`, adding omitted keys to `left_out`. Raises InvalidClusterFile for a wrong type."""
     if isinstance(shape, list):
         takes_text = key.endswith(SHORT_FORMS)
         return [

@@ -1,4 +1,4 @@
-"""Holds what the translation of one project needs, and gathers what it finds."""
+"""Holds the inputs and findings of one project's translation into a stack file."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from swarmtui.project.loader import ProjectReader, is_yaml
 
 @attrs.frozen
 class Shell:
-    """What `docker stack deploy` would see: no variables of `.env`, and the project's directory with its symbolic links."""
+    """The environment of `docker stack deploy`: no variables from `.env`, and symlinks in `directory` unresolved."""
 
     variables: Mapping[str, str] = attrs.field(repr=False)
     directory: str
@@ -29,7 +29,7 @@ class Shell:
 
 @attrs.define
 class ComparingReader(ProjectReader):
-    """`unlike_docker` has the values that Docker would fill with other variables, each with its key."""
+    """A reader that collects, in `unlike_docker`, each key and value that Docker would interpolate differently."""
 
     shell: Mapping[str, str] = attrs.field(factory=dict, kw_only=True, repr=False)
     unlike_docker: list[tuple[str, Written]] = attrs.field(factory=list, init=False)
@@ -37,7 +37,7 @@ class ComparingReader(ProjectReader):
     def filled_text(self, one: Written, key: str, environment: Mapping[str, str]) -> Written:
         filled = super().filled_text(one, key, environment)
         if filled is not one and "$" in one.value and is_yaml(one.source.name):
-            is_octal_mode = key.endswith(".mode") and filled.value.startswith("0")  # Docker reads it as decimal
+            is_octal_mode = key.endswith(".mode") and filled.value.startswith("0")  # Docker would read it as decimal
             if is_octal_mode or filled.value != fill_variables(one.value, self.shell):
                 is_entry = key.endswith(".environment")
                 self.unlike_docker.append((f"{key}.{one.value.partition('=')[0]}" if is_entry else key, one))
@@ -46,8 +46,11 @@ class ComparingReader(ProjectReader):
 
 @attrs.frozen
 class Translation:
-    """`directory` is the project's. `awaited` names the services that others wait for to complete, and `secret_variables` the
-    variables that hold a secret. The other lists become those of `SwarmFile`."""
+    """The state of one translation. Its lists become the fields of `SwarmFile`.
+
+    `directory` is the project's. `awaited` names the services whose completion others wait for, and `secret_variables`
+    the variables that hold a secret.
+    """
 
     reader: ProjectReader
     problems: Problems
@@ -64,12 +67,12 @@ class Translation:
     ignored_restrictions: list[tuple[str, str]] = attrs.field(factory=list, init=False)
 
     def path(self, text: str, place: Written) -> str:
-        """A file of this machine. It is absolute, so that the printed file may be saved anywhere. Raises InvalidClusterFile."""
+        """Return a local file's absolute path, so that the output can be saved anywhere. Raises InvalidClusterFile."""
         text = os.path.expanduser(_without_nul(text, place))
         return os.path.normpath(os.path.join(self.directory, place.source.directory, text))
 
     def bind_source(self, text: str, place: Written) -> str:
-        """As in Docker, only a relative path is normalized."""
+        """Return the absolute source of a bind mount. As in Docker, only a relative path is normalized."""
         text = os.path.expanduser(_without_nul(text, place))
         if is_host_path(text) and not text.startswith((".", "~")):
             return text
@@ -80,7 +83,10 @@ class Translation:
             self.earlier.append(EarlierReading(path, earlier))
 
     def choose(self, path: Path, dockers: Any, as_written: Any, advice: str) -> Any:
-        """Returns Docker's reading for a deploy, which can keep the other one for a running service. An export cannot."""
+        """Choose between Docker's reading of a value and the value as written.
+
+        An export keeps it as written. A deploy uses Docker's, and records the other for services that already have it.
+        """
         if not self.to_deploy or dockers == as_written:
             return as_written
         self.remember(path, dockers, as_written)

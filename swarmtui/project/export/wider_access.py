@@ -1,4 +1,4 @@
-"""Finds the keys that restrict a container, and that Docker Swarm cannot apply. Leaving one out would widen access."""
+"""Finds container restrictions that Docker Swarm cannot apply, so that dropping them would widen access."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarmtui.project.export.conversions import Reason
 from swarmtui.project.normalize.containers import items_of
 
 Rules = Mapping[str, Callable[[Any], bool]]
-"""By key, whether its value restricts anything."""
+"""Maps a key to a test of whether its value restricts anything."""
 
 UNSUPPORTED = f"is not supported by Docker Swarm, and {Reason.WIDER_ACCESS}"
 
@@ -40,7 +40,7 @@ _OF_BRIDGE: Rules = {
 
 
 def ignored_restrictions(service: Written) -> list[str]:
-    """Returns the restrictions that a service may already run without, because earlier deploys have ignored them."""
+    """Return the restrictions that a service may already run without, because earlier deploys ignored them."""
     keys = (key for key, _ in _restrictions(service, _IGNORED))
     return list(dict.fromkeys("the mode of a tmpfs" if key in ("tmpfs", "volumes") else key for key in keys))
 

@@ -8,7 +8,7 @@ from swarmtui.parsing.merging import as_table
 
 
 def with_compose_rules(service: Written) -> Written:
-    """A service opts out by setting the label to "false"."""
+    """Add the label that enables Compose's rules. A service opts out by setting it to "false"."""
     labels = as_table(service.get("labels") or service.with_value({}), "labels")
     if not service.get("image") or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
         return service

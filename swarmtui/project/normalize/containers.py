@@ -14,8 +14,7 @@ from swarmtui.project.compose.volumes import VOLUME_KEYS, is_path
 
 
 def project_mounts(service: Written, root: Written) -> Written | None:
-    """Its `volumes`. Paths are seen from the project's directory; a mount of a named volume gets what the top-level
-    `volumes` says of it."""
+    """Return a service's `volumes`, with paths relative to the project and top-level volume settings inlined."""
     top = (root.get("volumes") or root.with_value({})).table()
     mounts = [_volume(item, top) for item in items_of(service.get("volumes"))]
     return service.with_value(mounts) if mounts else None
@@ -52,7 +51,7 @@ def _volume(item: Written, top: dict[str, Written]) -> Written:
 
 
 def _declared(volume: Written | None) -> dict[str, Written]:
-    """Returns the keys of a top-level volume, with a bound directory as the project's directory sees it."""
+    """Return the settings of a top-level volume, with a bound directory made relative to the project."""
     if volume is None:
         return {}
     keys = {key: item for key, item in volume.table().items() if key in (*VOLUME_KEYS, "labels")}
@@ -68,13 +67,13 @@ def _declared(volume: Written | None) -> dict[str, Written]:
 
 
 def ignored_by_process(service: Written, root: Written) -> set[str]:
-    """Returns the keys of its named volumes that only a container engine can obey."""
+    """Return the settings of a service's named volumes that only a container engine can apply."""
     mounts = items_of(project_mounts(service, root))
     return {key for mount in mounts for key in ("external", "driver_opts") if mount.get(key)}
 
 
 def _from_project(path: str, item: Written) -> str:
-    """In the short syntax, a relative path needs its `./` to differ from a volume's name."""
+    """Make a path relative to the project, with a leading `./` to distinguish it from a volume name."""
     if not item.source.directory:
         return path
     moved = item.source.path(path)
@@ -82,19 +81,19 @@ def _from_project(path: str, item: Written) -> str:
 
 
 def with_other_names(service: Written) -> Written:
-    """Other containers may call it by its `container_name` and its `hostname`."""
+    """Turn `container_name` and `hostname` into labels that make them network aliases."""
     none, hostname = service.with_value({}), service.get("hostname")
     said = [service.get("container_name"), hostname]
     names = [str(item.value) for some in said for item in items_of(some)]
     labels = as_table(service.get("labels") or none, "labels")
-    if not names or not isinstance(labels.value, dict | None):  # which is refused when it is read
+    if not names or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
         return service
     added = {ALIASES_LABEL: " ".join(dict.fromkeys(names)), HOSTNAME_LABEL: hostname}
     return service.without("container_name", "hostname").with_keys(labels=labels.with_keys(**added))
 
 
 def project_networks(service: Written) -> Written | None:
-    """Its `networks`, with an empty table for a name without a value, which would otherwise be dropped."""
+    """Return a service's `networks`, with an empty table for each bare name, which would otherwise be dropped."""
     networks = service.get("networks")
     if networks is None or not networks.table():
         return networks

@@ -1,4 +1,4 @@
-"""Preserves values of a Compose service that `cluster.toml` would read differently: `{{ }}` and labels without a value."""
+"""Preserves Compose values that `cluster.toml` would read differently: `{{ }}` and labels without a value."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarmtui.parsing.located import Written
 
 
 def with_literals(service: Written, *, is_container: bool) -> Written:
-    """Expects variables to be interpolated already, because their values may contain braces too."""
+    """Escape literal braces and fill empty labels. Call this after interpolation, which may add braces."""
     split = read_words if is_container else read_argv
     for path, rewrite in (
         ("command", lambda command: _escape_command(command, split)),
@@ -43,7 +43,7 @@ def _escape(item: Written) -> Written:
 
 
 def _escape_command(command: Written, split: Callable[[str], tuple[str, ...]]) -> Written:
-    """Splits a string first, because splitting would remove the escape's quotes."""
+    """Escape a command. A string is split first, because splitting later would remove the escape's quotes."""
     if not isinstance(command.value, str):
         return _escape(command)
     with suppress(ValueError):  # reported when the command is parsed
@@ -60,7 +60,7 @@ def _escape_environment(environment: Written) -> Written:
 
 
 def _with_inherited_braces(entry: Written) -> Written:
-    """Expands a bare `NAME` whose value in the shell needs escaping."""
+    """Expand a bare `NAME` whose value in the shell needs escaping."""
     value = entry.source.environment.get(str(entry.value), "")
     return entry if escape_unknown(value) == value else entry.with_value(f"{entry.value}={value}")
 

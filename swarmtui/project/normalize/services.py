@@ -1,7 +1,7 @@
 """Rewrites a project's merged services into `cluster.toml` form.
 
-Which of them are wanted (`profiles`), which cannot run yet (containers), and what a Compose file means where cluster.toml means
-something else: nothing is restarted unless it says so, and `8000` is the port that the program itself listens on.
+It selects the services by profile, collects the images to build, and makes Compose's differing defaults explicit: a
+service is not restarted by default, and the port `8000` is the one on which the program itself listens.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ _COMMANDS = ("command", "entrypoint")
 
 @attrs.frozen
 class ProjectServices:
-    """`table` holds those that run; `inactive` belong to a profile that is not wanted; `builds` are images to be made first."""
+    """The active services (`table`), the names of those in `inactive` profiles, and the images to build first."""
 
     table: Written | None = None
     inactive: tuple[str, ...] = ()
     builds: Mapping[str, Build] = {}
-    profiles: frozenset[str] = frozenset()  # all that services have
+    profiles: frozenset[str] = frozenset()  # every profile that a service names
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -53,8 +53,10 @@ def project_services(
     reader: ProjectReader,
     is_stack: bool,
 ) -> ProjectServices:
-    """`profiles` are the active ones; services that are `named` bring theirs. `project` names images that have no name.
-    The services of a stack are restarted unless they say otherwise, as in Docker."""
+    """Normalize the services of the active `profiles`, and of the profiles of the `named` services.
+
+    `project` is used to name built images. As in Docker, the services of a stack restart by default.
+    """
     services = root.get("services")
     if services is None or not isinstance(services.value, dict):
         return ProjectServices(services)
@@ -64,7 +66,7 @@ def project_services(
     builds: dict[str, Build] = {}
     for name, service in services.table().items():
         if not isinstance(service.value, dict):
-            table[name] = service if service.value is not None else service.with_value({})  # refused when it is read
+            table[name] = service if service.value is not None else service.with_value({})  # validated later
             continue
         if not is_active(service, profiles):
             inactive.append(name)
@@ -91,7 +93,7 @@ def project_services(
 
 
 def with_source_paths(root: Written) -> Written:
-    """The files of its secrets and configs as the project's directory sees them."""
+    """Make the file paths of secrets and configs relative to the project's directory."""
     for key in ("secrets", "configs"):
         if (sources := root.get(key)) and sources.table():
             moved = {
@@ -123,7 +125,7 @@ def is_active(service: Written, profiles: Collection[str]) -> bool:
 
 
 def _profiles_of(service: Written | None) -> list[str]:
-    """None: it always starts."""
+    """Return a service's profiles. A service without any is always active."""
     own = service.get("profiles") if service is not None else None
     if own is None or own.value is None:
         return []
@@ -131,7 +133,7 @@ def _profiles_of(service: Written | None) -> list[str]:
 
 
 def _as_process(service: Written) -> Written:
-    """With what `x-swarmtui` says of it. A command there is the process; what made a container of it is left out."""
+    """Merge a service's `x-swarmtui` table into it. A command there replaces the container with a process."""
     own = service.get(OWN_KEY)
     if own is None or not own.table():
         return service
@@ -143,13 +145,13 @@ def _as_process(service: Written) -> Written:
 
 
 def _with_runtime(service: Written) -> Written:
-    """What has an image is a container. Compose's own `runtime` is a program of the engine's."""
+    """Mark a service with an image as a container, and rename Compose's own `runtime` key to `oci_runtime`."""
     service = service.without("runtime").with_keys(oci_runtime=service.get("runtime"))
     return with_other_names(service).with_keys(runtime=Runtime.CONTAINER.value) if service.get("image") else service
 
 
 def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader: ProjectReader) -> Written:
-    """`root` is the project, whose own volumes the service names."""
+    """Rewrite one service of the project `root` into `cluster.toml` form."""
     changed: dict[str, Any] = {}
     runtime = service.get("runtime")
     is_container = runtime is not None and runtime.value == Runtime.CONTAINER
@@ -188,7 +190,7 @@ def _has_auto_port(service: Written) -> bool:
 
 
 def with_variables(service: Written, key: str, reader: ProjectReader, *, has_port: bool) -> Written:
-    """With the variables of its commands filled in, and its env files as the project's directory sees them."""
+    """Interpolate the service's commands, and make its env and label files relative to the project's directory."""
     changed: dict[str, Any] = {}
     for name in _COMMANDS:
         if command := service.get(name):
@@ -204,7 +206,7 @@ def with_variables(service: Written, key: str, reader: ProjectReader, *, has_por
 
 
 def _command(command: Written, key: str, has_port: bool, reader: ProjectReader) -> Written:
-    """`$PORT` is the task's own port where the service has one."""
+    """Interpolate a command. If the service has a port, `$PORT` becomes the task's own port."""
     environment = command.source.environment
     if has_port:
         environment = {**environment, "PORT": TASK_PORT}
@@ -214,7 +216,7 @@ def _command(command: Written, key: str, has_port: bool, reader: ProjectReader) 
 
 
 def _environment(environment: Written, shell: Mapping[str, str], *, has_file: bool) -> Written:
-    """A name without a value takes it from the variables of its file. An included file has more of them than `shell`."""
+    """Fill in bare names from the variables of their source file, which for an included file go beyond `shell`."""
     if isinstance(environment.value, list):
         return environment.with_value([_with_included_value(entry, shell) for entry in environment.value])
     if not isinstance(environment.value, dict):
@@ -225,7 +227,7 @@ def _environment(environment: Written, shell: Mapping[str, str], *, has_file: bo
     }
     if has_file and any(item.value is None for item in table.values()):
         with suppress(ValueError):  # reported when the table is read
-            # The name hides the env file's variable, and only a list keeps a name without a value.
+            # A bare name hides the env file's variable, and only the list form preserves a bare name.
             return environment.with_value([_as_entry(name, item) for name, item in table.items()])
     return environment.with_value(table)
 
@@ -240,7 +242,7 @@ def _as_entry(name: str, item: Written) -> Written:
 
 
 def _from_project(path: Written) -> Written:
-    """A path as the project's directory sees it, also the `path` of an env file or a watch rule."""
+    """Make a path, or the `path` key of an env file or watch rule, relative to the project's directory."""
     if isinstance(path.value, dict) and (own := path.get("path")):
         return path.with_keys(path=_from_project(own))
     return path.with_value(path.source.path(path.value)) if isinstance(path.value, str) else path
