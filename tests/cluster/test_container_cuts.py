@@ -18,6 +18,8 @@ from tests.ports import free_port
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
 
 ANSWERED, FAILED, SILENT = 0, 1, 143  # the exit codes of a request; `timeout` ends one that gets no answer
+# A node that is marked down has its tasks replaced, which would take containers away from the next test.
+CLUSTER = {"managers": 1, "workers": 1, "node_timeout": "10m"}
 PREFIX = f"fd5a:{os.getpid() % 9999}:"
 
 
@@ -44,7 +46,7 @@ class Shop:
         networks = {"back": {"enable_ipv6": True, "ipam": {"config": [{"subnet": f"{PREFIX}:/64"}]}}}
         self.cluster.environment["DOCKER_HOST"] = self.engine.address
         (self.cluster.directory / "word").write_text("hello")
-        compose(self.cluster, services, networks=networks, **{"x-swarmtui": {"managers": 1, "workers": 1}})
+        compose(self.cluster, services, networks=networks, **{"x-swarmtui": CLUSTER})
         self.run("up", "-d")
 
     def container(self, service: str) -> str:
