@@ -85,6 +85,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=2.0, help="measured, of each run")
     parser.add_argument("--warm-up", type=float, default=0.4, help="seconds before them that count for nothing")
     parser.add_argument("--only", choices=[one.name for one in CONTENDERS], action="append")
+    parser.add_argument("--beside", type=Path, action="append", default=[], metavar="CHECKOUT", help="another version")
     parser.add_argument("--no-reads", action="store_true")
     parser.add_argument("--cell", type=cell, action="append", help="only writes, IN_FLIGHT or IN_FLIGHTxCONNECTIONS")
     parser.add_argument("--directory", type=Path, help="on the disk to measure (default: the temporary directory)")
@@ -98,11 +99,10 @@ def main() -> int:
         load = "/".join(f"{load:.1f}" for load in os.getloadavg())
         print(f"{now}, {os.cpu_count()} cores, {platform.machine()}, Linux {platform.release()}, load before {load}")
         print(f"three members each, {options.rounds} rounds of {options.seconds:g} s, medians; values of 256 bytes")
-        contenders: list[Contender] = []
-        for make in CONTENDERS:
-            contender: Contender = make()
-            if options.only and contender.name not in options.only:
-                continue
+        contenders: list[Contender] = [make() for make in CONTENDERS]
+        contenders = [one for one in contenders if not options.only or one.name in options.only]
+        contenders += [Ours(checkout.name, checkout.resolve()) for checkout in options.beside]
+        for contender in contenders:
             stack.callback(contender.end)
             (directory / contender.name).mkdir()
             try:
@@ -110,7 +110,6 @@ def main() -> int:
             except Missing as error:
                 print(error, file=sys.stderr)
                 return 1
-            contenders.append(contender)
             print(f"- {contender.describe()}", flush=True)
         print("\n".join(lines(cells(measure(contenders, options)))))
     return 0

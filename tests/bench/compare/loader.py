@@ -72,10 +72,10 @@ def client_name(number: int) -> str:
 class Loader:
     """The process that makes the load. Raises RuntimeError when it ends unasked."""
 
-    def __init__(self, command: Sequence[str], environment: Mapping[str, str] | None = None) -> None:
+    def __init__(self, command: Sequence[str], environment: Mapping[str, str] | None = None, root: Path = ROOT) -> None:
         self._command = command
         self._process = subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT, env=environment
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=root, env=environment
         )
         self.pid = self._process.pid
         self._read()  # it says when it is ready

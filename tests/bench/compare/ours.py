@@ -22,16 +22,18 @@ CLIENTS_MAX = 2
 
 
 class Ours:
-    name = "swarmtui"
+    """`root` is the checkout whose nodes, client and load generator run."""
 
-    def __init__(self) -> None:
+    def __init__(self, name: str = "swarmtui", root: Path = ROOT) -> None:
+        self.name = name
+        self._root = root
         self._directory: Path | None = None
         self._loaders: list[Loader] = []
         self._pids: dict[str, int] = {}
 
     def describe(self) -> str:
         return (
-            f"swarmtui {swarmtui.__version__} on Python {platform.python_version()}, defaults: fdatasync on a quorum "
+            f"{self.name} on Python {platform.python_version()}, defaults: fdatasync on a quorum "
             "before every acknowledgement; TLS; all checks on; load by swarmtui.client in one process, or two where it says so"
         )
 
@@ -40,7 +42,7 @@ class Ours:
         (directory / "cluster.toml").write_text(FILE)
         self._command("up", "-d")
         load = [sys.executable, "-m", "tests.bench.compare.ours_load", str(directory)]
-        self._loaders = [Loader(load) for _ in range(CLIENTS_MAX)]
+        self._loaders = [Loader(load, root=self._root) for _ in range(CLIENTS_MAX)]
         self._pids = trio.run(self._look)
 
     async def _look(self) -> dict[str, int]:
@@ -55,7 +57,7 @@ class Ours:
 
     def _command(self, *words: str) -> None:
         command = (sys.executable, "-m", "swarmtui", *words)
-        environment = {**os.environ, "PYTHONPATH": str(ROOT)}
+        environment = {**os.environ, "PYTHONPATH": str(self._root)}
         subprocess.run(command, cwd=self._directory, env=environment, check=True, capture_output=True)
 
     def pids(self) -> Mapping[str, int]:
