@@ -25,7 +25,7 @@ from swarmtui.commands.framework.command import (
     Needs,
     Place,
 )
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import (
     ListLab,
     MakeDockerRecording,
@@ -49,6 +49,7 @@ from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
 from swarmtui.interpreter.grammar import Parsed
 from swarmtui.interpreter.help_text import group_help
 from swarmtui.interpreter.terminal import Terminal, shell_terminal
+from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import leading_error
 
 if TYPE_CHECKING:
@@ -245,11 +246,10 @@ def _open_lesson(context: Context, order: OpenLesson, terminal: Terminal, share:
 
 def _fail(error: BaseException, terminal: Terminal) -> int:
     """Print an expected error and return its exit code. Any other error is raised again."""
-    code = exit_code_of(error)
-    if code is None:
+    if not isinstance(error, ExpectedError):
         raise error from None
     terminal.fail(str(error))
-    return code
+    return error.exit_code
 
 
 def _report_unexpected(error: Exception, terminal: Terminal) -> int:

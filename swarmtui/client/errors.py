@@ -5,10 +5,12 @@
 
 from __future__ import annotations
 
+from swarmtui.util.errors import ExpectedError
+
 REFUSED, UNKNOWN, TRY_LATER = 1, 3, 4
 
 
-class ClientError(Exception):
+class ClientError(ExpectedError):
     """Base class of all client errors."""
 
     exit_code = REFUSED

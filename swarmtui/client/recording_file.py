@@ -17,6 +17,7 @@ import attrs
 from swarmtui.objects.codec import MalformedObject
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.timed_lines import decode_line, encode_line
+from swarmtui.util.errors import ExpectedError
 from swarmtui.version import __version__
 
 RECORDING_FORMAT = 1  # increase only if older readers would misread a file; they skip unknown lines and fields
@@ -25,10 +26,8 @@ READ_BYTES = 4096  # at a time, which decompress to at most 4 MB
 LINE_BYTES_MAX = 32 * 1024 * 1024
 
 
-class RecordingError(Exception):
+class RecordingError(ExpectedError):
     """A recording cannot be written or read."""
-
-    exit_code = 1
 
 
 @attrs.frozen

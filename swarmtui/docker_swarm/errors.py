@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from swarmtui.util.errors import ExpectedError
 
-class SwarmError(Exception):
+
+class SwarmError(ExpectedError):
     """The base of all errors here."""
-
-    exit_code = 1
 
 
 class Unreachable(SwarmError):

@@ -15,7 +15,7 @@ import trio
 
 from swarmtui.client import Cluster, NoCluster
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Place
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Item, Output, Progress, Recorder
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.machine.machine import ThisMachine
@@ -27,6 +27,7 @@ from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.execution import internal_error_text, run_connected, with_global_options, working_directory
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
 from swarmtui.interpreter.terminal import Terminal
+from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import leading_error
 
 if TYPE_CHECKING:
@@ -142,9 +143,8 @@ async def _capture(
             await run(command, parsed.arguments, terminal)
         except Exception as group:
             reason = leading_error(group)
-            known = exit_code_of(reason)
-            code = 1 if known is None else known
-            terminal.fail(str(reason) if known is not None else internal_error_text(reason))
+            code = reason.exit_code if isinstance(reason, ExpectedError) else 1
+            terminal.fail(str(reason) if isinstance(reason, ExpectedError) else internal_error_text(reason))
     if limit.cancelled_caught:
         return Answer(
             3,

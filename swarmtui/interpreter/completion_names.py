@@ -72,13 +72,13 @@ def _default_seems_to_run() -> bool:
 def _asked(cluster: str, kind: str, begun: str) -> list[Answer]:
     import trio
 
-    from swarmtui.commands.framework.errors import exit_code_of
+    from swarmtui.util.errors import ExpectedError
     from swarmtui.util.exception_groups import leading_error
 
     try:
         return trio.run(_ask, cluster, kind, begun)
     except Exception as group:
-        if exit_code_of(leading_error(group)) is None:
+        if not isinstance(leading_error(group), ExpectedError):
             raise
         return []
 

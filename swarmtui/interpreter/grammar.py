@@ -22,6 +22,7 @@ from swarmtui.interpreter.formats import Format, InvalidFormat, parse_format
 from swarmtui.interpreter.global_options import BY_FLAG, DOCKER_OPTIONS, PROJECT_OPTIONS, split_global_options
 from swarmtui.interpreter.help_text import PROGRAM, command_help, group_help, usage
 from swarmtui.parsing.suggestions import did_you_mean
+from swarmtui.util.errors import ExpectedError
 from swarmtui.version import __version__
 
 if TYPE_CHECKING:
@@ -32,7 +33,7 @@ SUGGESTIONS_MAX = 2
 COMPOSE_PROGRAMS = ("compose", "docker-compose")
 
 
-class UsageProblem(Exception):
+class UsageProblem(ExpectedError):
     """The command line is invalid. The message ends by naming the `--help` to read."""
 
     exit_code = 2

@@ -9,6 +9,7 @@ import attrs
 from swarmtui.client.errors import Conflict, Refused
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.states import NodeRole
+from swarmtui.util.errors import ExpectedError
 
 NOW = 1_700_000_000.0
 
@@ -22,11 +23,11 @@ class FakeConflict(FakeRefused, Conflict):
     """As the client tells it: somebody else was first."""
 
 
-class FakeUnknown(Exception):
+class FakeUnknown(ExpectedError):
     exit_code = 3
 
 
-class FakeNoQuorum(Exception):
+class FakeNoQuorum(ExpectedError):
     exit_code = 4
 
 

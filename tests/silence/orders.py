@@ -12,13 +12,13 @@ import attrs
 
 from swarmtui.client.cluster import Cluster
 from swarmtui.commands.framework.command import Command, Completes, Context, Needs, Parameter, Place, Risk
-from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Recorder
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.states import Availability
+from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.wire.node_calls import GetKey, GetStatus
 
@@ -109,7 +109,7 @@ async def obey(words: list[str], directory: Path) -> str:
             await parsed.command.run(context, parsed.arguments)
     except Exception as group:
         error = leading_error(group)
-        if exit_code_of(error) is None:
+        if not isinstance(error, ExpectedError):
             raise
         return str(error)
     return ""

@@ -17,7 +17,6 @@ from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.deploy.port_release import release_ports
 from swarmtui.commands.deploy.timing import ANEW
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.views import Tables, fetch
@@ -36,6 +35,7 @@ from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import Availability, NodeRole, TaskState
 from swarmtui.objects.updates import respecified, resumed
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
+from swarmtui.util.errors import ExpectedError
 
 COUNT_LABEL = "swarmtui.file.replicas"  # the file's replica count, on older services that have no `file_spec`
 DIGEST_LENGTH = 12
@@ -350,8 +350,8 @@ async def _write(context: Context, group: Sequence[Change]) -> list[str]:
     """Write the changes in one transaction. If it is rejected, return an error message for each service."""
     try:
         await context.cluster.transact(Transaction(tuple(change.operation for change in group)))
-    except Exception as error:
-        if exit_code_of(error) != 1:
+    except ExpectedError as error:
+        if error.exit_code != 1:
             raise
         return [f"{change.wanted.name}: {error}" for change in group]
     for change in group:

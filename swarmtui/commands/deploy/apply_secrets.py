@@ -14,13 +14,14 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.secret_references import BYTES_MAX, SECRET, TaskFile, references_of, task_files
 from swarmtui.objects.shell_variables import withhold
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.secrets import ValueSource, secret_variables, used_by
+from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
     from swarmtui.client.secrets import Values
@@ -138,7 +139,7 @@ def noting(refused: list[str], prefix: str = "") -> Iterator[None]:
     """Catch a rejection (exit code 1) and append its message to `refused`."""
     try:
         yield
-    except Exception as error:
-        if exit_code_of(error) != 1:
+    except ExpectedError as error:
+        if error.exit_code != 1:
             raise
         refused.append(f"{prefix}{error}")

@@ -10,7 +10,6 @@ import attrs
 from swarmtui.commands.deploy.orphans import remove_orphans
 from swarmtui.commands.deploy.plan import read_project
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.transfer import for_images, local_images, missing_images, used_images
 from swarmtui.commands.options.up import UpOptions
@@ -19,6 +18,7 @@ from swarmtui.commands.waiting.all_services import for_all_services
 from swarmtui.commands.waiting.stop_start import stop_service
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
 from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.util.errors import ExpectedError
 
 
 def _project(context: Context, arguments: Arguments, directory: Path) -> ClusterFile:
@@ -39,9 +39,7 @@ async def before_shutdown(context: Context, arguments: Arguments, directory: Pat
                 await remove_orphans(
                     connected, _project(context, arguments, directory), UpOptions.from_arguments(arguments)
                 )
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError as error:
         context.out.show(Note(f"{str(error) or 'some services did not stop'}; shutting down anyway"))
 
 

@@ -7,7 +7,7 @@ from functools import partial
 
 from swarmtui.commands.deploy.apply_secrets import noting, values_of
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.views import fetch
@@ -16,6 +16,7 @@ from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import KINDS
 from swarmtui.objects.stacks import stack_of
+from swarmtui.util.errors import ExpectedError
 
 
 def services_of(stack: str, services: Iterable[Service]) -> list[Service]:
@@ -35,8 +36,8 @@ async def remove_services(context: Context, services: Iterable[Service]) -> None
     for service in sorted(services, key=lambda service: service.name):
         try:
             await context.cluster.transact(Transaction((Remove(Service.TABLE, service.id),)))
-        except Exception as error:
-            if exit_code_of(error) != 1:
+        except ExpectedError as error:
+            if error.exit_code != 1:
                 raise
             if any(one.id == service.id for one in (await fetch(context, "service", consistent=True)).services):
                 raise

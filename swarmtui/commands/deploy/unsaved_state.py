@@ -12,12 +12,12 @@ import trio
 from swarmtui.commands.deploy.plan import plan_up
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.objects.records import Config, KeyValue, Secret, Service
 from swarmtui.objects.spec_merging import differences
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.secrets import ValueSource
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.node_calls import Consistency
 
 READ_LIMIT_S = 5.0
@@ -73,9 +73,7 @@ def _project_file(context: Context, directory: Path) -> ClusterFile | None:
     try:
         place = Place(str(directory), context.place.start, context.place.environment)
         plan = plan_up(attrs.evolve(context, place=place), UpOptions())
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError:
         return None
     return plan.file
 
@@ -92,7 +90,6 @@ async def _read_records(context: Context, directory: Path) -> Sequence[object] |
                 answers = [await cluster.records(name, consistency=Consistency.LINEARIZABLE) for name in TABLES]
             if not any(answer.refused for answer in answers):
                 return [record for answer in answers for record in answer.records]
-        except Exception as error:
-            if exit_code_of(error) is None:
-                raise
+        except ExpectedError:
+            pass
     return None

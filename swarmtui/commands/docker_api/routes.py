@@ -14,9 +14,9 @@ from swarmtui.client.errors import TRY_LATER, UNKNOWN, Refused
 from swarmtui.commands.docker_api import events, logs, networks, nodes, secrets, services, system, tasks
 from swarmtui.commands.docker_api.messages import API_VERSION_MIN, VERSION_PREFIX, ApiError, Request, Response, Stream
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Note
 from swarmtui.objects.operations import Verdict
+from swarmtui.util.errors import ExpectedError
 from swarmtui.version import rank
 
 Handler = Callable[[Context, Request], Awaitable[Response | Stream]]
@@ -96,8 +96,8 @@ def explain(context: Context, error: BaseException) -> ApiError:
         return error
     if isinstance(error, Refused) and error.rule in _STATUS_OF_RULE:
         return ApiError(str(error), _STATUS_OF_RULE[error.rule])
-    if (code := exit_code_of(error)) is not None:
-        return ApiError(str(error), _STATUS_OF_EXIT_CODE.get(code, HTTPStatus.BAD_REQUEST))
+    if isinstance(error, ExpectedError):
+        return ApiError(str(error), _STATUS_OF_EXIT_CODE.get(error.exit_code, HTTPStatus.BAD_REQUEST))
     for line in "".join(traceback.format_exception(error)).splitlines():
         context.out.show(Note(line))
     return ApiError(f"unexpected error in swarmtui: {error!r}", HTTPStatus.INTERNAL_SERVER_ERROR)

@@ -11,9 +11,10 @@ import attrs
 from swarmtui.commands.docker_swarm.docker_cli import docker_line
 from swarmtui.commands.docker_swarm.reader import SwarmReader
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Risk
-from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Failure, Item, Note, Output
 from swarmtui.docker_swarm.client import connect
+from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import leading_error
 
 WORKS_WITHOUT_LEADER = (("status",), ("events",))
@@ -67,9 +68,9 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
             await command.on_docker(context, arguments)
     except Exception as group:
         error = leading_error(group)
-        if (code := exit_code_of(error)) is None:
+        if not isinstance(error, ExpectedError):
             raise
-        raise FailedWith(with_context(str(error), target.context), code) from None
+        raise FailedWith(with_context(str(error), target.context), error.exit_code) from None
     finally:
         context.out, context.interrupted = out, with_context(context.interrupted, target.context)
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from swarmtui.util.errors import ExpectedError
 
-class CommandFailed(Exception):
+
+class CommandFailed(ExpectedError):
     """The command was refused or failed, and nothing was changed."""
-
-    exit_code = 1
 
 
 class WrongUsage(CommandFailed):
@@ -34,9 +34,3 @@ class SomeFailed(FailedWith):
 
     def __init__(self, exit_code: int = 1) -> None:
         super().__init__("", exit_code)
-
-
-def exit_code_of(error: BaseException) -> int | None:
-    """Return the exit code of an expected error, or None for an unexpected one."""
-    code = getattr(error, "exit_code", None)
-    return code if isinstance(code, int) else None

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import FailedWith, SomeFailed, exit_code_of
+from swarmtui.commands.framework.errors import FailedWith, SomeFailed
 from swarmtui.commands.framework.output import Failure
+from swarmtui.util.errors import ExpectedError
 
 
 async def for_each(
@@ -21,11 +22,8 @@ async def for_each(
     for word in dict.fromkeys(words):
         try:
             await act(word)
-        except Exception as error:
-            code = exit_code_of(error)
-            if code is None:
-                raise
-            failures.append((str(error), code))
+        except ExpectedError as error:
+            failures.append((str(error), error.exit_code))
     if before_raising is not None:
         await before_raising()
     if failures and len(words) == 1:

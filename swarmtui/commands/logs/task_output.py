@@ -13,9 +13,10 @@ from collections.abc import AsyncIterator, Callable, Collection, Sequence
 import attrs
 import trio
 
+from swarmtui.client.errors import NoCluster, NoHost
 from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.framework.errors import CommandFailed, TryLater, exit_code_of
+from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import Live, Past, Show
@@ -26,6 +27,7 @@ from swarmtui.commands.query.listing_options import NO_RESOLVE
 from swarmtui.commands.query.targets import EVERY_KIND, Kind
 from swarmtui.commands.query.time_span import SINCE, UNTIL
 from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
 
 NEW_TASKS_POLL_S = 0.25
@@ -116,9 +118,7 @@ async def _started_at(context: Context) -> float:
     """Return the time at which the cluster last started, or 0 if it is unknown or lies in the future."""
     try:
         started_at = (await context.cluster.host.report()).started_at
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError:
         return 0.0
     return started_at if started_at <= context.wall() else 0.0
 
@@ -210,19 +210,10 @@ async def _sources_now(context: Context, before: View, find: Callable[[View], li
     try:
         tables = await fetch(context, "node", "service", "task")
         return find(attrs.evolve(before, nodes=tables.nodes, services=tables.services, tasks=tables.tasks))
-    except CommandFailed:
+    except (NoCluster, NoHost):
+        raise
+    except ExpectedError:
         return []
-    except Exception as error:
-        if exit_code_of(error) is None or isinstance(error, _never_again()):
-            raise
-        return []
-
-
-def _never_again() -> tuple[type[Exception], ...]:
-    """Return the errors that mean that the cluster was stopped or deleted."""
-    from swarmtui.client.errors import NoCluster, NoHost
-
-    return NoCluster, NoHost
 
 
 @attrs.define
@@ -265,9 +256,7 @@ class _Notes:
             return {}
         try:
             tables = await fetch(self._context, "task", service_id=min(services) if len(services) == 1 else "")
-        except Exception as error:
-            if exit_code_of(error) is None:
-                raise
+        except ExpectedError:
             return {}
         return {task.id: task.status.error for task in tables.tasks}
 
@@ -294,14 +283,11 @@ async def _answers(
                     await notes.say(source, answer.missing)
                 yield attrs.evolve(answer, lines=tuple(line for line in lines if line.time in wanted.span))
             return
-        except Exception as error:
-            code = exit_code_of(error)
-            if code is None:
-                raise
+        except ExpectedError as error:
             if not trouble:
                 trouble = f"cannot read output: {error}"
                 context.out.show(Note(f"{source.prefix}: {trouble}"))
-            if not wanted.follow or code != TryLater.exit_code:
+            if not wanted.follow or error.exit_code != TryLater.exit_code:
                 return
         if place.told:
             tail = OUTPUT_TAIL_MAX

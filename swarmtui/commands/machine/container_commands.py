@@ -9,7 +9,7 @@ import trio
 from swarmtui.agent.processes.usage import Usage
 from swarmtui.client.cluster import Cluster
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.interactive import containers
 from swarmtui.commands.interactive.attach import NotReached
@@ -19,6 +19,7 @@ from swarmtui.commands.machine.foreground_container import run_in_foreground
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ServiceSpec
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 
 CANNOT_RUN = 125  # the exit code that `docker run` uses
@@ -58,9 +59,7 @@ async def container_usage(cluster: Cluster, tasks: Sequence[Task], nodes: Mappin
         async with limiter:
             try:
                 found = await cluster.ask(nodes.get(task.node_id, ""), EnterTask(task.id, False))
-            except Exception as error:
-                if exit_code_of(error) is None:
-                    raise
+            except ExpectedError:
                 return
             if found.container and (usage := await containers.usage_of_container(found.engine, found.container)):
                 used[task.id] = usage

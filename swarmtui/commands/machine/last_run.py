@@ -17,7 +17,7 @@ from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.output import read_output
 from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.datadir.layout import Layout
 from swarmtui.engine.leftovers import EXITED_NAME
@@ -25,6 +25,7 @@ from swarmtui.objects.codec import MalformedObject, decode, encode
 from swarmtui.objects.records import AnyRecord, Node, Task, TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.storage.files import replace_file
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.node_calls import Consistency, Records
 from swarmtui.wire.task_calls import OutputLines, TaskOutput
 
@@ -49,9 +50,7 @@ async def save_run(context: Context, directory: Path) -> None:
                 return  # the cluster was stopped while starting, so nothing has run
             _write(directory, SavedRun(host.started_at, status, records))
             return
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError as error:
         why = str(error)
     context.out.show(Note(f"logs and containers will not be kept: {why}"))
 

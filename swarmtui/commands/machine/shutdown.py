@@ -5,10 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.progress.stopping import DownProgress
 from swarmtui.engine.leftovers import forget_last_run
+from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 GONE_LIMIT_S = 90.0  # the host limits its own shutdown to the longest stop grace period
@@ -50,9 +51,9 @@ async def _stop_host(context: Context, directory: Path, name: str, progress: Dow
                 nursery.start_soon(progress.find_services, cluster)
             await cluster.host.shut_down()
             nursery.cancel_scope.cancel()
-    except Exception as error:
-        if exit_code_of(error) in (None, CommandFailed.exit_code):
-            raise  # the host refused, or the error is unexpected
+    except ExpectedError as error:
+        if error.exit_code == CommandFailed.exit_code:
+            raise  # the host responded, but refused
         context.machine.force_shutdown(directory)
     if not await context.machine.wait_gone(directory, GONE_LIMIT_S):
         raise CommandFailed(f"{name} did not stop within {GONE_LIMIT_S:g} s; see {directory / 'host.log'}")

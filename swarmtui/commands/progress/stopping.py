@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress
 from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.datadir.layout import Layout
+from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
     from swarmtui.agent.task.directory import TaskDirectory
@@ -31,9 +31,7 @@ class DownProgress:
         """Record the running tasks of each service, or nothing if no manager responds."""
         try:
             records = (await cluster.records("task")).records
-        except Exception as error:
-            if exit_code_of(error) is None:
-                raise
+        except ExpectedError:
             return
         # These imports come late so that they do not delay the shutdown request.
         from swarmtui.agent.task.directory import TaskDirectory

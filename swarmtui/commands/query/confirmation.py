@@ -14,10 +14,11 @@ import trio
 
 from swarmtui.commands.framework.command import YES, Arguments, Command, Context
 from swarmtui.commands.framework.effects import Effect
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.target_effects import effect_of
 from swarmtui.commands.query.views import fetch_view
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
 
 LOOK_LIMIT_S = 3.0  # for predicting the effect; node commands must work even if the cluster does not respond
@@ -58,9 +59,7 @@ async def _effect_now(context: Context, command: Command, arguments: Arguments) 
         try:
             view = await fetch_view(context, "node", "service", "task")
             view = attrs.evolve(view, cuts=cuts_of(await context.cluster.host.report(), context.wall()))
-        except Exception as error:
-            if exit_code_of(error) is None:
-                raise
+        except ExpectedError:
             return Effect()
         return effect_of(command, view, arguments)
     return Effect()

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.listings import number_words
 from swarmtui.commands.query.service_health import port_trouble_text
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import slot_ports
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
 
 
@@ -38,9 +38,7 @@ async def say_ports_in_trouble(context: Context, ports: Collection[int]) -> None
         return
     try:
         report = await context.cluster.host.report()
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError:
         return
     for text in ports_in_trouble(report, ports):
         context.out.show(Note(text))

@@ -17,9 +17,10 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import SomeFailed, TryLater, exit_code_of
+from swarmtui.commands.framework.errors import SomeFailed, TryLater
 from swarmtui.commands.framework.output import Failure
 from swarmtui.host.provision.survey import Condition, Survey
+from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
@@ -89,9 +90,7 @@ async def _look(cluster: Cluster, status: ClusterStatus | None) -> _Look | None:
         report = await cluster.host.report()
         voters = await _voters(cluster, [node for node in report.nodes if node.role == "manager"])
         lost = await run_in_thread(_lost, cluster, voters)
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError:
         return None
     return _Look(status.quorum.needed, voters, lost, bool(report.faults))
 
@@ -126,7 +125,8 @@ def _names(names: Iterable[str]) -> str:
 async def with_way_back(context: Context, group: Exception) -> Exception:
     """Return the error to raise for a failed command, with recovery advice added if it failed for lack of a quorum."""
     error = leading_error(group)
-    if context.found is None or exit_code_of(error) != TryLater.exit_code or not (way := await way_back(context.found)):
+    may_lack_quorum = isinstance(error, ExpectedError) and error.exit_code == TryLater.exit_code
+    if context.found is None or not may_lack_quorum or not (way := await way_back(context.found)):
         return group
     if isinstance(error, SomeFailed):  # the failures were already printed
         context.out.show(Failure(way))

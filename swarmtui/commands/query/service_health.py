@@ -22,13 +22,13 @@ from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.query.convergence import Convergence, convergence_of, ways_on
 from swarmtui.objects.crashing import CrashLoop, crash_loop, ends_of, reason_of, where_to_look
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update, is_automatic_rollback
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, PublishedPort
 
 if TYPE_CHECKING:  # the console's first frame does not wait for trio and the command framework
@@ -146,9 +146,7 @@ def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Troub
 async def find_troubles(context: Context, tables: Tables) -> tuple[Trouble, ...]:
     try:
         host = await context.cluster.host.report()
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError:
         host = None
     return troubles_in(tables, host, context.wall())
 

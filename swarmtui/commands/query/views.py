@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import attrs
@@ -12,10 +13,11 @@ import trio
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.framework.errors import TryLater, exit_code_of
+from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.listings import Shown
 from swarmtui.objects.records import Cluster, Config, Node, Secret, Service, Task
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Consistency, Records
 
@@ -102,12 +104,8 @@ def stale_line(status: ClusterStatus, records: Records) -> str:
 
 async def paused_nodes(cluster: client.Cluster) -> set[str]:
     """Return the IDs of the paused nodes, so that callers need not wait for them to respond."""
-    try:
-        with trio.move_on_after(HOST_TIMEOUT_S):
-            return {node.node_id for node in (await cluster.host.report()).nodes if node.power is Power.PAUSED}
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    with trio.move_on_after(HOST_TIMEOUT_S), suppress(ExpectedError):
+        return {node.node_id for node in (await cluster.host.report()).nodes if node.power is Power.PAUSED}
     return set()
 
 

@@ -14,7 +14,7 @@ from swarmtui.commands.deploy.orphans import remove_orphans, stop_left_out
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import together
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import only_way, way_back
@@ -30,6 +30,7 @@ from swarmtui.objects.specs import with_tasks_anew
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.loader import is_yaml
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.codec import prepare
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 
@@ -135,9 +136,7 @@ async def _start_all(context: Context) -> None:
         if node.power in OFF:
             try:
                 await context.cluster.host.power(node.name, "start")
-            except Exception as error:
-                if exit_code_of(error) is None:
-                    raise
+            except ExpectedError:
                 continue  # the health wait reports this node, with a suggested fix
 
 

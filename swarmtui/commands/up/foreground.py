@@ -11,7 +11,7 @@ import attrs
 import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output
 from swarmtui.commands.logs.task_output import show_logs
 from swarmtui.commands.machine.child import SIGNALED
@@ -19,6 +19,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.waiting.task_exits import Endings
+from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import leading_error
 
 AGAIN_S = 1.0  # delay before reopening the log stream
@@ -147,7 +148,7 @@ async def _goes_well(act: Step, context: Context) -> bool:
         return not await act(context)
     except Exception as group:
         error = leading_error(group)
-        if exit_code_of(error) is None:
+        if not isinstance(error, ExpectedError):
             raise
         context.out.show(Failure(str(error)))
         return False

@@ -22,7 +22,7 @@ from swarmtui.commands.framework.command import (
 )
 from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.service import choice, parse_label
@@ -33,6 +33,7 @@ from swarmtui.objects.notations import check_address, check_name
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
+from swarmtui.util.errors import ExpectedError
 
 NODES = positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE")
 DETACH = flag("-d --detach", "Return immediately; the change continues in the background")
@@ -134,9 +135,7 @@ async def _stop(context: Context, name: str) -> None:
     """Try to stop a node gracefully, so that its tasks move before it is removed."""
     try:
         await context.cluster.host.power(name, "stop")
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError as error:
         context.out.show(Note(f"cannot stop {name} gracefully: {error}"))
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 
 import attrs
@@ -27,7 +28,7 @@ from swarmtui.commands.framework.command import (
     positional,
 )
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options.compose import TIMEOUT
@@ -58,6 +59,7 @@ from swarmtui.commands.waiting.stop_start import (
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.updates import Phase, phase_of
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import Power, PowerAction
 from swarmtui.wire.task_calls import SignalTask
 
@@ -111,12 +113,8 @@ async def _view(context: Context) -> View:
 
 async def _view_if_any(context: Context) -> View | None:
     """Fetch the cluster view, or return None if that fails or is slow: nodes can be controlled without a manager."""
-    with trio.move_on_after(VIEW_PATIENCE_S):
-        try:
-            return await _view(context)
-        except Exception as error:
-            if exit_code_of(error) is None:
-                raise
+    with trio.move_on_after(VIEW_PATIENCE_S), suppress(ExpectedError):
+        return await _view(context)
     return None
 
 
@@ -129,11 +127,10 @@ async def _begin(context: Context, name: str, action: PowerAction) -> None:
     try:
         await context.cluster.host.power(name, action)
         await _see_it_begin(context, name)
-    except Exception as error:
-        code = exit_code_of(error)
-        if code is None or not (way := await only_way(context.cluster)):
+    except ExpectedError as error:
+        if not (way := await only_way(context.cluster)):
             raise
-        raise FailedWith(f"{str(error).partition('; ')[0]}; {way}", code) from None
+        raise FailedWith(f"{str(error).partition('; ')[0]}; {way}", error.exit_code) from None
 
 
 async def _see_it_begin(context: Context, name: str) -> None:

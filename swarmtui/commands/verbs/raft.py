@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import trio
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
-from swarmtui.commands.framework.errors import CommandFailed, TryLater, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
 from swarmtui.commands.query.targets import resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
+from swarmtui.util.errors import ExpectedError
 from swarmtui.util.natural_order import natural
 from swarmtui.wire.node_calls import (
     LOG_RANGE_MAX,
@@ -69,11 +71,8 @@ async def run_state(context: Context, arguments: Arguments) -> None:
     reports: dict[str, NodeReport] = {}
 
     async def ask(name: str) -> None:
-        try:
+        with suppress(ExpectedError):
             reports[name] = await context.cluster.ask(name, GetStatus())
-        except Exception as error:
-            if exit_code_of(error) is None:
-                raise
 
     async with trio.open_nursery() as nursery:
         for node in managers:

@@ -24,7 +24,7 @@ from swarmtui.commands.framework.command import (
     option,
     positional,
 )
-from swarmtui.commands.framework.errors import CommandFailed, FailedWith, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.compose import IMAGE_OPTIONS
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, OVERRIDES, wants_terminal, with_overrides
@@ -32,6 +32,7 @@ from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.objects.addresses import addresses_of
 from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
     from swarmtui.commands.deploy.plan import UpPlan
@@ -145,9 +146,7 @@ async def _running(context: Context, directory: Path) -> dict[str, Service]:
         async with context.machine.connect(directory) as cluster:
             context.found = cluster
             return {service.name: service for service in (await fetch(context, "service")).services}
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError:
         return {}
 
 

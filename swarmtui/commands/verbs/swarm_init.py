@@ -20,13 +20,14 @@ import trio
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, Risk, flag, option
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.query.quorum_advice import RESTORE
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import SCOPES
 from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.objects.membership import majority, node_of
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, LogLines, LogRange, NodeReport
 
 if TYPE_CHECKING:
@@ -186,9 +187,7 @@ async def _asked(cluster: Cluster, one: Survey, members: Mapping[str, str]) -> S
     try:
         report: NodeReport = await cluster.ask(one.name, GetStatus())
         lines: LogLines = await cluster.ask(one.name, LogRange(report.last, report.last))
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError:
         return one
     return attrs.evolve(
         one,
@@ -206,9 +205,7 @@ async def _holds(context: Context, survivor: Survey) -> str:
         return ""
     try:
         answer = await context.found.ask(survivor.name, ListRecords(HELD_TABLES, Consistency.STALE))
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError:
         return ""
     count = {table: sum(table == record.TABLE for record in answer.records) for table in HELD_TABLES}
     return ", ".join(counted(number, table) for table, number in count.items() if number)

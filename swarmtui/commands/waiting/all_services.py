@@ -7,10 +7,11 @@ from collections.abc import Awaitable, Callable
 import trio
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import SomeFailed, exit_code_of
+from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.util.errors import ExpectedError
 
 
 async def for_all_services(
@@ -31,10 +32,8 @@ async def for_all_services(
     async def attempt(name: str) -> None:
         try:
             await act(services[name].id)
-        except Exception as error:
-            if (code := exit_code_of(error)) is None:
-                raise
-            exit_codes.append(code)
+        except ExpectedError as error:
+            exit_codes.append(error.exit_code)
             context.out.show(Failure(str(error) or f"cannot {action} {name}"))
 
     groups = list(in_order(services, names_of(one.spec for one in services.values())))

@@ -22,7 +22,7 @@ from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.commands.framework.errors import TryLater, exit_code_of
+from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note, ProgressLine
 from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.options.up import UpOptions
@@ -51,6 +51,7 @@ from swarmtui.objects.jobs import status_of
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.shell_variables import withheld
 from swarmtui.objects.states import TaskState
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
 
 T = TypeVar("T")
@@ -350,8 +351,8 @@ async def once_it_answers(context: Context, missing: list[str], ask: Callable[[]
     while True:
         try:
             return await ask()
-        except Exception as error:
-            if exit_code_of(error) != TryLater.exit_code or not context.machine.is_running(context.cluster.directory):
+        except ExpectedError as error:
+            if error.exit_code != TryLater.exit_code or not context.machine.is_running(context.cluster.directory):
                 raise
             missing[:] = [str(error)]
         await trio.sleep(POLL_S)
@@ -361,9 +362,7 @@ async def status_now(context: Context) -> ClusterStatus | None:
     """Return the cluster's status, or None if no node responds yet."""
     try:
         return await context.cluster.status()
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError:
         return None
 
 

@@ -8,10 +8,10 @@ import trio
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import together
-from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.objects.states import TaskState
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.task_calls import SignalTask
 
 
@@ -45,6 +45,5 @@ async def _kill(context: Context, service_id: str) -> None:
             is_stopping = task.desired_state > TaskState.RUNNING and not task.status.state.is_terminal
             if is_stopping and task.node_id in tables.node_names:
                 await context.cluster.ask(tables.node_names[task.node_id], SignalTask(task.id, "kill"))
-    except Exception as error:
-        if exit_code_of(error) is None:  # an unreachable node is fine: the grace period still applies
-            raise
+    except ExpectedError:
+        pass  # an unreachable node is fine: the grace period still applies

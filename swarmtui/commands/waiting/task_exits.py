@@ -6,13 +6,13 @@ import attrs
 import trio
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import exit_code_of
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.listings import shown_name
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.util.errors import ExpectedError
 
 LOOK_S = 0.5
 _BY_ITSELF = (TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED)
@@ -37,9 +37,7 @@ class Endings:
     async def _look(self, context: Context) -> int | None:
         try:
             tables = await fetch(context, "task", "node")
-        except Exception as error:
-            if exit_code_of(error) is None:
-                raise
+        except ExpectedError:
             return None  # there is no leader at the moment
         ended = [task for task in tables.tasks if self._has_ended(task)]
         for task in sorted(ended, key=lambda task: task.status.timestamp):

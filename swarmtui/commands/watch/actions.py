@@ -15,7 +15,7 @@ from swarmtui.commands.deploy.plan import plan_up
 from swarmtui.commands.deploy.restart import restart_service
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import together
-from swarmtui.commands.framework.errors import CommandFailed, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import make_image
 from swarmtui.commands.options.up import UpOptions
@@ -26,6 +26,7 @@ from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule, watch_rules
+from swarmtui.util.errors import ExpectedError
 
 NAMES_SHOWN_MAX = 3
 LOOP_MIN = 5  # this many quick restarts for one file suggest that the service writes it itself
@@ -170,9 +171,7 @@ def _going_on(context: Context, name: str) -> Iterator[None]:
     """Show an expected error, such as a failed build or an unavailable cluster, and keep watching."""
     try:
         yield
-    except Exception as error:
-        if exit_code_of(error) is None:
-            raise
+    except ExpectedError as error:
         context.out.show(Failure(f"{name}: {error}"))
 
 

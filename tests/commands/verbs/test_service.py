@@ -6,7 +6,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed, TryLater, WrongUsage, exit_code_of
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Failure, Inspection, Line, Listing, Note, Progress
 from swarmtui.objects.image_label import image_label
 from swarmtui.objects.operations import Update
@@ -426,7 +426,7 @@ async def test_a_change_that_changes_nothing_is_refused_without_a_quorum_too(ord
     for line in ("service scale web=2", "service update --replicas 2 web", "activate n1"):
         with pytest.raises((FakeNoQuorum, TryLater, FailedWith)) as refused:
             await order(line)
-        assert exit_code_of(refused.value) == 4
+        assert refused.value.exit_code == 4
 
 
 async def test_who_waits_is_told_that_the_quorum_is_lost(order, cluster):
