@@ -1,7 +1,7 @@
-"""A cluster that answers by wire/rpc over real TLS, in one process: real certificates and the real store, no consensus.
+"""A fake cluster in one process, with real TLS, real RPC and the real store, but no Raft.
 
-Each node is what a test makes of it: dead (nobody listens), silent (it accepts and says nothing), deaf to one kind of call,
-leading or not. All managers share one store; whoever is told to lead applies to it at once.
+A test can make each node dead, unresponsive, unresponsive to one kind of call, or the leader. All managers share one
+store, to which writes are applied immediately.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ from tests.ports import free_port
 
 MANAGERS = ("n1", "n2", "n3", "n4", "n5")
 
-_issued: dict[tuple, bytes] = {}  # certificates, made and loaded once: that is a third of such a test
+_issued: dict[tuple, bytes] = {}  # cached, because issuing certificates takes a third of a test's time
 
 
 def node_id(name: str) -> str:
@@ -74,13 +74,13 @@ def node_id(name: str) -> str:
 
 
 def be_host(directory: Path, address: str) -> None:
-    """This process is the host of this `.swarmtui/`, and listens there."""
+    """Register this process as the host of the cluster in `directory`."""
     (directory / LOCK_NAME).touch()
     write_info(Layout(directory), HostInfo.at(address, ProcessName.of(os.getpid()), lock_number(directory)))
 
 
 class FakeNode:
-    """One node; its attributes are what it says of itself."""
+    """A node whose attributes determine its answers."""
 
     def __init__(self, world: World, entry: NodeEntry, pem: Path) -> None:
         self.world = world
@@ -90,24 +90,24 @@ class FakeNode:
         self.term = 3
         self.started_at = 1.0
         self.heard: tuple[str, ...] = MANAGERS
-        self.index = 0  # applied; of the store if 0
+        self.index = 0  # its applied index; 0 means the store's
         self.stale = False  # no quorum confirms its reads
-        self.refuse: Outcome | None = None  # what it answers to every write
-        self.swallows = 0  # answers to so many writes are lost: they are applied, and nobody says so
-        self.disk = ""  # why it refuses writes
-        self.lost = ""  # what the last proposal said of a dead leader
-        self.deaf_to: tuple[type, ...] = ()  # calls that it takes and never answers
-        self.refuses: tuple[type, ...] = ()  # calls that it takes for those of a manager, which it is no more
-        self.paused: trio.Event | None = None  # until then it takes what is asked, and answers afterwards
+        self.refuse: Outcome | None = None  # its answer to every write
+        self.swallows = 0  # how many more writes it applies without answering
+        self.disk = ""  # why its disk rejects writes
+        self.lost = ""  # the `lost` field of the last Propose
+        self.deaf_to: tuple[type, ...] = ()  # call types that it never answers
+        self.refuses: tuple[type, ...] = ()  # call types that it refuses as not-a-manager
+        self.paused: trio.Event | None = None  # it delays its answers until this is set
         self.rows_max: int | None = None  # in one answer
-        self.confirmed: list[GetKeys] = []  # reads that it was asked to confirm by itself
+        self.confirmed: list[GetKeys] = []  # the reads that it had to confirm itself
         self.calls: Counter[str] = Counter()
         self.events: list[Event] = []
         self.event_moved = trio.Event()
         self.connections: list[Connection] = []
-        self.output: dict[str, list[str]] = {}  # lines by task
+        self.output: dict[str, list[str]] = {}  # lines by task ID
         self._life: trio.CancelScope | None = None
-        self._ended = trio.Event()  # nothing of this life holds the port any more
+        self._ended = trio.Event()  # set once the port is released
 
     # ------------------------------------------------------------------------------------------------------ its life
 
@@ -125,7 +125,7 @@ class FakeNode:
         await answer_calls(connection, self.answer)
 
     async def die(self) -> None:
-        """Nobody listens any more, and every connection is gone without a word."""
+        """Stop listening and drop every connection without a goodbye."""
         assert self._life is not None
         for connection in self.connections:
             await trio.aclose_forcefully(connection._stream)
@@ -136,7 +136,7 @@ class FakeNode:
         await trio.testing.wait_all_tasks_blocked()
 
     def fall_silent(self) -> None:
-        """As a paused process: what is sent is taken, and nothing is ever answered."""
+        """Accept calls but never answer them, like a paused process."""
         self.deaf_to = (object,)
 
     @property
@@ -210,7 +210,7 @@ class FakeNode:
         )  # fmt: skip
 
     def word(self, asked: tuple[str, ...]) -> Attestation:
-        """As those of the real consensus: whom it follows, or how far it has come and with whom it decides."""
+        """Return the attestation that a real manager would give."""
         leader = self.leader
         if leader is self and len(asked) >= 3:
             return Attestation(self.entry.id, self.term, self.entry.id, self.world.store.index, tuple(asked))
@@ -218,7 +218,7 @@ class FakeNode:
 
     @property
     def leader(self) -> FakeNode | None:
-        """Whom it follows."""
+        """The leader that this node knows."""
         leading = [node for node in self.world.nodes.values() if node.leads and node.term <= self.term]
         return max(leading, key=lambda node: node.term, default=None)
 
@@ -279,7 +279,6 @@ class FakeNode:
             yield OutputLines(call.task_id, (OutputLine(1.0, "stdout", text),))
 
     async def _watch(self, call: WatchRecords):
-        """As the real one does, of the store that all share."""
         observing = Observers(self.entry.id, Events(self.entry.name), store=self.world.store)
         async for answer in observing.watch_records(call):
             if self.is_silent or WatchRecords in self.deaf_to:
@@ -288,7 +287,7 @@ class FakeNode:
 
 
 class World:
-    """Everything that is not the client: nodes, host, store, and the directory that `connect` reads."""
+    """The fake cluster: nodes, host, store, and the directory that `connect` reads."""
 
     def __init__(self, base: Path, authority: Authority, nursery: trio.Nursery, workers: int = 1) -> None:
         self.directory = base / ".swarmtui"
@@ -344,7 +343,7 @@ class World:
             self.nodes[leader].role = "leader"
 
     def elect(self, leader: str, but: str = "") -> None:
-        """In a new term, of which this one learns nothing."""
+        """Elect a leader in a new term. The node `but` does not learn of it."""
         term = 1 + max(node.term for node in self.nodes.values())
         for name, node in self.nodes.items():
             if name != but and node.role:
@@ -431,20 +430,19 @@ def authority() -> Authority:
 
 @pytest.fixture(autouse=True)
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """With a manager's word: it is given by this very process, which may be busy."""
+    """Wait longer for attestations, since they come from this same, possibly busy, process."""
     monkeypatch.setattr(lookups, "WORD_PATIENCE_S", 5.0)
 
 
 @pytest.fixture
 def world(tmp_path: Path, authority: Authority, nursery: trio.Nursery) -> World:
-    """Not started yet."""
+    """A fake cluster that is not started yet."""
     return World(tmp_path, authority, nursery)
 
 
 @asynccontextmanager
 async def connected(world: World, role: str = "admin"):
-    """A client whose connections stand: all ends of all handshakes share this one process, and a busy machine shall not
-    look like a silent node."""
+    """Yield a client that is already connected to every node, so that slow handshakes do not look like failures."""
     cluster: Cluster
     async with connect(world.directory, role=role) as cluster:
         for node in world.nodes.values():
@@ -455,7 +453,7 @@ async def connected(world: World, role: str = "admin"):
 
 @pytest.fixture
 async def cluster(world: World):
-    """A client of a world in which n1 leads."""
+    """A client of a fake cluster whose leader is n1."""
     await world.start()
     async with connected(world) as cluster:
         yield cluster

@@ -1,4 +1,4 @@
-"""What a script gets wrong is named at once, and nothing of it is sent."""
+"""Validation of the arguments of the public API."""
 
 from unittest.mock import AsyncMock
 

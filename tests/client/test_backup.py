@@ -1,4 +1,4 @@
-"""Saving the state: from a quorum, or by a refusal that says how else; and, if asked, what the most advanced manager has."""
+"""Saving a backup with and without a quorum."""
 
 from functools import partial
 from types import SimpleNamespace
@@ -18,8 +18,7 @@ VOUCHED = "cannot save the state without confirmation from a quorum"
 
 @pytest.fixture
 def saving(monkeypatch):
-    """Every manager gives a state that names it, and unless that is asked for only where a quorum vouches. A test may put
-    another in its place: `saving.state`."""
+    """Make each manager stream a state that holds its name. A test can replace `saving.state`."""
     plain = FakeNode.answer
 
     async def state(node: FakeNode, call: StreamState):
@@ -45,7 +44,6 @@ async def lose_majority(world) -> None:
 
 
 async def test_a_backup_without_a_quorum_says_so_whoever_is_asked_last(world, cluster, monkeypatch, tmp_path):
-    """It named the last manager that did not answer, which was killed with two others."""
     for name in ("n3", "n4", "n5"):
         await world.nodes[name].die()
     for name in ("n1", "n2"):
@@ -69,7 +67,6 @@ async def test_without_a_quorum_the_refusal_says_how_else(world, cluster, saving
 
 
 async def test_an_election_that_goes_on_is_no_lost_majority(world, cluster, saving, tmp_path):
-    """All answer and none leads: it said that one more manager must be started."""
     for name in world.nodes:
         world.nodes[name].stale = True
     with pytest.raises(NoLeader, match=r"try again, or save .* with --stale$"):
@@ -102,7 +99,6 @@ async def test_nobody_is_left_for_a_stale_backup(world, cluster, saving, tmp_pat
 async def test_a_manager_that_is_paused_on_the_way_is_named_and_leaves_no_file(
     world, cluster, saving, monkeypatch, tmp_path, pieces, stale
 ):
-    """Its connection stands: the order waited for ever."""
 
     async def state(node: FakeNode, call: StreamState):
         for _ in range(pieces):

@@ -1,4 +1,4 @@
-"""What a running cluster of an older version would ignore is refused before it is sent."""
+"""A request that an older cluster would ignore is refused before it is sent."""
 
 from __future__ import annotations
 

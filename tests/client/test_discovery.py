@@ -1,4 +1,4 @@
-"""Which cluster is meant, and that nobody else can choose it for us."""
+"""Which cluster is selected, and that another user cannot influence the choice."""
 
 import errno
 import json
@@ -30,7 +30,7 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def make(base: Path, name: str, *, running: bool = False) -> Path:
-    """A `.swarmtui/` with a manifest, and a living host if asked for."""
+    """Create a `.swarmtui/` with a manifest and, if `running`, a host."""
     directory = base / ".swarmtui"
     directory.mkdir(parents=True, mode=0o700)
     manifest = Manifest(id=f"id-{name}-{base.name}", name=name, profile="fast", created_at=1.0, nodes=())
@@ -55,7 +55,7 @@ def test_the_nearest_upward_is_found(tmp_path):
 
 
 def test_a_nearer_cluster_file_without_a_cluster_does_not_mean_the_outer_one(tmp_path):
-    """`down` in a new work tree within the project stopped the project's cluster."""
+    """Otherwise `down` in a new work tree inside a project would stop the project's cluster."""
     outer = make(tmp_path, "outer")
     (tmp_path / "cluster.toml").touch()
     tree = tmp_path / "trees" / "new"
@@ -82,7 +82,7 @@ def test_what_is_said_comes_before_the_variable_and_that_before_what_is_near(tmp
 
 @pytest.mark.parametrize("selector", [None, "dev"])
 def test_a_directory_of_ours_that_may_not_be_looked_into_is_said(tmp_path, monkeypatch, selector):
-    """It was an internal error. Nothing is closed to root, so the system's answer is played."""
+    """The permission error is simulated, because root can read everything."""
     closed = make(tmp_path / "dev", "dev")
     is_file = Path.is_file
 
@@ -97,7 +97,7 @@ def test_a_directory_of_ours_that_may_not_be_looked_into_is_said(tmp_path, monke
     assert str(refused.value) == f"cannot read {closed}: Permission denied; swarmtui created it with chmod 700"
     if selector is None:
         monkeypatch.setattr(os, "getuid", lambda: os.geteuid() + 1)
-        with pytest.raises(NoCluster, match="no cluster here"):  # somebody else's is none of ours
+        with pytest.raises(NoCluster, match="no cluster here"):  # another user's directory is ignored
             find_cluster(None, tmp_path / "dev")
 
 
@@ -173,7 +173,6 @@ def test_notes_of_what_is_gone_are_dropped(tmp_path, state):
 
 
 def test_a_copy_leads_nowhere_however_it_is_named(tmp_path):
-    """Orders given in a copy of a project reached the cluster that it was copied from."""
     original = make(tmp_path / "one", "dev")
     (original / "nodes").mkdir()
     register_cluster(original)

@@ -1,4 +1,4 @@
-"""A caller gets the documented exception, or its own, and never an exception group of the client's."""
+"""A caller gets the documented exception or its own, never an exception group from the client's nurseries."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""When `wait_healthy` takes a service for healthy."""
+"""When `wait_healthy` considers a service healthy."""
 
 from collections.abc import Collection
 

@@ -1,4 +1,4 @@
-"""Modules of the client build on each other in one direction, also where only a type checker or a function imports."""
+"""The client's modules have no import cycle, even counting late and type-checking imports."""
 
 import ast
 from graphlib import TopologicalSorter
@@ -10,7 +10,7 @@ PACKAGE = "swarmtui.client"
 
 
 def imported(module: Path) -> set[str]:
-    """The modules of the client that this one names in any import."""
+    """Return the client modules that a module imports anywhere."""
     found = set()
     for step in ast.walk(ast.parse(module.read_text())):
         if isinstance(step, ast.ImportFrom) and step.module is not None:
@@ -27,4 +27,4 @@ def test_no_module_of_the_client_imports_itself_by_way_of_others():
     modules = {path.stem: path for path in Path(swarmtui.client.__file__).parent.glob("*.py")}
     graph = {name: imported(path) & modules.keys() for name, path in modules.items()}
     assert graph["cluster"] > {"kv", "services"}
-    assert list(TopologicalSorter(graph).static_order())  # raises CycleError with the way around
+    assert list(TopologicalSorter(graph).static_order())  # raises CycleError, which names the cycle

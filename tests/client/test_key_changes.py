@@ -1,4 +1,4 @@
-"""Watching keys: every change in order whatever becomes of the manager that tells them, and a word where some are left out."""
+"""Watching keys: every change arrives in order across manager failures, and gaps are marked."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def quickly(monkeypatch):
 
 @pytest.fixture
 async def told(world: World, cluster: Cluster, nursery: trio.Nursery) -> Told:
-    """What a watcher of q/ is told, from now on."""
+    """The changes that a watcher of q/ receives from now on."""
     changes: Told = []
 
     async def watch() -> None:

@@ -1,4 +1,4 @@
-"""The one connection to a node: who waits for it, and how long it may take to come about."""
+"""Dialling a node: sharing one dial between calls, and slow handshakes."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.client.conftest import node_id
 
 
 class SlowDials:
-    """Dials of n1 that go on when the test says so."""
+    """Blocks dials to n1 until the test releases them."""
 
     def __init__(self) -> None:
         self.begun = 0
@@ -39,8 +39,7 @@ def dials(monkeypatch: pytest.MonkeyPatch) -> SlowDials:
 
 
 async def test_a_dial_outlives_the_patience_of_who_asked_for_it(world, dials):
-    """On a busy machine a handshake takes longer than one question for the status may wait: begun anew by each of them,
-    none would ever end, and a cluster that is well had no manager that answers."""
+    """If each call started a new dial, a handshake slower than a call's timeout would never finish."""
     await world.start()
     async with connect(world.directory) as cluster:
         for _ in range(3):
@@ -78,7 +77,6 @@ async def test_who_joins_a_dial_that_fails_tries_once_for_himself(world, dials):
 
 
 async def test_a_busy_machine_is_no_silent_cluster(world, monkeypatch: pytest.MonkeyPatch):
-    """All handshakes together take longer than the status waits: nobody has answered, and it looks once more."""
 
     async def slow(*args, **options):
         await trio.sleep(0.2)
@@ -96,7 +94,7 @@ async def test_a_busy_machine_is_no_silent_cluster(world, monkeypatch: pytest.Mo
 
 @pytest.mark.parametrize("what", ["write", "read"])
 async def test_in_a_crowd_a_call_waits_for_the_first_connection(world, monkeypatch: pytest.MonkeyPatch, what):
-    """Every manager lets this client in only when all questions have lost their patience."""
+    """The dials succeed only after every first attempt has timed out."""
     may_go_on = trio.Event()
     for module, name in ((leader_finder, "DIAL_TIMEOUT_S"), (links, "PATIENCE_S"), (lookups, "PATIENCE_S")):
         monkeypatch.setattr(module, name, 0.01)

@@ -1,4 +1,4 @@
-"""The lock for applications: one holder, in the order of waiting, each with a higher version, and none that does not know it."""
+"""The application lock: mutual exclusion, fairness, fencing tokens and lost leases."""
 
 import time
 
@@ -29,7 +29,7 @@ def keys(world) -> list[str]:
 
 
 def end_lease(world) -> None:
-    """What the leader does to a holder that it does not hear."""
+    """Remove the holder's lease, as the leader does when it expires."""
     (lease,) = {record.lease for record in world.store.keys("locks/deploy") if record.id == "locks/deploy"}
     world.apply(encode(Transaction((Remove(Lease.TABLE, lease),))))
 
@@ -104,7 +104,6 @@ async def test_a_lease_is_renewed_while_the_body_runs(world, cluster):
 
 
 async def test_a_lease_is_short_and_outlasts_two_elections(world, cluster):
-    """Who is killed while it holds a lock is waited for so long."""
     async with cluster.kv.lock("deploy"):
         (lease,) = world.store.all(Lease)
         assert lease.ttl_s == 6.0
@@ -134,7 +133,7 @@ async def test_a_holder_whose_lease_was_ended_is_cancelled_and_told(world, clust
 
 async def test_a_holder_that_is_cut_off_ends_before_its_lease_can(world):
     await world.start()
-    ttl_s, grace_s = 3.0, 1.0  # the grace is what a slow machine may be late by
+    ttl_s, grace_s = 3.0, 1.0  # the grace period is the margin for a slow machine
 
     async def hold(cluster: Cluster) -> None:
         async with cluster.kv.lock("deploy", ttl_s=ttl_s, grace_s=grace_s):
@@ -193,7 +192,6 @@ async def test_a_lock_has_a_plain_name(cluster, name: str):
 
 @pytest.mark.parametrize("awaits", [True, False])
 async def test_a_body_that_blocks_longer_than_its_lease_has_lost_the_lock(world, cluster, awaits: bool):
-    """It kept the lease from being renewed, and somebody else may have had the lock meanwhile."""
     went_on = False
 
     async def hold() -> None:

@@ -1,4 +1,4 @@
-"""Services, nodes and the host: what one asks most, as methods; and the package's own face."""
+"""The public API for services, nodes, tasks and the host."""
 
 import os
 import socket
@@ -68,13 +68,12 @@ async def test_a_stop_holds_whatever_else_is_changed(cluster):
     await cluster.services.scale("web", 3)
     stopped = await cluster.services.inspect("web")
     assert (stopped.stopped, stopped.mode.replicas) == (True, 3)
-    await change_service(cluster, before, started)  # of what it is by now, not of what it was
+    await change_service(cluster, before, started)  # applies to the current record, not to `before`
     again = await cluster.services.inspect("web")
     assert (again.stopped, again.mode.replicas) == (False, 3)
 
 
 async def test_the_image_of_a_service_tells_its_program_and_every_change(cluster):
-    """As `service create` and a cluster file label it: by the program and a digest of the spec, unless one is given."""
 
     async def image() -> str:
         return (await cluster.services.inspect("web")).spec.task_template.container_spec.image
@@ -139,7 +138,6 @@ async def test_tasks_are_found_by_name_and_heard_where_they_run(world, cluster):
 
 
 async def test_a_host_that_was_stopped_is_no_reason_to_hang(world, cluster, monkeypatch):
-    """kill and down waited for a minute and longer, without a word, for a host that a SIGSTOP had frozen."""
     monkeypatch.setattr("swarmtui.client.routing.host.CONNECT_TIMEOUT_S", 0.3)
     with socket.socket() as frozen:
         frozen.bind(("127.0.0.1", 0))

@@ -1,4 +1,4 @@
-"""Who leads and whether there is a quorum, from whatever part of the managers has answered."""
+"""Determining the leader and the quorum from the reports of any subset of the managers."""
 
 import random
 
@@ -11,7 +11,7 @@ VOTERS = ("a", "b", "c", "d", "e")
 
 
 def report(name: str, *, leader: str = "", term: int = 2, heard: str = "", voters=VOTERS) -> NodeReport:
-    """`leader` is whom it follows; itself, if it leads those that it has `heard`."""
+    """Build a report from a manager that follows `leader` (possibly itself) and can reach `heard`."""
     holds = leader == name and len(heard) > len(voters) // 2
     return NodeReport(
         node_id=name, name=name, address="", pid=1, role="manager", raft_role="leader" if leader == name else "follower",

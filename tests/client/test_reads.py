@@ -1,4 +1,4 @@
-"""Reads: fresh where a quorum vouches, the most advanced stale state where not, refused where that was asked for."""
+"""Reads: fresh with a quorum; without one, stale or refused as the caller chose."""
 
 import pytest
 import trio
@@ -20,7 +20,7 @@ async def test_a_key_is_read_as_it_was_written(cluster):
 
 
 async def read_a_hundred(cluster):
-    """Of which the seventh is there."""
+    """Read a hundred keys concurrently, of which only k7 exists."""
     found = {}
 
     async def read(number: int) -> None:
@@ -36,13 +36,12 @@ async def read_a_hundred(cluster):
 async def test_keys_that_are_read_in_one_moment_travel_in_one_call(world, cluster):
     await cluster.kv.put("k7", "seven")
     await read_a_hundred(cluster)
-    assert world.nodes["n1"].calls["GetKeys"] == 2  # the first leaves as soon as it is worth while
+    assert world.nodes["n1"].calls["GetKeys"] == 2  # the first batch is sent early
     assert not any(node.calls["GetKey"] for node in world.nodes.values())
 
 
 @pytest.mark.parametrize("room", [1, 7, 99])
 async def test_keys_that_one_answer_has_no_room_for_are_asked_for_again(world, cluster, room):
-    """All of them went the long way, a call each, when their values were too many bytes for one answer."""
     await cluster.kv.put("k7", "seven")
     world.nodes["n1"].rows_max = room
     await read_a_hundred(cluster)
@@ -50,8 +49,7 @@ async def test_keys_that_one_answer_has_no_room_for_are_asked_for_again(world, c
 
 
 async def test_more_tasks_read_with_larger_calls(world, cluster, monkeypatch):
-    """Each costs as much as the reading of a dozen keys; but one that held them all would be waited for by all."""
-    monkeypatch.setattr(lookups, "KEYS_VOUCHED_MAX", 0)  # the manager confirms each of them, and notes it
+    monkeypatch.setattr(lookups, "KEYS_VOUCHED_MAX", 0)  # so that every call appears in `confirmed`
     monkeypatch.setattr(lookups, "KEYS_EARLY", 2)
     monkeypatch.setattr(lookups, "KEYS_SOON", 4)
     monkeypatch.setattr(lookups, "KEYS_TOGETHER_MAX", 8)
@@ -73,7 +71,7 @@ async def test_a_key_is_read_from_the_manager_that_is_named_or_else_from_any(wor
 
 
 async def test_a_manager_that_takes_a_question_and_is_silent_is_given_up_and_another_answers(world, cluster):
-    """And it is remembered: only the first question waits."""
+    """Only the first read waits for it."""
     await cluster.kv.put("color", "green")
     world.nodes["n3"].fall_silent()
     with trio.fail_after(5):
@@ -160,7 +158,7 @@ async def test_enough_managers_but_no_leader_is_another_word(world):
 
 @pytest.mark.parametrize(("running", "error"), [(5, NoLeader), (2, NoQuorum)])
 async def test_which_reads_raise_without_a_leader(world, running, error):
-    """As docs/guides/python.md lists them."""
+    """These match the list in docs/guides/python.md."""
     await world.start(leader="")
     for node in world.nodes.values():
         node.stale, node.heard = True, tuple(f"n{number}" for number in range(1, running + 1))
@@ -179,7 +177,6 @@ async def test_which_reads_raise_without_a_leader(world, running, error):
 
 
 async def test_one_fresh_answer_is_enough(world):
-    """Both sides of a partition answer; the side with the quorum is believed."""
     await world.start(leader="n5")
     for name in ("n1", "n2", "n3", "n4"):
         world.nodes[name].stale = True
@@ -205,7 +202,7 @@ async def test_errors_of_a_single_node_are_by_blame(world, cluster):
     with pytest.raises(NotReached, match="n2 is unreachable: the request timed out after"):
         await cluster.ask("n2", GetStatus(), 0.05)
     with pytest.raises(Unknown, match="sent to n2, but") as unknown:
-        await cluster.ask("n2", TakeSnapshot(), 0.05)  # it may do it yet
+        await cluster.ask("n2", TakeSnapshot(), 0.05)  # it may still be carried out
     assert unknown.value.exit_code == 3
     await world.nodes["n3"].die()
     with pytest.raises(NotReached, match="n3 is unreachable: it is not running; see swarmtui status") as gone:
@@ -215,7 +212,6 @@ async def test_errors_of_a_single_node_are_by_blame(world, cluster):
 
 
 async def test_a_time_that_is_over_before_the_question_leaves_is_no_fault_of_ours(cluster):
-    """A machine so busy that connecting took all of it."""
     await cluster.ask("n1", GetStatus())
     with pytest.raises(NotReached, match="n1 is unreachable: the request timed out after 0 s"):
         await cluster.ask("n1", GetStatus(), -0.1)
@@ -232,7 +228,6 @@ async def test_a_stream_that_is_refused_or_lost_says_so(world, cluster):
 
 
 async def test_what_a_node_holds_is_not_waited_for_when_it_falls_silent(world, cluster, monkeypatch):
-    """A task's output, asked of a node that was paused, was waited for without end."""
     monkeypatch.setattr("swarmtui.client.routing.connections.QUIET_S", 0.05)
     monkeypatch.setattr("swarmtui.client.routing.connections.REPORT_TIMEOUT_S", 0.2)
     world.nodes["n2"].output["t"] = []

@@ -1,6 +1,6 @@
-"""One silent node costs one short delay: whoever is asked, by whatever command or call, and only the first time.
+"""An unresponsive node costs any command or call one short delay, and only the first time.
 
-With faked managers. `python -m tests.silence` tries the same on a real cluster, with each kind of node paused, cut off and slow.
+These tests use fake managers. `python -m tests.silence` checks the same on a real cluster.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 from tests.client.conftest import World, connected, node_id
 from tests.silence.orders import Names, asked_of_nodes, calls, obey
 
-LIMIT_S = 6.0  # on a machine that is busy with other tests; it was 10 s and more
-AT_ONCE = 6  # orders
+LIMIT_S = 6.0  # generous, for a machine that is busy with other tests
+AT_ONCE = 6  # commands
 
 
 @pytest.fixture
 async def names(world: World, monkeypatch: pytest.MonkeyPatch) -> Names:
-    """A cluster with a service, led by n2."""
+    """A cluster with one service, whose leader is n2."""
 
     async def answer(node, call):
         if isinstance(call, EnterTask):
@@ -49,7 +49,7 @@ async def names(world: World, monkeypatch: pytest.MonkeyPatch) -> Names:
 
 
 async def test_every_command_ends_soon_though_a_manager_is_paused(world, names):
-    """A new command is tried by itself: see `orders`."""
+    """New commands are covered automatically."""
     await world.nodes["n1"].die()
     host, _, port = world.nodes["n1"].entry.address.rpartition(":")
     took_s = {}
@@ -62,7 +62,7 @@ async def test_every_command_ends_soon_though_a_manager_is_paused(world, names):
                 await obey(words, world.directory)
             took_s[" ".join(words)] = time.monotonic() - began
 
-    with socket.create_server((host, int(port))):  # the system takes connections for a paused process
+    with socket.create_server((host, int(port))):  # like a paused process, it accepts connections
         async with trio.open_nursery() as nursery:
             for command in asked_of_nodes():
                 nursery.start_soon(time_one, names.words(command))
@@ -70,8 +70,7 @@ async def test_every_command_ends_soon_though_a_manager_is_paused(world, names):
 
 
 async def test_a_connected_program_asks_a_leader_that_is_paused_only_once(world, names):
-    """Each read of a program took 12 s, long after a new leader was elected. Who is asked side by side with all others costs
-    nobody anything."""
+    """Calls that go to all nodes concurrently are exempt, because they cause no delay."""
     async with connected(world) as cluster:
         for _ in range(2):
             await cluster.kv.put("key", "value")

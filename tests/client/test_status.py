@@ -1,4 +1,4 @@
-"""The cluster at a glance, by the rules that `client.status` states."""
+"""How `client.status` combines the answers of the nodes and the host."""
 
 import socket
 import time
@@ -28,7 +28,7 @@ NODE_FIELDS = (
 
 @pytest.fixture(autouse=True)
 def patient(monkeypatch, request):
-    """These are about what follows from the answers; on a busy machine some come later than `status` waits."""
+    """Lengthen the timeouts for a busy machine, except in tests with "silence" in their name."""
     if "silence" not in request.node.name:
         monkeypatch.setattr("swarmtui.client.status.STATUS_TIMEOUT_S", 10.0)
         monkeypatch.setattr("swarmtui.client.status.PATIENCE_S", 10.0)
@@ -108,7 +108,6 @@ async def test_no_quorum_is_counted_by_who_can_reach_most(world):
 
 
 async def test_a_leader_without_a_quorum_is_no_leader(world):
-    """Cut off with one other manager; the majority's leader is believed, by its term as well."""
     await world.start()
     world.nodes["n1"].heard = ("n1", "n2")
     async with connected(world) as cluster:
@@ -117,7 +116,7 @@ async def test_a_leader_without_a_quorum_is_no_leader(world):
         world.nodes["n3"].heard = ("n3", "n4", "n5")
         status = await cluster.status()
     assert (status.leader, status.term, status.quorum.held, status.quorum.reachable) == ("n3", 7, True, 3)
-    assert states(status)["n1"] == "leader"  # it says so of itself
+    assert states(status)["n1"] == "leader"  # by its own report
 
 
 async def test_of_two_that_say_they_lead_the_later_term_is_believed(world):
@@ -173,7 +172,6 @@ async def test_in_the_silence_of_a_majority_nothing_is_known(world, monkeypatch)
 
 
 async def test_in_the_silence_of_everybody_the_machine_is_taken_for_busy(world, monkeypatch):
-    """Handshakes took longer than the status waits, and a cluster that was well was said to have no quorum."""
     monkeypatch.setattr("swarmtui.client.status.PATIENCE_S", 0.05)
     monkeypatch.setattr("swarmtui.client.status.SILENCE_S", 20.0)
 
@@ -189,7 +187,6 @@ async def test_in_the_silence_of_everybody_the_machine_is_taken_for_busy(world, 
 
 
 async def test_in_the_silence_of_everybody_nothing_is_known_of_a_cluster_that_runs(world, monkeypatch):
-    """On a busy machine it was said to have no quorum."""
     monkeypatch.setattr("swarmtui.client.status.SILENCE_S", 0.4)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         be_host(world.directory, f"127.0.0.1:{silent.getsockname()[1]}")
@@ -212,7 +209,7 @@ async def test_the_host_says_what_has_no_power(world, cluster):
     assert [found[name] for name in ("n2", "n3", "n4", "n5")] == ["paused", "down", "stopped", "unknown"]
     assert status.faults == ("n3 was killed",)
     assert [node.pid for node in status.nodes[1:3]] == [7, 7]
-    assert status.quorum.reachable == 2  # n1 still says five, but three are known to be without power
+    assert status.quorum.reachable == 2  # n1 still counts five, but the host knows that three are off
 
 
 async def test_without_a_host_the_nodes_speak_for_themselves(world, cluster):

@@ -1,4 +1,4 @@
-"""Watches and events: no node's death ends them, nothing is told twice, nothing that was held is lost."""
+"""Watches and event streams survive node failures without repeating or losing items."""
 
 import time
 
@@ -156,8 +156,8 @@ async def test_events_until_a_moment_that_is_past_are_those_held_up_to_it_and_it
 
 
 async def test_events_until_a_moment_to_come_are_followed_and_end_then(world, cluster, nursery, monkeypatch):
-    """Also if the last of them comes over its connection a little later; what happened after it is not told."""
-    monkeypatch.setattr("swarmtui.client.events.LATE_S", 1.0)  # on a busy machine
+    """An event from before `until` is included even if it arrives slightly later."""
+    monkeypatch.setattr("swarmtui.client.events.LATE_S", 1.0)  # for a busy machine
     n1 = world.nodes["n1"]
     until = time.time() + 1.0
     n1.tell("raft", "held", until - 5)
@@ -184,7 +184,6 @@ async def test_events_until_a_moment_to_come_are_followed_and_end_then(world, cl
 
 
 async def test_a_paused_node_costs_the_events_until_a_moment_that_passes_meanwhile_nothing(world, cluster):
-    """It is waited for before anything is shown; what the others told in that time is asked for all the same."""
     world.nodes["n2"].fall_silent()
     until = time.time() + 0.4
     world.nodes["n1"].tell("raft", "held", until - 2)
@@ -204,7 +203,6 @@ async def test_a_paused_node_costs_the_events_until_a_moment_that_passes_meanwhi
 
 
 async def test_who_is_slow_to_tell_what_it_holds_is_heard_to_the_end(world, cluster, monkeypatch):
-    """By its own word, not by a time of silence: on a busy machine its events were left out."""
     telling = type(world.nodes["n2"])._observe
 
     async def slowly(node, call):
@@ -219,7 +217,6 @@ async def test_who_is_slow_to_tell_what_it_holds_is_heard_to_the_end(world, clus
 
 
 async def test_what_happens_after_a_clock_was_put_back_is_told_all_the_same(world, cluster):
-    """Events were passed over until the clock had caught up, an hour long."""
     n2 = world.nodes["n2"]
     n2.tell("raft", "before")
     events = cluster.events()
