@@ -7,7 +7,7 @@ import pytest
 from swarmtui.client.services import Services
 
 
-async def test_a_wrong_type_is_named(cluster):
+async def test_an_argument_of_the_wrong_type_raises_type_error_naming_it(cluster):
     for call, said in [
         (lambda: cluster.kv.get(3), "key must be str, not int"),
         (lambda: cluster.kv.put(b"a", "b"), "key must be str, not bytes"),
@@ -23,7 +23,7 @@ async def test_a_wrong_type_is_named(cluster):
             await call()
 
 
-async def test_a_command_as_one_text_is_split_into_words_not_letters():
+async def test_a_string_command_is_split_into_arguments():
     cluster = AsyncMock()
     await Services(cluster).create("web", command="python 'my app.py'")
     (create,) = cluster.transact.call_args.args[0].operations

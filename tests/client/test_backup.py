@@ -43,7 +43,7 @@ async def lose_majority(world) -> None:
         node.stale, node.index, node.heard = True, index, ("n3", "n4")
 
 
-async def test_a_backup_without_a_quorum_says_so_whoever_is_asked_last(world, cluster, monkeypatch, tmp_path):
+async def test_no_quorum_is_reported_even_if_the_last_manager_tried_is_dead(world, cluster, monkeypatch, tmp_path):
     for name in ("n3", "n4", "n5"):
         await world.nodes[name].die()
     for name in ("n1", "n2"):
@@ -59,21 +59,21 @@ async def test_a_backup_without_a_quorum_says_so_whoever_is_asked_last(world, cl
         await cluster.save_backup(tmp_path / "b.swarm")
 
 
-async def test_without_a_quorum_the_refusal_says_how_else(world, cluster, saving, tmp_path):
+async def test_the_no_quorum_error_suggests_a_stale_backup(world, cluster, saving, tmp_path):
     await lose_majority(world)
     with pytest.raises(NoQuorum, match=r"2 of 5 managers reachable, 3 needed.* or save .* with --stale$"):
         await cluster.save_backup(tmp_path / "b.swarm")
     assert not list(tmp_path.glob("*b.swarm*"))
 
 
-async def test_an_election_that_goes_on_is_no_lost_majority(world, cluster, saving, tmp_path):
+async def test_an_election_raises_no_leader_rather_than_no_quorum(world, cluster, saving, tmp_path):
     for name in world.nodes:
         world.nodes[name].stale = True
     with pytest.raises(NoLeader, match=r"try again, or save .* with --stale$"):
         await cluster.save_backup(tmp_path / "b.swarm")
 
 
-async def test_a_stale_backup_is_of_the_most_advanced_manager_that_answers(world, cluster, saving, tmp_path):
+async def test_a_stale_backup_comes_from_the_most_up_to_date_manager(world, cluster, saving, tmp_path):
     await lose_majority(world)
     saved = await cluster.save_backup(tmp_path / "b.swarm", stale=True)
     assert (saved.head.saved_by, saved.head.index, saved.head.stale) == ("n4", 9, True)
@@ -81,13 +81,13 @@ async def test_a_stale_backup_is_of_the_most_advanced_manager_that_answers(world
     assert b"".join(read_state(tmp_path / "b.swarm")) == b"n4"
 
 
-async def test_a_stale_backup_is_of_the_manager_that_is_named(world, cluster, saving, tmp_path):
+async def test_a_stale_backup_comes_from_the_named_manager(world, cluster, saving, tmp_path):
     await lose_majority(world)
     saved = await cluster.save_backup(tmp_path / "b.swarm", node="n3", stale=True)
     assert (saved.head.saved_by, saved.head.index) == ("n3", 7)
 
 
-async def test_nobody_is_left_for_a_stale_backup(world, cluster, saving, tmp_path):
+async def test_a_stale_backup_raises_no_host_if_all_managers_are_down(world, cluster, saving, tmp_path):
     for name in ("n1", "n2", "n3", "n4", "n5"):
         await world.nodes[name].die()
     with pytest.raises(NoHost, match="swarmtui up"):
@@ -96,7 +96,7 @@ async def test_nobody_is_left_for_a_stale_backup(world, cluster, saving, tmp_pat
 
 @pytest.mark.parametrize("stale", [False, True])
 @pytest.mark.parametrize("pieces", [0, 1])
-async def test_a_manager_that_is_paused_on_the_way_is_named_and_leaves_no_file(
+async def test_a_stalled_transfer_names_the_manager_and_leaves_no_file(
     world, cluster, saving, monkeypatch, tmp_path, pieces, stale
 ):
 
@@ -116,7 +116,7 @@ async def test_a_manager_that_is_paused_on_the_way_is_named_and_leaves_no_file(
     assert not list(tmp_path.glob("*b.swarm*"))
 
 
-async def test_a_state_that_takes_long_as_a_whole_is_waited_for(world, cluster, saving, monkeypatch, tmp_path):
+async def test_a_slow_transfer_that_keeps_progressing_does_not_time_out(world, cluster, saving, monkeypatch, tmp_path):
     async def state(node: FakeNode, call: StreamState):
         for _ in range(8):
             await trio.sleep(0.1)

@@ -46,7 +46,7 @@ def creation(**spec) -> Transaction:
         (PowerNode("n1", "restart"), ["starting a node after a newer version is installed"]),
     ],
 )
-def test_what_the_first_release_lacks(asked, missing):
+def test_features_missing_from_the_first_release_are_named(asked, missing):
     assert unsupported(asked, "0.1.0") == missing
     assert unsupported(asked, "0.5.0") == []
 
@@ -57,7 +57,7 @@ def test_a_future_field_is_refused_only_when_it_is_set():
     assert unsupported(creation(task_template=TaskSpec(future(gpus={"count": 1}))), "0.5.0") == ["gpus"]
 
 
-def test_this_version_is_recorded():
+def test_this_version_is_listed_in_releases_json():
     assert __version__ in json.loads(RELEASES_FILE.read_text()), "run: python -m tests.promises.releases"
 
 

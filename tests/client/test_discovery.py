@@ -40,13 +40,13 @@ def make(base: Path, name: str, *, running: bool = False) -> Path:
     return directory
 
 
-def test_a_directory_names_a_cluster_with_or_without_its_last_part(tmp_path):
+def test_a_directory_selects_its_cluster_with_or_without_dot_swarmtui(tmp_path):
     directory = make(tmp_path / "dev", "dev")
     for selector in (directory, directory.parent, str(directory), "dev", "./dev", Path("dev")):
         assert find_cluster(selector, tmp_path) == directory
 
 
-def test_the_nearest_upward_is_found(tmp_path):
+def test_the_nearest_cluster_upward_is_found(tmp_path):
     outer, inner = make(tmp_path, "outer"), make(tmp_path / "a", "inner")
     deep = tmp_path / "a" / "b" / "c"
     deep.mkdir(parents=True)
@@ -54,7 +54,7 @@ def test_the_nearest_upward_is_found(tmp_path):
     assert find_cluster(None, tmp_path) == outer
 
 
-def test_a_nearer_cluster_file_without_a_cluster_does_not_mean_the_outer_one(tmp_path):
+def test_a_nearer_cluster_file_hides_the_outer_cluster(tmp_path):
     """Otherwise `down` in a new work tree inside a project would stop the project's cluster."""
     outer = make(tmp_path, "outer")
     (tmp_path / "cluster.toml").touch()
@@ -71,7 +71,7 @@ def test_a_nearer_cluster_file_without_a_cluster_does_not_mean_the_outer_one(tmp
     assert find_cluster(None, tmp_path) == find_cluster(tmp_path, tree) == outer
 
 
-def test_what_is_said_comes_before_the_variable_and_that_before_what_is_near(tmp_path, monkeypatch):
+def test_the_argument_overrides_the_variable_which_overrides_the_nearest_cluster(tmp_path, monkeypatch):
     near, said, meant = make(tmp_path, "near"), make(tmp_path / "said", "said"), make(tmp_path / "meant", "meant")
     monkeypatch.setenv("SWARMTUI_CLUSTER", str(meant))
     assert find_cluster(None, tmp_path) == meant
@@ -81,7 +81,7 @@ def test_what_is_said_comes_before_the_variable_and_that_before_what_is_near(tmp
 
 
 @pytest.mark.parametrize("selector", [None, "dev"])
-def test_a_directory_of_ours_that_may_not_be_looked_into_is_said(tmp_path, monkeypatch, selector):
+def test_an_unreadable_own_directory_is_reported(tmp_path, monkeypatch, selector):
     """The permission error is simulated, because root can read everything."""
     closed = make(tmp_path / "dev", "dev")
     is_file = Path.is_file
@@ -102,20 +102,20 @@ def test_a_directory_of_ours_that_may_not_be_looked_into_is_said(tmp_path, monke
 
 
 @pytest.mark.parametrize("mode", [0o770, 0o707, 0o777])
-def test_a_directory_that_others_may_write_to_is_passed_over(tmp_path, mode):
+def test_a_directory_writable_by_others_is_skipped(tmp_path, mode):
     outer = make(tmp_path, "outer")
     make(tmp_path / "shared", "planted").chmod(mode)
     assert find_cluster(None, tmp_path / "shared") == outer
 
 
-def test_a_directory_of_somebody_else_is_passed_over(tmp_path, monkeypatch):
+def test_another_users_directory_is_skipped(tmp_path, monkeypatch):
     make(tmp_path, "foreign")
     monkeypatch.setattr(os, "getuid", lambda: 12345)
     with pytest.raises(NoCluster):
         find_cluster(None, tmp_path)
 
 
-def test_the_default_cluster_is_meant_last_and_only_while_it_runs(tmp_path, state):
+def test_the_default_cluster_is_selected_last_and_only_while_it_runs(tmp_path, state):
     here = tmp_path / "here"
     here.mkdir()
     directory = make(state / "demo", "demo")
@@ -134,7 +134,7 @@ def test_clusters_are_found_by_name_from_anywhere(tmp_path):
     assert [(found.name, found.running, found.directory) for found in list_clusters()] == [("dev", True, directory)]
 
 
-def test_of_two_with_one_name_the_running_one_is_meant_or_neither(tmp_path):
+def test_a_shared_name_selects_the_running_cluster_or_is_ambiguous(tmp_path):
     first, second = make(tmp_path / "one", "dev"), make(tmp_path / "two", "dev")
     for directory in (first, second):
         register_cluster(directory)
@@ -144,7 +144,7 @@ def test_of_two_with_one_name_the_running_one_is_meant_or_neither(tmp_path):
     assert find_cluster("dev", Path("/")) == second
 
 
-def test_where_there_is_no_cluster_it_says_which_run_elsewhere(tmp_path):
+def test_the_no_cluster_error_lists_the_running_clusters(tmp_path):
     here = tmp_path / "here"
     here.mkdir()
 
@@ -163,7 +163,7 @@ def test_where_there_is_no_cluster_it_says_which_run_elsewhere(tmp_path):
     assert told() == f"no cluster here; {tmp_path / 'b'}, {tmp_path / 'c'}, shop are running: select one with --cluster"
 
 
-def test_notes_of_what_is_gone_are_dropped(tmp_path, state):
+def test_registrations_of_deleted_clusters_are_removed(tmp_path, state):
     directory = make(tmp_path / "one", "dev")
     register_cluster(directory)
     (state / "clusters" / "broken.json").write_text("{")
@@ -172,7 +172,7 @@ def test_notes_of_what_is_gone_are_dropped(tmp_path, state):
     assert list((state / "clusters").iterdir()) == []
 
 
-def test_a_copy_leads_nowhere_however_it_is_named(tmp_path):
+def test_a_copied_cluster_is_refused_however_it_is_selected(tmp_path):
     original = make(tmp_path / "one", "dev")
     (original / "nodes").mkdir()
     register_cluster(original)
@@ -186,7 +186,7 @@ def test_a_copy_leads_nowhere_however_it_is_named(tmp_path):
     assert find_cluster(None, tmp_path / "one") == find_cluster("dev", deep) == original
 
 
-def test_what_is_not_there_is_named(tmp_path):
+def test_a_missing_cluster_or_bad_manifest_raises_no_cluster(tmp_path):
     with pytest.raises(NoCluster, match=r"'nope'.*swarmtui ls"):
         find_cluster("nope", tmp_path)
     with pytest.raises(NoCluster, match="create a cluster with swarmtui up") as caught:
@@ -197,7 +197,7 @@ def test_what_is_not_there_is_named(tmp_path):
         read_manifest(tmp_path)
 
 
-def test_a_cluster_of_a_newer_version_is_refused_and_not_forgotten(tmp_path, state):
+def test_a_cluster_of_a_newer_version_is_refused_but_stays_registered(tmp_path, state):
     directory = make(tmp_path, "dev")
     register_cluster(directory)
     manifest = json.loads((directory / "cluster.json").read_text())
@@ -208,7 +208,7 @@ def test_a_cluster_of_a_newer_version_is_refused_and_not_forgotten(tmp_path, sta
     assert [note.stem for note in (state / "clusters").iterdir()] == [manifest["id"]]
 
 
-async def test_a_cluster_without_our_certificate_is_no_cluster_of_ours(tmp_path):
+async def test_a_missing_certificate_raises_no_cluster(tmp_path):
     with pytest.raises(NoCluster, match="cannot read the observer certificate"):
         async with connect(make(tmp_path, "dev"), role="observer"):
             pytest.fail("connected")

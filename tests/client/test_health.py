@@ -47,15 +47,15 @@ def test_a_service_is_healthy_when_every_replica_is(second: Task) -> None:
     ],
     ids=["starts", "has just started without a check", "is stopping", "is outdated"],
 )
-def test_one_replica_that_is_not_healthy_is_waited_for(second: Task) -> None:
+def test_one_unhealthy_replica_makes_the_service_unhealthy(second: Task) -> None:
     assert why(task(1), second) == "web has 1 of 2 healthy tasks"
 
 
-def test_a_failed_check_is_named() -> None:
+def test_the_reason_includes_the_failed_checks_error() -> None:
     assert why(task(1), task(2, error="unhealthy: 503")) == "web has 1 of 2 healthy tasks: unhealthy: 503"
 
 
-def test_a_task_on_a_node_that_does_not_run_neither_counts_nor_is_waited_for() -> None:
+def test_a_task_on_a_stopped_node_is_ignored() -> None:
     assert why(task(1), task(2), off=["n2"]) == "web has 1 of 2 healthy tasks"
     surplus = task(3, desired_state=TaskState.SHUTDOWN)
     assert why(task(1), task(2), surplus) == "web has tasks that are still stopping"

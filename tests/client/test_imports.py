@@ -23,7 +23,7 @@ def imported(module: Path) -> set[str]:
     return found
 
 
-def test_no_module_of_the_client_imports_itself_by_way_of_others():
+def test_the_clients_modules_have_no_import_cycle():
     modules = {path.stem: path for path in Path(swarmtui.client.__file__).parent.glob("*.py")}
     graph = {name: imported(path) & modules.keys() for name, path in modules.items()}
     assert graph["cluster"] > {"kv", "services"}

@@ -58,7 +58,7 @@ def seen(told: Told) -> list[tuple[str, int]]:
     return [(change.key, change.version) for change in told]
 
 
-async def test_a_manager_that_freezes_or_is_cut_off_is_left_and_each_change_told_once_in_order(world, cluster, told):
+async def test_a_watch_leaves_a_paused_or_partitioned_manager_without_losing_changes(world, cluster, told):
     expected = seen(told)
     expected += await write(cluster, 1, 2)
     await until(lambda: len(told) == len(expected))
@@ -81,7 +81,7 @@ async def test_a_manager_that_freezes_or_is_cut_off_is_left_and_each_change_told
     assert not any(change.missed for change in told)
 
 
-async def test_what_was_forgotten_meanwhile_is_compared_and_marked_in_order_of_versions(world, cluster, told):
+async def test_changes_missing_from_the_history_are_reconstructed_and_marked_missed(world, cluster, told):
     (source,) = watched(world)
     await write(cluster, 2, 1)
     await until(lambda: len(told) == 3)
@@ -99,14 +99,14 @@ async def test_what_was_forgotten_meanwhile_is_compared_and_marked_in_order_of_v
     assert all(change.missed for change in told)
 
 
-async def test_one_goes_on_behind_a_version_that_one_knows(world, cluster):
+async def test_a_watch_can_start_after_a_given_version(world, cluster):
     first, *others = await write(cluster, 1, 2, 3)
     changes = cluster.kv.watch("q/", after=first[1])
     with trio.fail_after(10):
         assert seen([await anext(changes), await anext(changes)]) == others
 
 
-async def test_every_follower_of_a_deleted_cluster_ends_and_says_so(world, cluster):
+async def test_all_streams_raise_no_cluster_when_the_cluster_is_deleted(world, cluster):
     async def follow(changes) -> None:
         with pytest.raises(NoCluster, match="the cluster test was deleted"):
             async for _ in changes:

@@ -38,7 +38,7 @@ def dials(monkeypatch: pytest.MonkeyPatch) -> SlowDials:
     return slow
 
 
-async def test_a_dial_outlives_the_patience_of_who_asked_for_it(world, dials):
+async def test_a_dial_continues_after_its_caller_times_out(world, dials):
     """If each call started a new dial, a handshake slower than a call's timeout would never finish."""
     await world.start()
     async with connect(world.directory) as cluster:
@@ -51,7 +51,7 @@ async def test_a_dial_outlives_the_patience_of_who_asked_for_it(world, dials):
         assert dials.begun == 1
 
 
-async def test_who_joins_a_dial_that_fails_tries_once_for_himself(world, dials):
+async def test_a_caller_that_joins_a_failing_dial_dials_again(world, dials):
     await world.start()
     async with connect(world.directory) as cluster:
         with pytest.raises(NotReached):
@@ -76,7 +76,7 @@ async def test_who_joins_a_dial_that_fails_tries_once_for_himself(world, dials):
         assert dials.begun == 2
 
 
-async def test_a_busy_machine_is_no_silent_cluster(world, monkeypatch: pytest.MonkeyPatch):
+async def test_status_waits_for_slow_handshakes(world, monkeypatch: pytest.MonkeyPatch):
 
     async def slow(*args, **options):
         await trio.sleep(0.2)
@@ -93,7 +93,9 @@ async def test_a_busy_machine_is_no_silent_cluster(world, monkeypatch: pytest.Mo
 
 
 @pytest.mark.parametrize("what", ["write", "read"])
-async def test_in_a_crowd_a_call_waits_for_the_first_connection(world, monkeypatch: pytest.MonkeyPatch, what):
+async def test_a_call_waits_for_the_first_connection_if_all_dials_are_slow(
+    world, monkeypatch: pytest.MonkeyPatch, what
+):
     """The dials succeed only after every first attempt has timed out."""
     may_go_on = trio.Event()
     for module, name in ((leader_finder, "DIAL_TIMEOUT_S"), (links, "PATIENCE_S"), (lookups, "PATIENCE_S")):

@@ -43,7 +43,7 @@ async def test_the_lock_is_a_key_that_vanishes_with_its_lease(world, cluster):
     assert world.store.count(Lease) == 0
 
 
-async def test_who_does_not_wait_is_told_who_holds_it(world, cluster):
+async def test_a_timeout_raises_lock_held_naming_the_holder(world, cluster):
     async with cluster.kv.lock("deploy", holder="me"):
         with pytest.raises(LockHeld, match="lock deploy is held by me") as caught:
             async with cluster.kv.lock("deploy", timeout_s=0):
@@ -56,7 +56,7 @@ async def test_who_does_not_wait_is_told_who_holds_it(world, cluster):
     assert world.store.count(Lease) == 0
 
 
-async def test_waiters_have_it_in_the_order_they_came_and_each_a_higher_version(world, cluster):
+async def test_waiters_acquire_the_lock_in_order_with_increasing_versions(world, cluster):
     order: list[int] = []
     versions: list[int] = []
 
@@ -76,7 +76,7 @@ async def test_waiters_have_it_in_the_order_they_came_and_each_a_higher_version(
     assert keys(world) == []
 
 
-async def test_many_that_come_at_once_hold_it_one_by_one(world, cluster):
+async def test_concurrent_contenders_hold_the_lock_one_at_a_time(world, cluster):
     holding: list[int] = []
     versions: set[int] = set()
 
@@ -114,7 +114,7 @@ async def test_a_lease_is_short_and_outlasts_two_elections(world, cluster):
         assert left_s >= 2 * 2 * election_timeout_s - 1e-6
 
 
-async def test_a_holder_whose_lease_was_ended_is_cancelled_and_told(world, cluster):
+async def test_a_revoked_lease_cancels_the_body_and_raises_lock_lost(world, cluster):
     cancelled = trio.Event()
 
     async def hold() -> None:
@@ -131,7 +131,7 @@ async def test_a_holder_whose_lease_was_ended_is_cancelled_and_told(world, clust
     assert cancelled.is_set()
 
 
-async def test_a_holder_that_is_cut_off_ends_before_its_lease_can(world):
+async def test_a_partitioned_holder_is_cancelled_before_its_lease_expires(world):
     await world.start()
     ttl_s, grace_s = 3.0, 1.0  # the grace period is the margin for a slow machine
 
@@ -151,7 +151,7 @@ async def test_a_holder_that_is_cut_off_ends_before_its_lease_can(world):
     assert keys(world) == ["locks/deploy"], "the release did not arrive: the leader ends the lease"
 
 
-async def test_a_waiter_goes_on_when_the_holder_is_gone(world, cluster):
+async def test_a_waiter_acquires_the_lock_when_the_holders_lease_ends(world, cluster):
     taken = trio.Event()
 
     async def hold() -> None:
@@ -176,7 +176,7 @@ async def test_a_waiter_goes_on_when_the_holder_is_gone(world, cluster):
             await taken.wait()
 
 
-async def test_an_error_of_the_body_releases_the_lock_and_is_raised_as_it_is(world, cluster):
+async def test_an_exception_in_the_body_releases_the_lock_and_propagates(world, cluster):
     with pytest.raises(ZeroDivisionError):
         async with cluster.kv.lock("deploy"):
             raise ZeroDivisionError
@@ -184,7 +184,7 @@ async def test_an_error_of_the_body_releases_the_lock_and_is_raised_as_it_is(wor
 
 
 @pytest.mark.parametrize("name", ["", "a/b", "a b", "x" * 129])
-async def test_a_lock_has_a_plain_name(cluster, name: str):
+async def test_an_invalid_lock_name_is_refused(cluster, name: str):
     with pytest.raises(Refused, match="invalid lock name"):
         async with cluster.kv.lock(name):
             pytest.fail("held")

@@ -21,7 +21,7 @@ def report(name: str, *, leader: str = "", term: int = 2, heard: str = "", voter
     )  # fmt: skip
 
 
-def test_a_healthy_cluster_is_never_called_leaderless_whoever_answers():
+def test_any_report_from_a_healthy_cluster_identifies_the_leader():
     everybody = [
         report("a", leader="a", heard="abcde"),
         *(report(name, leader="a", heard="a" + name) for name in "bcde"),
@@ -40,28 +40,28 @@ def test_a_healthy_cluster_is_never_called_leaderless_whoever_answers():
 @pytest.mark.parametrize(
     ("off", "known"), [("", False), ("e", False), ("de", True), ("cde", True)], ids=["none", "one", "two", "three"]
 )
-def test_that_nobody_leads_is_known_once_too_few_are_silent(off, known):
+def test_no_leader_is_certain_only_if_the_silent_managers_are_a_minority(off, known):
     found = judge([report("a"), report("b")] if off != "e" else [report("a")], VOTERS, off)
     assert (found.leader, found.quorum.known) == ("", known)
 
 
-def test_a_leader_that_says_itself_that_it_lost_its_majority_is_believed():
+def test_a_leader_that_reports_a_lost_majority_is_not_the_leader():
     found = judge([report("a", leader="a", heard="ab"), report("b", leader="a")], VOTERS, ())
     assert (found.leader, found.quorum.held, found.quorum.known) == ("", False, False)
 
 
-def test_whom_a_follower_follows_is_no_leader_without_power_or_without_a_majority_that_runs():
+def test_a_followers_leader_is_ignored_if_it_or_a_majority_is_off():
     follower = report("b", leader="a")
     assert judge([follower], VOTERS, "a").leader == ""
     assert judge([follower], VOTERS, "cde").leader == ""
     assert judge([follower], VOTERS, "de").leader == "a"
 
 
-def test_the_later_term_is_believed():
+def test_the_leader_of_the_later_term_wins():
     found = judge([report("b", leader="a"), report("c", leader="d", term=3)], VOTERS, ())
     assert (found.leader, found.term) == ("d", 3)
 
 
-def test_with_no_leader_in_sight_the_managers_of_the_cluster_file_count():
+def test_the_manifests_managers_are_the_voters_if_there_is_no_report():
     assert judge([], VOTERS, "abc").quorum.known
     assert not judge([], VOTERS, "ab").quorum.known

@@ -33,7 +33,7 @@ async def read_a_hundred(cluster):
     assert set(found.values()) == {None}
 
 
-async def test_keys_that_are_read_in_one_moment_travel_in_one_call(world, cluster):
+async def test_concurrent_reads_are_batched(world, cluster):
     await cluster.kv.put("k7", "seven")
     await read_a_hundred(cluster)
     assert world.nodes["n1"].calls["GetKeys"] == 2  # the first batch is sent early
@@ -41,14 +41,14 @@ async def test_keys_that_are_read_in_one_moment_travel_in_one_call(world, cluste
 
 
 @pytest.mark.parametrize("room", [1, 7, 99])
-async def test_keys_that_one_answer_has_no_room_for_are_asked_for_again(world, cluster, room):
+async def test_keys_that_do_not_fit_in_one_answer_are_requested_again_as_a_batch(world, cluster, room):
     await cluster.kv.put("k7", "seven")
     world.nodes["n1"].rows_max = room
     await read_a_hundred(cluster)
     assert not any(node.calls["GetKey"] for node in world.nodes.values())
 
 
-async def test_more_tasks_read_with_larger_calls(world, cluster, monkeypatch):
+async def test_batches_grow_with_the_number_of_keys_in_flight(world, cluster, monkeypatch):
     monkeypatch.setattr(lookups, "KEYS_VOUCHED_MAX", 0)  # so that every call appears in `confirmed`
     monkeypatch.setattr(lookups, "KEYS_EARLY", 2)
     monkeypatch.setattr(lookups, "KEYS_SOON", 4)
@@ -60,7 +60,7 @@ async def test_more_tasks_read_with_larger_calls(world, cluster, monkeypatch):
     assert sorted(len(call.keys) for call in world.nodes["n1"].confirmed) == [2, 4, 7, 8]
 
 
-async def test_a_key_is_read_from_the_manager_that_is_named_or_else_from_any(world, cluster):
+async def test_a_read_tries_the_named_manager_first_and_then_any_other(world, cluster):
     await cluster.kv.put("color", "green")
     assert (await cluster.kv.get("color", manager="n3")).value == b"green"
     assert world.nodes["n3"].calls["GetKeys"] == 1
@@ -70,7 +70,7 @@ async def test_a_key_is_read_from_the_manager_that_is_named_or_else_from_any(wor
         await cluster.kv.get("color", manager="n9")
 
 
-async def test_a_manager_that_takes_a_question_and_is_silent_is_given_up_and_another_answers(world, cluster):
+async def test_a_read_falls_back_from_an_unresponsive_manager(world, cluster):
     """Only the first read waits for it."""
     await cluster.kv.put("color", "green")
     world.nodes["n3"].fall_silent()
@@ -80,7 +80,7 @@ async def test_a_manager_that_takes_a_question_and_is_silent_is_given_up_and_ano
     assert world.nodes["n3"].calls["GetKeys"] == 1
 
 
-async def test_a_connection_that_ends_under_a_question_costs_no_patience(world, cluster):
+async def test_a_read_is_retried_immediately_when_its_connection_closes(world, cluster):
     await cluster.kv.put("color", "green")
     await cluster.kv.get("color", manager="n3")
     world.nodes["n3"].deaf_to = (GetKeys,)
@@ -99,7 +99,7 @@ async def test_a_connection_that_ends_under_a_question_costs_no_patience(world, 
     assert found[0].value == b"green"
 
 
-async def test_a_read_that_is_given_up_leaves_the_others_of_its_moment_alone(world, cluster):
+async def test_a_cancelled_read_does_not_affect_the_rest_of_its_batch(world, cluster):
     await cluster.kv.put("color", "green")
     found = []
 
@@ -116,7 +116,7 @@ async def test_a_read_that_is_given_up_leaves_the_others_of_its_moment_alone(wor
     assert [record.value for record in found] == [b"green"]
 
 
-async def test_a_key_that_nobody_could_ask_for_is_refused_by_name(cluster):
+async def test_a_key_that_cannot_be_encoded_is_refused(cluster):
     await cluster.kv.put("color", "green")
     assert await cluster.kv.get("\x00") is None
     with trio.fail_after(5), pytest.raises(Refused):
@@ -146,7 +146,7 @@ async def test_without_a_quorum_a_key_is_refused_and_a_view_is_marked_stale(worl
         assert (records.stale, records.index, len(records.records)) == (True, 77, 6)
 
 
-async def test_enough_managers_but_no_leader_is_another_word(world):
+async def test_a_read_during_an_election_raises_no_leader(world):
     await world.start(leader="")
     for node in world.nodes.values():
         node.stale = True
@@ -157,7 +157,7 @@ async def test_enough_managers_but_no_leader_is_another_word(world):
 
 
 @pytest.mark.parametrize(("running", "error"), [(5, NoLeader), (2, NoQuorum)])
-async def test_which_reads_raise_without_a_leader(world, running, error):
+async def test_only_linearizable_reads_raise_without_a_leader(world, running, error):
     """These match the list in docs/guides/python.md."""
     await world.start(leader="")
     for node in world.nodes.values():
@@ -176,7 +176,7 @@ async def test_which_reads_raise_without_a_leader(world, running, error):
         assert not await cluster.tasks.list()
 
 
-async def test_one_fresh_answer_is_enough(world):
+async def test_one_fresh_answer_wins_over_stale_ones(world):
     await world.start(leader="n5")
     for name in ("n1", "n2", "n3", "n4"):
         world.nodes[name].stale = True
@@ -191,7 +191,7 @@ async def test_a_single_node_is_asked_by_name_or_id(world, cluster):
         assert report.name == "n2"
 
 
-async def test_errors_of_a_single_node_are_by_blame(world, cluster):
+async def test_each_failure_of_a_single_call_raises_its_own_error(world, cluster):
     with pytest.raises(Refused, match="no such node: n9") as refused:
         await cluster.ask("n9", GetStatus())
     assert refused.value.exit_code == 1
@@ -211,13 +211,13 @@ async def test_errors_of_a_single_node_are_by_blame(world, cluster):
     assert gone.value.exit_code == 4
 
 
-async def test_a_time_that_is_over_before_the_question_leaves_is_no_fault_of_ours(cluster):
+async def test_a_negative_timeout_raises_not_reached(cluster):
     await cluster.ask("n1", GetStatus())
     with pytest.raises(NotReached, match="n1 is unreachable: the request timed out after 0 s"):
         await cluster.ask("n1", GetStatus(), -0.1)
 
 
-async def test_a_stream_that_is_refused_or_lost_says_so(world, cluster):
+async def test_a_refused_or_lost_stream_raises(world, cluster):
     with pytest.raises(Refused, match="there is no task t on n2"):
         await anext(cluster.stream("n2", TaskOutput("t")))
     changes = cluster.stream("n2", WatchRecords(("node",)))
@@ -227,7 +227,7 @@ async def test_a_stream_that_is_refused_or_lost_says_so(world, cluster):
         await anext(changes)
 
 
-async def test_what_a_node_holds_is_not_waited_for_when_it_falls_silent(world, cluster, monkeypatch):
+async def test_a_stream_raises_when_its_node_stops_responding(world, cluster, monkeypatch):
     monkeypatch.setattr("swarmtui.client.routing.connections.QUIET_S", 0.05)
     monkeypatch.setattr("swarmtui.client.routing.connections.REPORT_TIMEOUT_S", 0.2)
     world.nodes["n2"].output["t"] = []
@@ -255,7 +255,7 @@ async def test_many_tasks_share_one_connection(world, cluster):
     assert len(world.nodes["n2"].connections) == 1
 
 
-async def test_nothing_runs(world):
+async def test_reads_raise_no_host_if_the_cluster_is_not_running(world):
     async with connected(world) as cluster:
         with pytest.raises(NoHost, match="swarmtui up"):
             await cluster.records("node")

@@ -48,7 +48,7 @@ async def names(world: World, monkeypatch: pytest.MonkeyPatch) -> Names:
     return Names("n6", "s", world.directory)
 
 
-async def test_every_command_ends_soon_though_a_manager_is_paused(world, names):
+async def test_every_command_finishes_quickly_with_a_paused_manager(world, names):
     """New commands are covered automatically."""
     await world.nodes["n1"].die()
     host, _, port = world.nodes["n1"].entry.address.rpartition(":")
@@ -69,7 +69,7 @@ async def test_every_command_ends_soon_though_a_manager_is_paused(world, names):
     assert {words: round(one, 1) for words, one in took_s.items() if one >= LIMIT_S} == {}
 
 
-async def test_a_connected_program_asks_a_leader_that_is_paused_only_once(world, names):
+async def test_a_connected_client_waits_for_a_paused_leader_only_once(world, names):
     """Calls that go to all nodes concurrently are exempt, because they cause no delay."""
     async with connected(world) as cluster:
         for _ in range(2):

@@ -38,7 +38,7 @@ def states(status) -> dict[str, str]:
     return {node.name: node.state for node in status.nodes}
 
 
-async def test_a_healthy_cluster(world, cluster):
+async def test_the_status_of_a_healthy_cluster_has_all_fields(world, cluster):
     status = await cluster.status()
     assert tuple(attrs.asdict(status)) == FIELDS
     assert tuple(attrs.asdict(status)["nodes"][0]) == NODE_FIELDS
@@ -53,7 +53,7 @@ async def test_a_healthy_cluster(world, cluster):
     assert (worker.pid, worker.term, worker.commit, worker.role) == (1006, None, None, "worker")
 
 
-async def test_a_disk_that_refuses_writes_is_told(world, cluster):
+async def test_a_disk_problem_appears_in_its_nodes_row(world, cluster):
     world.nodes["n2"].disk = "n2's disk has 5 bytes free, 67108864 are kept in reserve; free some space"
     status = await cluster.status()
     assert [node.disk for node in status.nodes[:3]] == ["", world.nodes["n2"].disk, ""]
@@ -70,7 +70,7 @@ async def test_services_and_tasks_are_counted(world, cluster):
     assert [(one.name, one.running, one.wanted) for one in status.services] == [("web", 2, 3)]
 
 
-async def test_what_a_node_that_is_down_said_of_its_tasks_counts_as_lost(world, cluster):
+async def test_tasks_on_a_down_node_count_as_lost(world, cluster):
     node = world.store.get(Node, node_id("n2"))
     down = attrs.evolve(node, status=attrs.evolve(node.status, state=NodeState.DOWN))
     service = Service(id="s", spec=ServiceSpec("web", mode=ReplicatedMode(4)))
@@ -93,7 +93,7 @@ async def test_what_a_node_that_is_down_said_of_its_tasks_counts_as_lost(world, 
     assert [(one.name, one.running, one.wanted) for one in status.services] == [("web", 1, 4)]
 
 
-async def test_no_quorum_is_counted_by_who_can_reach_most(world):
+async def test_without_a_leader_the_best_connected_manager_sets_the_reachable_count(world):
     await world.start(leader="")
     for name in ("n3", "n4", "n5"):
         await world.nodes[name].die()
@@ -119,14 +119,14 @@ async def test_a_leader_without_a_quorum_is_no_leader(world):
     assert states(status)["n1"] == "leader"  # by its own report
 
 
-async def test_of_two_that_say_they_lead_the_later_term_is_believed(world):
+async def test_of_two_leaders_the_one_with_the_later_term_wins(world):
     await world.start()
     world.nodes["n2"].role, world.nodes["n2"].term = "leader", 4
     async with connected(world) as cluster:
         assert (await cluster.status()).leader == "n2"
 
 
-async def test_silence_is_unknown_and_takes_no_longer_than_its_limit(world, cluster):
+async def test_silence_of_one_node_shows_as_unknown_after_a_short_timeout(world, cluster):
     await cluster.status()
     world.nodes["n4"].fall_silent()
     world.nodes["n1"].heard = ("n1", "n2", "n3", "n5")
@@ -137,14 +137,14 @@ async def test_silence_is_unknown_and_takes_no_longer_than_its_limit(world, clus
     assert status.nodes[3].pid is None
 
 
-async def test_after_silence_of_all_on_a_busy_machine_the_first_that_can_tell_is_waited_for(cluster, monkeypatch):
+async def test_silence_extends_the_timeout_until_the_leader_is_known(cluster, monkeypatch):
     monkeypatch.setattr("swarmtui.client.status.STATUS_TIMEOUT_S", 0.0)
     monkeypatch.setattr("swarmtui.client.status.PATIENCE_S", 10.0)
     status = await cluster.status()
     assert (status.leader, status.quorum.held, status.stale) == ("n1", True, False)
 
 
-async def test_in_the_silence_of_the_others_a_follower_says_who_leads(world, cluster):
+async def test_one_follower_identifies_the_leader_despite_the_silence_of_the_rest(world, cluster):
     for name in ("n1", "n3", "n4", "n5"):
         world.nodes[name].fall_silent()
     status = await cluster.status()
@@ -153,13 +153,13 @@ async def test_in_the_silence_of_the_others_a_follower_says_who_leads(world, clu
     assert [states(status)[name] for name in ("n1", "n2", "n3")] == ["leader", "follower", "unknown"]
 
 
-async def test_silence_towards_us_of_a_manager_that_the_leader_hears_is_no_failure(world, cluster):
+async def test_a_manager_that_the_leader_reaches_is_a_follower_despite_its_silence(world, cluster):
     await cluster.status()
     world.nodes["n4"].fall_silent()
     assert states(await cluster.status())["n4"] == "follower"
 
 
-async def test_in_the_silence_of_a_majority_nothing_is_known(world, monkeypatch):
+async def test_silence_of_a_majority_leaves_the_quorum_unknown(world, monkeypatch):
     monkeypatch.setattr("swarmtui.client.status.PATIENCE_S", 0.4)
     await world.start(leader="")
     for name in ("n3", "n4", "n5"):
@@ -171,7 +171,7 @@ async def test_in_the_silence_of_a_majority_nothing_is_known(world, monkeypatch)
     assert (quorum.known, quorum.held, quorum.reachable) == (False, False, 2)
 
 
-async def test_in_the_silence_of_everybody_the_machine_is_taken_for_busy(world, monkeypatch):
+async def test_total_silence_during_slow_handshakes_extends_the_timeout(world, monkeypatch):
     monkeypatch.setattr("swarmtui.client.status.PATIENCE_S", 0.05)
     monkeypatch.setattr("swarmtui.client.status.SILENCE_S", 20.0)
 
@@ -186,7 +186,7 @@ async def test_in_the_silence_of_everybody_the_machine_is_taken_for_busy(world, 
     assert (status.leader, status.quorum.held) == ("n1", True)
 
 
-async def test_in_the_silence_of_everybody_nothing_is_known_of_a_cluster_that_runs(world, monkeypatch):
+async def test_total_silence_of_a_running_cluster_leaves_everything_unknown(world, monkeypatch):
     monkeypatch.setattr("swarmtui.client.status.SILENCE_S", 0.4)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         be_host(world.directory, f"127.0.0.1:{silent.getsockname()[1]}")
@@ -198,7 +198,7 @@ async def test_in_the_silence_of_everybody_nothing_is_known_of_a_cluster_that_ru
     assert (status.leader, status.quorum.known, set(states(status).values())) == (None, False, {"unknown"})
 
 
-async def test_the_host_says_what_has_no_power(world, cluster):
+async def test_the_host_decides_which_nodes_are_paused_down_or_stopped(world, cluster):
     await world.start_host()
     world.powers = {"n2": Power.PAUSED, "n3": Power.KILLED, "n4": Power.STOPPED, "n5": Power.RUNNING}
     world.faults = (FaultReport(1, "kill", "n3 was killed", 1.0, None, ("n3",)),)
@@ -212,18 +212,18 @@ async def test_the_host_says_what_has_no_power(world, cluster):
     assert status.quorum.reachable == 2  # n1 still counts five, but the host knows that three are off
 
 
-async def test_without_a_host_the_nodes_speak_for_themselves(world, cluster):
+async def test_without_a_host_a_refused_connection_means_down(world, cluster):
     await world.nodes["n5"].die()
     assert states(await cluster.status())["n5"] == "down"
 
 
-async def test_nothing_at_all_answers(world):
+async def test_status_raises_no_host_if_nothing_is_running(world):
     async with connected(world) as cluster:
         with pytest.raises(NoHost, match="is not running"):
             await cluster.status()
 
 
-async def test_a_manager_that_answers_nothing_else_leaves_the_objects_out(world, cluster, monkeypatch):
+async def test_status_omits_the_services_if_listing_them_times_out(world, cluster, monkeypatch):
     from swarmtui.wire.node_calls import ListRecords
 
     monkeypatch.setattr("swarmtui.client.status.OBJECTS_TIMEOUT_S", 0.05)

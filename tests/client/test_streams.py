@@ -18,7 +18,7 @@ async def texts(events, count: int) -> list[str]:
     return found
 
 
-async def test_held_events_of_all_nodes_are_merged_by_time(world, cluster):
+async def test_past_events_of_all_nodes_are_merged_by_time(world, cluster):
     await world.start_host()
     now = time.time()
     world.nodes["n2"].tell("raft", "second", now - 2)
@@ -31,7 +31,7 @@ async def test_held_events_of_all_nodes_are_merged_by_time(world, cluster):
     assert since == ["second", "third"]
 
 
-async def test_following_goes_on_after_a_death_and_tells_nothing_twice(world, cluster):
+async def test_events_resume_after_a_disconnection_without_duplicates(world, cluster):
     n1, n2 = world.nodes["n1"], world.nodes["n2"]
     n2.tell("raft", "held", time.time())
     events = cluster.events(since=time.time() - 60)
@@ -66,7 +66,7 @@ async def test_following_goes_on_after_a_death_and_tells_nothing_twice(world, cl
     assert received == ["held", "live", "n2 is gone", "said while nobody listened", "last"]
 
 
-async def test_a_node_that_was_restarted_counts_from_one_again(world, cluster):
+async def test_events_of_a_restarted_node_are_followed_from_its_first(world, cluster):
     n3 = world.nodes["n3"]
     for number in range(5):
         n3.tell("raft", f"before {number}")
@@ -92,7 +92,7 @@ async def test_a_node_that_was_restarted_counts_from_one_again(world, cluster):
     assert received == [*(f"before {number}" for number in range(5)), "after"]
 
 
-async def test_a_watch_tells_changes_from_now_on_and_survives_its_manager(world):
+async def test_a_watch_yields_new_changes_and_survives_its_managers_death(world):
     await world.start()
     async with connected(world) as cluster:
         for key in ("a/first", "a/old", "a/same", "a/still"):
@@ -128,14 +128,14 @@ async def test_a_watch_tells_changes_from_now_on_and_survives_its_manager(world)
         assert isinstance(await cluster.kv.get("a/new"), KeyValue)
 
 
-async def test_leaving_a_stream_ends_it_at_its_source(world, cluster):
+async def test_a_record_watch_starts_with_a_reset_and_can_be_left(world, cluster):
     async for change in cluster.watch_records("node"):
         assert (change.reset, change.more) == (True, False)
         break
     assert len(change.records) == 6
 
 
-async def test_events_of_a_cluster_without_any_are_none_and_it_ends(world, cluster):
+async def test_events_without_follow_end_at_once_if_there_are_none(world, cluster):
     with trio.fail_after(10):
         assert [event async for event in cluster.events(follow=False)] == []
 
@@ -146,7 +146,7 @@ async def test_events_that_are_followed_never_end(world, cluster):
     assert waited.cancelled_caught
 
 
-async def test_events_until_a_moment_that_is_past_are_those_held_up_to_it_and_it_ends(world, cluster):
+async def test_events_until_a_past_time_end_without_following(world, cluster):
     now = time.time()
     for age, text in ((30, "early"), (20, "in time"), (10, "late")):
         world.nodes["n2"].tell("raft", text, now - age)
@@ -155,7 +155,7 @@ async def test_events_until_a_moment_that_is_past_are_those_held_up_to_it_and_it
     assert told == ["in time"]
 
 
-async def test_events_until_a_moment_to_come_are_followed_and_end_then(world, cluster, nursery, monkeypatch):
+async def test_events_until_a_future_time_are_followed_until_then(world, cluster, nursery, monkeypatch):
     """An event from before `until` is included even if it arrives slightly later."""
     monkeypatch.setattr("swarmtui.client.events.LATE_S", 1.0)  # for a busy machine
     n1 = world.nodes["n1"]
@@ -183,7 +183,7 @@ async def test_events_until_a_moment_to_come_are_followed_and_end_then(world, cl
     assert time.time() >= until
 
 
-async def test_a_paused_node_costs_the_events_until_a_moment_that_passes_meanwhile_nothing(world, cluster):
+async def test_events_are_not_lost_if_until_passes_while_waiting_for_a_paused_node(world, cluster):
     world.nodes["n2"].fall_silent()
     until = time.time() + 0.4
     world.nodes["n1"].tell("raft", "held", until - 2)
@@ -202,7 +202,7 @@ async def test_a_paused_node_costs_the_events_until_a_moment_that_passes_meanwhi
     assert received == ["held", "meanwhile"]
 
 
-async def test_who_is_slow_to_tell_what_it_holds_is_heard_to_the_end(world, cluster, monkeypatch):
+async def test_a_slow_but_responsive_node_delivers_all_its_past_events(world, cluster, monkeypatch):
     telling = type(world.nodes["n2"])._observe
 
     async def slowly(node, call):
@@ -216,7 +216,7 @@ async def test_who_is_slow_to_tell_what_it_holds_is_heard_to_the_end(world, clus
     assert [event.text async for event in cluster.events(follow=False)] == ["first", "second"]
 
 
-async def test_what_happens_after_a_clock_was_put_back_is_told_all_the_same(world, cluster):
+async def test_events_are_delivered_after_the_clock_is_set_back(world, cluster):
     n2 = world.nodes["n2"]
     n2.tell("raft", "before")
     events = cluster.events()

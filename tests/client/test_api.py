@@ -22,7 +22,7 @@ from swarmtui.wire.host_calls import CutLinks, Heal, PowerNode, SetLink, ShutDow
 from tests.client.conftest import be_host, connected
 
 
-async def test_the_example_of_the_readme(world):
+async def test_the_readme_example_works(world):
     await world.start()
     async with swarmtui.connect(world.directory) as cluster:
         await cluster.services.create("web", command=["python", "app.py"], replicas=3)
@@ -41,7 +41,7 @@ def test_importing_the_package_imports_neither_trio_nor_the_client():
         swarmtui.nonsense  # noqa: B018
 
 
-async def test_a_service_from_its_birth_to_its_end(cluster):
+async def test_a_service_can_be_created_scaled_rolled_back_and_removed(cluster):
     id = await cluster.services.create("web", command=["sleep", "1"], replicas=2, environment={"A": "b"})
     service = await cluster.services.inspect("web")
     container = service.spec.task_template.container_spec
@@ -61,7 +61,7 @@ async def test_a_service_from_its_birth_to_its_end(cluster):
         await cluster.services.inspect("web")
 
 
-async def test_a_stop_holds_whatever_else_is_changed(cluster):
+async def test_a_service_stays_stopped_when_it_is_scaled(cluster):
     await cluster.services.create("web", command=["sleep", "1"])
     before = await cluster.services.inspect("web")
     await cluster.services.stop("web")
@@ -73,7 +73,7 @@ async def test_a_stop_holds_whatever_else_is_changed(cluster):
     assert (again.stopped, again.mode.replicas) == (False, 3)
 
 
-async def test_the_image_of_a_service_tells_its_program_and_every_change(cluster):
+async def test_the_default_image_label_follows_the_program_and_the_spec(cluster):
 
     async def image() -> str:
         return (await cluster.services.inspect("web")).spec.task_template.container_spec.image
@@ -118,7 +118,7 @@ async def test_a_node_is_drained_and_activated(world, cluster):
         await cluster.nodes.update("n9", availability="drain")
 
 
-async def test_tasks_are_found_by_name_and_heard_where_they_run(world, cluster):
+async def test_tasks_are_found_by_name_and_called_on_their_node(world, cluster):
     for id, service, slot, node in (("t1", "web", 1, "n2"), ("t2", "web", 1, "n3"), ("t3", "db", 1, "")):
         node_id = world.nodes[node].entry.id if node else ""
         task = Task(id=id, service_id=f"id of {service}", service_name=service, slot=slot, node_id=node_id)
@@ -137,7 +137,7 @@ async def test_tasks_are_found_by_name_and_heard_where_they_run(world, cluster):
         await cluster.tasks.inspect("nope")
 
 
-async def test_a_host_that_was_stopped_is_no_reason_to_hang(world, cluster, monkeypatch):
+async def test_calls_to_a_suspended_host_time_out(world, cluster, monkeypatch):
     monkeypatch.setattr("swarmtui.client.routing.host.CONNECT_TIMEOUT_S", 0.3)
     with socket.socket() as frozen:
         frozen.bind(("127.0.0.1", 0))
@@ -152,7 +152,7 @@ async def test_a_host_that_was_stopped_is_no_reason_to_hang(world, cluster, monk
                 )
 
 
-async def test_orders_to_the_host(world, cluster):
+async def test_host_methods_send_the_matching_calls(world, cluster):
     with pytest.raises(NoHost, match="swarmtui up"):
         await cluster.host.power("n1", "kill")
     await world.start_host()
@@ -178,7 +178,7 @@ async def test_orders_to_the_host(world, cluster):
         await cluster.host.power("n1", "resume")
 
 
-async def test_a_host_that_came_back_elsewhere_is_found(world, cluster):
+async def test_a_host_restarted_on_another_port_is_found(world, cluster):
     await world.start_host()
     await cluster.host.report()
     world.stop_host()
@@ -188,7 +188,7 @@ async def test_a_host_that_came_back_elsewhere_is_found(world, cluster):
     await cluster.host.report()
 
 
-async def test_an_observer_looks_and_orders_nothing(world):
+async def test_an_observer_can_read_the_host_report_but_not_kill_nodes(world):
     await world.start()
     await world.start_host()
     async with connected(world, "observer") as cluster:
@@ -197,7 +197,7 @@ async def test_an_observer_looks_and_orders_nothing(world):
             await cluster.host.power("n1", "kill")
 
 
-async def test_an_error_of_the_body_passes_through_as_it_is(world):
+async def test_an_exception_in_the_with_block_propagates_unchanged(world):
     with pytest.raises(KeyError, match="mine"):
         async with connected(world):
             raise KeyError("mine")
