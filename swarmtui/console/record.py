@@ -25,12 +25,12 @@ FLUSH_S = 0.1
 
 
 async def record(order: MakeRecording, out: Output) -> None:
-    """Until a signal, the time limit, or the cluster is deleted. Raises RecordingError, NoCluster."""
+    """Record until a signal, the time limit or the cluster's deletion. Raises RecordingError, NoCluster."""
     await _record(read_manifest(order.directory), ClusterLink(order.directory, role="observer"), order, out)
 
 
 async def record_docker(order: MakeDockerRecording, out: Output) -> None:
-    """Records until a signal or the time limit. Raises RecordingError, SwarmError."""
+    """Record until a signal or the time limit. Raises RecordingError, SwarmError."""
     async with connect(order.context, allow_no_leader=True) as swarm:
         await _record(swarm_manifest(swarm.context, swarm.cluster_id), SwarmLink(swarm), order, out)
 
@@ -46,7 +46,7 @@ async def _record(
         model.fold(observation, now)
         recorder.add(observation, now)
 
-    hangup = () if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else (signal.SIGHUP,)  # not under nohup
+    hangup = () if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else (signal.SIGHUP,)  # respect nohup
     with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, *hangup) as signals:
         recorder.start(order.file, clock.now())
         out.show(Note(f"recording {model.manifest.name} to {order.file}; press Ctrl-C to stop"))

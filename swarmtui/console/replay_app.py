@@ -36,7 +36,7 @@ class NoOrders(OrderDispatch):
 
 
 class ReplayApp(ConsoleApp):
-    """Raises NoSuchMoment for `at`."""
+    """The console on a recording. Raises NoSuchMoment if `at` is not in it."""
 
     IS_REPLAY: ClassVar[bool] = True
     BINDINGS: ClassVar[list[BindingType]] = [
@@ -64,7 +64,7 @@ class ReplayApp(ConsoleApp):
         return self.travel.hold().picture
 
     def observe(self, observation: object) -> None:
-        """Nothing is added to a recording: a marker lasts until the replay is left."""
+        """Ignore the observation. The recording is never changed, so a new marker lasts only until the replay ends."""
 
     def action_speed(self, steps: int) -> None:
         self.replay.change_speed(steps)
@@ -78,7 +78,7 @@ class ReplayApp(ConsoleApp):
 
 
 def replay(order: OpenReplay, out: Output, share: Share | None = None) -> int:
-    """The exit code. Raises RecordingError, CommandFailed."""
+    """Play the recording or print one frame, and return the exit code. Raises RecordingError, CommandFailed."""
     reader = RecordingReader(order.file)
     try:
         app = ReplayApp(reader, order.at)
@@ -90,7 +90,7 @@ def replay(order: OpenReplay, out: Output, share: Share | None = None) -> int:
         app.run()
         return app.return_code or 0
     app.replay.read_on(math.inf)
-    damage, reader.damage = reader.damage, ""  # not over the frame
+    damage, reader.damage = reader.damage, ""  # print it afterwards, so that it does not cover the frame
     try:
         text = asyncio.run(_frame(app, order, order.frame))
     except OSError as error:

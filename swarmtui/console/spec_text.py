@@ -13,7 +13,7 @@ HIDDEN = "<hidden>"
 
 
 def spec_lines(spec: ServiceSpec, *, hides_values: bool) -> list[str]:
-    """Leaves out the fields that have their default value."""
+    """Return a line for each field that differs from its default."""
     defaults = _fields(ServiceSpec(name=spec.name))
     return [
         f"{field_name(field)}: {_text(field, value, hides_values)}"
@@ -40,7 +40,7 @@ def _fields(spec: ServiceSpec) -> dict[Field, Any]:
 
 
 def _is_repeated(field: Field) -> bool:
-    """`EngineOptions` also has the options that stand under Docker's own names."""
+    """Whether the field is an `EngineOptions` entry that duplicates one of Docker's own fields."""
     return field[2:3] == ("EngineOptions",) and ".".join(field[3:5]) in (*SWARM_NAMES, "HostConfig.ExtraHosts")
 
 

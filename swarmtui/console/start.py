@@ -1,12 +1,11 @@
 """Starts the console, showing the first frame as early as possible.
 
-Nothing that is made before the first frame is garbage, so it is not collected until then: hundreds of thousands of objects
-come from the imports of Textual and of this package and stay for ever, and looking through them again and again costs a
-seventh of the time to the first frame. With the first frame they are put aside for good, which also keeps a later collection
-from holding up a key.
+Garbage collection is off until the first frame. The imports create hundreds of thousands of permanent objects, and
+scanning them repeatedly costs a seventh of the start-up time. They are then frozen, which also keeps later collections
+short.
 
-The client is imported behind the first frame. Its calls, trio and TLS cost a third of that time, and all that the frame
-shows is in `cluster.json`: the names of the nodes, of which nothing is known yet.
+The client, with trio and TLS, is imported after the first frame, which saves a third of the time. The frame needs only
+the node names from `cluster.json`.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ if TYPE_CHECKING:
     from swarmtui.console.backend import Backend
     from swarmtui.console.share.presenter import Share
 
-# Half of the time that Python's own thresholds take. With a higher first one, a single collection holds up a key.
+# These thresholds halve the time spent collecting. With a higher first one, a single collection delays a key press.
 COLLECT_AFTER = (5_000, 1, 50)
 
 
@@ -35,10 +34,10 @@ def open_console(
     finish: Callable[[], int] = lambda: 0,
     share: Share | None = None,
 ) -> int:
-    """Open the console on the cluster of this `.swarmtui/`; the exit code when it was left.
+    """Run the console on the cluster in `directory` (its `.swarmtui/`) and return the exit code.
 
-    With `watch` it shows the observer's certificate, and no key changes anything. The cluster keeps running.
-    The `rest` of `up` is done behind it; `finish` is called when the terminal is free again, and gives an exit code.
+    With `watch` it connects as a read-only observer. `rest` is the remaining work of `up`, which runs in the
+    background. `finish` is called once the terminal is restored, and provides the exit code.
     """
     gc.disable()
     try:
@@ -48,7 +47,7 @@ def open_console(
 
 
 def open_docker_console(order: OpenDockerConsole, share: Share | None = None) -> int:
-    """Opens the console on a Docker swarm and returns the exit code. Raises SwarmError."""
+    """Run the console on a Docker swarm and return the exit code. Raises SwarmError."""
     import trio
 
     from swarmtui.console.live.swarm_link import SwarmLink
@@ -71,7 +70,7 @@ def open_docker_console(order: OpenDockerConsole, share: Share | None = None) ->
 
 
 def first_frame_shown() -> None:
-    """From here on garbage is collected, what stands is none."""
+    """Freeze the objects created during start-up and enable garbage collection."""
     if not gc.isenabled():
         gc.freeze()
         gc.set_threshold(*COLLECT_AFTER)

@@ -15,7 +15,7 @@ REST_S = 0.4  # how long the cursor must stay on a service before its output is 
 
 
 class SwarmApp(ConsoleApp):
-    """What a swarm looks like is decided by the model, so that a replay looks the same."""
+    """The console on a live swarm. The model decides how a swarm is displayed, so that its replay looks the same."""
 
     def __init__(self, link: SwarmLink, **options: Any) -> None:
         self._link, swarm = link, link.swarm
@@ -27,7 +27,7 @@ class SwarmApp(ConsoleApp):
         return SwarmOrders(self, self._link)
 
     def choose_output(self) -> None:
-        """Follows the selected service, since the output of all would need a connection each."""
+        """Follow only the selected service's output, because each service needs its own connection."""
         screen = self.cluster
         if (service := screen.service_list.chosen()) is None:
             return

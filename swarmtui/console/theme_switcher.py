@@ -1,6 +1,4 @@
-"""Switches themes while the console runs. Files are reloaded each time, so edits appear immediately; the last
-choice is remembered for the next time.
-"""
+"""Switches themes and remembers the last choice. Every switch reloads the files, so edits appear immediately."""
 
 from __future__ import annotations
 
@@ -16,8 +14,7 @@ from swarmtui.console.theming import DEFAULT_THEME, Themes, has_256_colours, in_
 
 
 class ThemeSwitcher:
-    """The themes that there are, for one application. A broken file is said, and the theme in use stays. `echo` shows what
-    was chosen."""
+    """Manages one application's themes. Invalid files are reported and skipped. `echo` displays the new choice."""
 
     def __init__(self, app: App[int], echo: Callable[[str], None]) -> None:
         self._app = app
@@ -29,22 +26,21 @@ class ThemeSwitcher:
         return self._themes.names
 
     def open(self) -> None:
-        """Apply what was chosen last, else the default, before the style sheet is read: changed later, it would be read a
-        second time and every widget be styled anew."""
+        """Apply the saved or default theme. Call this before the style sheet is parsed, to avoid parsing it twice."""
         app = self._app
         self._themes = load_themes()
         for theme in self._themes.themes:
             self._register(theme)
         for name in (_remembered(), DEFAULT_THEME):
             if name in self._themes.names:
-                app.set_reactive(App.theme, name)  # without watchers: there are none yet
+                app.set_reactive(App.theme, name)  # skips the watchers, which would restyle the application
                 app.set_class(app.current_theme.dark, "-dark-mode", update=False)
                 app.set_class(not app.current_theme.dark, "-light-mode", update=False)
                 app.stylesheet.set_variables(app.get_css_variables())
                 return
 
     def next(self) -> None:
-        """The theme after the present one."""
+        """Switch to the next theme."""
         self._read()
         names = self._themes.names
         if names:
@@ -52,7 +48,7 @@ class ThemeSwitcher:
             self._apply(names[after % len(names)])
 
     def use(self, name: str) -> None:
-        """The theme of this name, or say which there are."""
+        """Switch to the named theme, or list the available ones if it does not exist."""
         self._read()
         if name in self._themes.names:
             self._apply(name)
@@ -67,7 +63,6 @@ class ThemeSwitcher:
         self.warn_of_bad_files()
 
     def warn_of_bad_files(self) -> None:
-        """Say which files could not be used."""
         if self._themes.problems:
             self._app.notify("\n".join(self._themes.problems), severity="warning", title="Ignored theme")
 
@@ -92,6 +87,6 @@ def _remembered() -> str:
 
 
 def _remember(name: str) -> None:
-    with suppress(OSError):  # a choice that cannot be kept still holds now
+    with suppress(OSError):  # the choice still applies to this run if it cannot be saved
         _choice().parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         _choice().write_text(f"{name}\n", encoding="utf-8")

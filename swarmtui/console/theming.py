@@ -1,7 +1,7 @@
 """Loads each `themes/NAME.toml` as a Textual theme with the console's own variables.
 
-In a wheel the files lie beside this module; in a checkout they are the repository's `themes/`. One's own go into
-`$XDG_CONFIG_HOME/swarmtui/themes`. A file that cannot be used is reported with its reason and left out.
+The built-in files are beside this module in a wheel, and in the repository's `themes/` in a checkout. User themes go
+into `$XDG_CONFIG_HOME/swarmtui/themes`. An invalid file is reported and skipped.
 """
 
 from __future__ import annotations
@@ -54,16 +54,16 @@ VARIABLE_DEFAULTS: Mapping[str, str] = {
         )
     },
 }
-"""The console's own variables, as the dark theme has them; a theme overrides what it wants otherwise."""
+"""The console's own variables with the dark theme's values. A theme can override any of them."""
 
 
 class BrokenTheme(Exception):
-    """A theme file that cannot be used; the text names file and reason."""
+    """A theme file is invalid. The message names the file and the reason."""
 
 
 @attrs.frozen
 class Themes:
-    """The themes that can be used, in their order, and what is wrong with the others."""
+    """The valid themes in display order, and an error message for each invalid one."""
 
     themes: tuple[Theme, ...]
     problems: tuple[str, ...]
@@ -74,7 +74,7 @@ class Themes:
 
 
 def parse_theme(name: str, text: str) -> Theme:
-    """The theme in this TOML. Raises BrokenTheme with the line that is wrong."""
+    """Parse a theme file. Raises BrokenTheme, with the line number if it is known."""
     if foreign := foreign_byte(text):
         raise BrokenTheme(f"theme {name}: {foreign}")
     try:
@@ -111,7 +111,7 @@ def parse_theme(name: str, text: str) -> Theme:
     return Theme(name=title, dark=dark, variables={**VARIABLE_DEFAULTS, **variables}, **data)
 
 
-RETIRED_VARIABLES = ("service-ink",)  # without effect; themes that name them still load
+RETIRED_VARIABLES = ("service-ink",)  # ignored, but accepted so that older themes still load
 TEXTUAL_VARIABLES = (
     "border",
     "scrollbar",
@@ -122,7 +122,7 @@ TEXTUAL_VARIABLES = (
 
 
 def theme_files() -> Iterator[tuple[str, str | OSError]]:
-    """Name and text of every theme file, or why it cannot be read: those that came with swarmtui, then the user's own."""
+    """Yield the name and text (or read error) of each built-in theme file, then of each user theme file."""
     packaged = resources.files("swarmtui.console").joinpath("themes")
     checkout = Path(__file__).resolve().parents[2] / "themes"
     for folder in (packaged if packaged.is_dir() else checkout, platformdirs.user_config_path("swarmtui") / "themes"):
@@ -137,7 +137,7 @@ def theme_files() -> Iterator[tuple[str, str | OSError]]:
 
 
 def load_themes(files: Iterable[tuple[str, str | OSError]] | None = None) -> Themes:
-    """Every theme that can be used; the default first, then by name; a user's theme replaces one of the same name."""
+    """Load all themes, sorted by name with the default first. A user theme replaces a built-in one of the same name."""
     themes: dict[str, Theme] = {}
     problems = []
     for name, text in theme_files() if files is None else files:
@@ -159,7 +159,7 @@ def has_256_colours(app: App[Any]) -> bool:
 
 
 def in_256_colours(theme: Theme) -> Theme:
-    """The theme with grounds that such a terminal shows as they are meant."""
+    """Return the theme with its background colours mapped to the 256-colour palette."""
     grounds: dict[str, Any] = {
         name: nearest_of_256(Color.parse(getattr(theme, name))).hex for name in ("background", "surface", "panel")
     }

@@ -36,7 +36,7 @@ class TourApp(LessonApp):
         self.panel.is_automatic = self.autoplay.is_playing
 
     async def on_event(self, event: events.Event) -> None:
-        """Key bindings run before any key handler, so a takeover has to be noticed here."""
+        """Detect the user taking over. A key handler would be too late, because bindings run first."""
         if isinstance(event, events.Key | events.MouseDown) and not event.is_forwarded:
             was_playing = self.autoplay.is_playing
             self.autoplay.take_over(self.now())

@@ -17,8 +17,11 @@ from swarmtui.wire.node_calls import LogLines
 
 @attrs.frozen
 class TimeView:
-    """Where a held view stands between the first and the last time that can be shown: `place` and those of the `landmarks` (with
-    the kind of their event) go from 0 to 1. A replay has a `speed`, and `has_more` while its file is not read to the end."""
+    """The position of a held view on the timeline from `begins` to `ends`.
+
+    `place` is a fraction from 0 to 1, and each landmark is a (fraction, event kind). Only a replay has a `speed`, and
+    it `has_more` until its file is fully read.
+    """
 
     begins: float
     ends: float
@@ -33,9 +36,12 @@ class TimeView:
 
 @attrs.frozen
 class View:
-    """`held_at`: the moment at which the view was held, None while it is live; `behind`: events since then; `shed`: observations
-    that came too fast and were left out. `answers`: some node answers now, whatever the held picture says. `echo` is the last
-    command line that a key or the `:` line ran, `echo_ink` how it ended."""
+    """Everything that the panes need for one frame.
+
+    `held_at` is the time that a held view shows, or None while live, and `behind` counts the events since it was held.
+    `shed` counts the observations dropped in a flood. `answers` is whether any node responds now, even in a held view.
+    `echo` is the last command that was run, and `echo_ink` shows its outcome.
+    """
 
     picture: Picture
     log: LogBook
@@ -56,8 +62,10 @@ class View:
 
 
 class HeldView:
-    """One moment of the timeline, kept while the cluster runs on. `is_past`: it is another than that in which space was pressed;
-    `event` is the last one before it then."""
+    """One moment of the timeline, which stays on screen while the cluster keeps running.
+
+    `is_past` means that the user has moved away from the moment of holding. `event` is then the last event up to it.
+    """
 
     def __init__(self, model: Model, moment: float, now: float, event: Event | None, *, is_past: bool) -> None:
         self.model = model
@@ -68,14 +76,16 @@ class HeldView:
         self.log: LogBook = model.log.copy()
 
     def fill_in(self, node: str, answer: LogLines) -> None:
-        """Entries that a node tells now. Those that it had committed then are the same for ever."""
+        """Add log entries that were fetched after the hold. A past view accepts only those that were committed by
+        then.
+        """
         if (log := self.log.nodes.get(node)) is not None:
             certain = tuple(line for line in answer.lines if line.index <= log.commit or not self.is_past)
             self.log.answer(node, attrs.evolve(answer, lines=certain))
 
 
 def output_until(book: OutputBook, now: float) -> OutputBook:
-    """What of it had been printed by then."""
+    """Return a copy of the output with only the lines printed up to `now`."""
     earlier = book.copy()
     while earlier.rows and earlier.rows[-1].time > now:
         earlier.rows.pop()

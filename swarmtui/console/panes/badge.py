@@ -17,11 +17,11 @@ HEALTH_LOOKS = {
     Health.NO_QUORUM: ("✗", "bad-fill"),
 }
 SERVICE_LOOKS = {Cause.TROUBLE: ("✗", "bad-fill"), Cause.MISSING_TASKS: ("◐", "warn-fill")}
-SERVICE_NAME_MAX = 16  # characters
+SERVICE_NAME_MAX = 16  # in characters
 
 
 def badge(picture: Picture, *, answers: bool = True) -> Span:
-    """The cluster's headline. `answers`: some node answers now; otherwise nothing is known, even if the picture is held."""
+    """Return the health badge. If no node `answers` now, the health is unknown even in a held view."""
     if picture.connection is Connection.DOWN:
         return " ■ STOPPED ", "quiet-fill"
     if picture.swarm and picture.swarm.failure:

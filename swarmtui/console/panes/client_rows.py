@@ -22,7 +22,7 @@ STATE_INKS = {
 def client_rows(
     requests: Sequence[Request], values: NodeValues, managers: Sequence[str], width: int, *, is_tall: bool
 ) -> list[Line]:
-    """On a tall screen each request has its own row, with the reason for a failure."""
+    """Draw the client. On a tall screen each request has its own row, with the reason for a failure."""
     if not requests:
         return []
     rows = [_values_row(requests[-1].key, values, managers, width)]
@@ -46,7 +46,7 @@ def _values_row(key: str, values: NodeValues, managers: Sequence[str], width: in
 
 
 def _request_line(request: Request, earlier: Sequence[Request]) -> Line:
-    """Only an acknowledged write is green: that a read was answered does not make the answer right."""
+    """Draw a request and its outcome. A successful read is not green, because the value may still be wrong."""
     outcome = one_line(request.outcome), "strong" if request.value_read else STATE_INKS[request.state]
     if _is_stale(request, earlier):
         outcome = f"{outcome[0]}, stale", "bad"
@@ -54,7 +54,7 @@ def _request_line(request: Request, earlier: Sequence[Request]) -> Line:
 
 
 def _is_stale(read: Request, earlier: Sequence[Request]) -> bool:
-    """Whether the value that was read had been written and then replaced, both with an acknowledgement."""
+    """Whether the read returned an acknowledged value that a later acknowledged write had already replaced."""
     writes = [one for one in earlier if one.key == read.key and one.value_written]
     sources = [at for at, write in enumerate(writes) if write.value_written == read.value_read]
     if not sources or any(writes[at].state is not RequestState.ACKNOWLEDGED for at in sources):

@@ -16,7 +16,7 @@ NOT_MEASURED = {"cpu": -1.0, "memory": -1.0}  # sorts below every measured value
 
 @attrs.frozen
 class Column:
-    """Those of the lowest `rank` get room first."""
+    """A table column. Columns with a lower `rank` get space first."""
 
     title: str
     width: int
@@ -25,7 +25,7 @@ class Column:
 
 
 def fitting(columns: Sequence[Column], room: int, picture: Picture) -> list[Column]:
-    """Those that fit into so many cells, in their order."""
+    """Return the columns that fit into `room` cells, in their original order."""
     columns = [column for column in columns if picture.can.is_local or column.title not in LOCAL_ONLY]
     kept = []
     for column in sorted(columns, key=lambda column: column.rank):
@@ -36,7 +36,7 @@ def fitting(columns: Sequence[Column], room: int, picture: Picture) -> list[Colu
 
 
 def write_columns(pen: Pen, columns: Iterable[Column], values: Mapping[str, Span] | None = None) -> Pen:
-    """The values by title; without any, the titles."""
+    """Write one row from `values`, which is keyed by column title. Without `values`, write the header."""
     for column in columns:
         text, ink = (column.title, "quiet") if values is None else values.get(column.title, ("", ""))
         write = pen.number if column.is_number else pen.skip().field
@@ -45,7 +45,7 @@ def write_columns(pen: Pen, columns: Iterable[Column], values: Mapping[str, Span
 
 
 def usage_of(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, float]:
-    """`cpu` in percent and `memory` in bytes of these tasks together; nothing where none was measured."""
+    """Return the tasks' total `cpu` in percent and `memory` in bytes, or {} if none was measured."""
     living = (task for task in tasks if not task.state.is_terminal and not task.lost)
     used = [picture.usage[task.id] for task in living if task.id in picture.usage]
     if not used:
@@ -54,7 +54,7 @@ def usage_of(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, float]:
 
 
 def usage_values(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, Span]:
-    """`usage_of` as it is shown."""
+    """Format the tasks' total CPU and memory use for display."""
     if not (used := usage_of(tasks, picture)):
         return {}
     percent, megabytes = round(used["cpu"]), used["memory"] / 2**20

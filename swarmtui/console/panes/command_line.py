@@ -15,8 +15,9 @@ HISTORY_MAX = 200
 
 
 class CommandLine(Horizontal):
-    """`:` takes a command of the command line, `/` words to filter by. Enter does it, tab takes what is proposed, esc leaves
-    it."""
+    """The input line. Its `sign` is the prompt: `:` for a command, `/` for a filter, or another for a search or a
+    time.
+    """
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("escape,ctrl+c", "leave", "leave", show=False, priority=True),
@@ -26,7 +27,7 @@ class CommandLine(Horizontal):
     ]
 
     class Entered(Message):
-        """A command was typed, or what another `sign` asks for."""
+        """Enter was pressed at any prompt but `/`."""
 
         def __init__(self, text: str, sign: str = ":") -> None:
             super().__init__()
@@ -41,7 +42,7 @@ class CommandLine(Horizontal):
             self.text = text
 
     class Filtered(Message):
-        """The filter changed, or was finished (`done`)."""
+        """The filter text changed. `done` means that editing has ended."""
 
         def __init__(self, words: str, done: bool) -> None:
             super().__init__()
@@ -49,7 +50,7 @@ class CommandLine(Horizontal):
             self.done = done
 
     class Left(Message):
-        """Nothing is typed any more; `done`: it was entered, not given up."""
+        """The input line was closed: with enter if `done`, otherwise by cancelling."""
 
         def __init__(self, sign: str, done: bool) -> None:
             super().__init__()
@@ -69,7 +70,7 @@ class CommandLine(Horizontal):
         yield line
 
     def open(self, sign: str, text: str, hint: str, suggester: Suggester | None = None) -> None:
-        """Begin to type after `:` or `/`, with this text there already; `hint` is shown while there is none."""
+        """Show the input line with the prompt `sign` and the initial `text`. `hint` is its placeholder."""
         self.sign = sign
         self.display = True
         self.query_one("#sign", Label).update(sign)
@@ -80,7 +81,7 @@ class CommandLine(Horizontal):
             line.value = text
         line.cursor_position = len(text)
         self._at = len(self.history)
-        self.screen.set_focus(line)  # now, not soon: the keys that follow are text, and K would be an order
+        self.screen.set_focus(line)  # immediately, or a K typed next would kill a node
 
     def close(self, *, done: bool = False) -> None:
         self.display = False
@@ -112,7 +113,7 @@ class CommandLine(Horizontal):
         self.close()
 
     def action_take(self) -> None:
-        """Take the proposed rest of the line, as a shell does with tab; → does it too, at the end of the line."""
+        """Accept the suggested completion."""
         line = self.query_one("#typed", Input)
         line.cursor_position = len(line.value)
         line.action_cursor_right()

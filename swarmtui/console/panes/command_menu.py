@@ -15,11 +15,13 @@ MENU_ROWS = 8
 class CommandMenu(LineWidget):
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.commands: Mapping[str, str] = {}  # the summary of each, by its words
+        self.commands: Mapping[str, str] = {}  # summaries by command name
         self._matches: list[str] = []
 
     def narrow_to(self, typed: str | None) -> None:
-        """None hides the menu. Once a command is complete, its description stays."""
+        """Show the commands that match the typed text, or hide the menu for None. A fully typed command stays
+        listed.
+        """
         words = (typed or "").lstrip()
         self._matches = [name for name in self.commands if name.startswith(words) or words.startswith(f"{name} ")]
         self.display = typed is not None and bool(self._matches)

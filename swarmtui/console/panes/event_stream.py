@@ -25,7 +25,7 @@ KIND_INKS = {
 
 
 class EventStream(StreamPane):
-    """The stream of events, followed until the user scrolls up. While it is followed, repeated events share a row."""
+    """The Events pane. While it follows new events, repeated ones share a row."""
 
     HAS_HEADER: ClassVar[bool] = False
     NUMBER: ClassVar[int] = 5
@@ -39,7 +39,7 @@ class EventStream(StreamPane):
 
     def load(self, view: View) -> int:
         self._utc = view.utc
-        if self.following and not self.filter:  # only what is in sight: the stream may be long
+        if self.following and not self.filter:  # load only the visible rows, for speed
             self.events, self._repeats = folded(view.events, max(1, self.size.height))
         else:
             self.events, self._repeats = matching(view.events, self.filter, EVENTS_MAX), {}

@@ -1,4 +1,4 @@
-"""Provides the base class for panes with a frame, whose bottom edge names the panes that are out of sight."""
+"""Provides the base class for panes with a frame, whose bottom edge can show tabs for the hidden panes."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from swarmtui.console.panes.line_widget import LineWidget
 
 
 class FramedPane(LineWidget):
-    """`number` is the key that leads here. `behind` has the number and title of each pane to offer."""
+    """A pane with a frame and a title. `behind` has the (number, title) of each hidden pane to show as a tab."""
 
     class Picked(Message):
-        """The name of another pane was clicked."""
+        """The tab of a hidden pane was clicked."""
 
         def __init__(self, number: int) -> None:
             super().__init__()

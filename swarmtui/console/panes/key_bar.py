@@ -59,13 +59,13 @@ HEAL = KEY_BY_ID["fault.heal"]
 
 
 class KeyBar(LineWidget):
-    """The words follow the target: `P resume` on a paused node, `R start` on a dead one."""
+    """The key bar. Its labels depend on the target: `P resume` on a paused node, `R start` on a dead one."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
         self.target: Target | None = None
-        self.has_choice = False  # there are rows to choose from where keys act
-        self.is_output = False  # keys act in the pane of output
+        self.has_choice = False  # whether the current pane has rows to select
+        self.is_output = False  # whether the current pane is Output
         self.is_searching = False
         self.shows_raft = False
         self.own_keys: Sequence[OwnKey] = ()
@@ -77,21 +77,21 @@ class KeyBar(LineWidget):
         return [key_row(entries, last, width, self._advised(entries, view))]
 
     def _advised(self, entries: Sequence[KeyHint], view: View) -> KeyHint | None:
-        """The key that repairs what is broken: heal after a fault, or restart on a service that has failed."""
+        """Return the key to highlight as the fix: heal after a fault, or restart on a service that has failed."""
         service = view.picture.service(self.target.name) if self.target and self.target.kind == "service" else None
         has_failed = service is not None and service.trouble is not None and service.trouble.kind is Kind.FAILED
         key = HEAL if view.picture.faults else KEY_BY_ID["target.restart"] if has_failed else None
         return next((entry for entry in entries if key and entry[0] == shown_key(key, self.own_keys)), None)
 
     def on_click(self, event: events.Click) -> None:
-        """A click on a key or on its word presses the key."""
+        """Simulate the key whose name or label was clicked."""
         shown = clicked_key(self.drawn_up_to(event.x, event.y))
         if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a double click would pause and resume
             names = {key.shown: key.key for key in KEYS if key.bar} | {own.shown: own.key for own in self.own_keys}
             self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
 
     def _entries(self, view: View) -> Iterator[KeyHint]:
-        """The most useful first."""
+        """Yield the keys to offer, the most useful first."""
         target = self.target
         if self.is_searching:
             yield from (self._entry(key, key.bar, view) for key in OF_SEARCH)
@@ -119,7 +119,7 @@ class KeyBar(LineWidget):
 
 
 def key_word(key_id: str, word: str, target: Target | None, view: View) -> str:
-    """The word of a change key for this target; "" where the key makes no sense."""
+    """Return a key's label for this target, or "" if the key does not apply to it."""
     if target is None:
         return ""
     service = view.picture.service(target.name) if target.kind == "service" else None
@@ -135,7 +135,7 @@ def key_word(key_id: str, word: str, target: Target | None, view: View) -> str:
         return word
     if key_id == ROLE_KEY.id:
         return "demote" if node.is_manager else word
-    if key_id == "node.drain":  # a swarm's node is drained so that it gets no tasks when it comes back
+    if key_id == "node.drain":  # draining a dead swarm node keeps tasks off it when it returns
         is_useless = view.picture.quorum.health.stops_writes or (node.condition.is_dead and view.picture.can.is_local)
         return "" if is_useless else "drain" if node.availability is Availability.ACTIVE else "activate"
     if node.condition.is_dead:

@@ -23,7 +23,7 @@ KEY_OF_SHOWN = {"PgDn": "pagedown", "PgUp": "pageup", "esc": "escape", "any key"
 
 
 class _Lines(LineWidget):
-    """As high as what it is given."""
+    """A widget that shows the given lines and takes their height."""
 
     def put(self, lines: list[Line], view: View) -> None:
         self._given = lines
@@ -42,9 +42,9 @@ class _Keys(_Lines):
 
 
 class LessonPanel(Vertical):
-    """The page. Its `client` and `keys` are mounted below the cluster.
+    """The lesson's current page. The application mounts its `client` and `keys` widgets below the cluster.
 
-    `is_busy`: the newest page's step is being played. `is_automatic`: pages turn by themselves.
+    `is_busy` is set while a step runs, and `is_automatic` while a tour turns the pages.
     """
 
     def __init__(self, course: Course, player: Player, *, notes: bool) -> None:
@@ -80,13 +80,13 @@ class LessonPanel(Vertical):
             rows, footer = rows + paragraph(page.commands, width, "key", ("runs:", "quiet")), []
         if self._notes and page.notes:
             rows += paragraph(page.notes, width, "quiet", ("notes:", "title"))
-        if self.answer.display:  # the field lies on the last row
+        if self.answer.display:  # leave the last row free for the answer field
             rows += [()] * max(1, CAPTION_ROWS_MIN - len(rows))
         title = f"Lesson {lesson.number}: {lesson.title}" if lesson.number else lesson.title
         return caption_frame(rows, width, title, [(f" {page.place} ", "quiet")], footer)
 
     def _footer(self) -> list[Span]:
-        """The commands of this page, or what they are waiting for."""
+        """Return the footer: this page's commands or, while they run, their progress."""
         page = self._course.page
         if self.is_busy:
             return [(f" {one_line(self._player.doing)} … ", "quiet")]

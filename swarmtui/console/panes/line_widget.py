@@ -19,8 +19,8 @@ from swarmtui.console.view import View
 class LineWidget(Widget):
     """A widget whose content is `draw(view, width, height)`.
 
-    `show(view)` is called by the one paint timer. It draws anew (cheap: text and names of inks), compares line by line
-    and asks Textual to paint only what differs.
+    Every tick calls `show(view)`. Drawing is cheap, as it produces only text and ink names, so `show` draws everything
+    and asks Textual to repaint just the lines that changed.
     """
 
     ALLOW_SELECT = False
@@ -29,7 +29,7 @@ class LineWidget(Widget):
         super().__init__(id=id)
         self.view: View | None = None
         self.ascii = False
-        self.is_place = False  # keys act here; unlike the focus it does not go away with the terminal's
+        self.is_place = False  # whether keys act here; unlike focus, it survives the terminal losing focus
         self._lines: list[Line] = []
         self._strips: dict[tuple[Line, bool], Strip] = {}
         self._inks: dict[str, Style] = {}
@@ -39,15 +39,15 @@ class LineWidget(Widget):
         self._was_place = False
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        """The lines to show, at most `height` of them. Overridden by each pane."""
+        """Return the lines to show. Lines beyond `height` are dropped."""
         raise NotImplementedError
 
     def cursor_line(self) -> int | None:
-        """The line that carries the cursor, shown on a ground of its own."""
+        """Return the number of the line to highlight as the cursor, if any."""
         return None
 
     def show(self, view: View) -> None:
-        """Show this view. Does nothing while hidden or without size."""
+        """Draw this view, unless the widget is hidden or has no size yet."""
         self.view = view
         self.ascii = view.ascii
         width, height = self.size
@@ -73,16 +73,16 @@ class LineWidget(Widget):
         self._cursor, self._was_place = self.cursor_line(), self.is_place
 
     def redraw(self) -> None:
-        """Show the last view again: after a key that changed what is selected or how it is shown."""
+        """Draw the last view again, after a change to the selection or a display setting."""
         if self.view is not None:
             self.show(self.view)
 
     def drawn_up_to(self, x: int, y: int) -> Line:
-        """The spans of line `y`, ending with the one at `x`: what a click there has hit."""
+        """Return the spans of line `y` up to and including the one at `x`, to find what a click hit."""
         return spans_up_to(self._lines[y], x) if 0 <= y < len(self._lines) else ()
 
     def render_lines(self, crop: Region) -> list[Strip]:
-        """Draw for a new size now: Textual's Resize message only comes after a frame has been painted."""
+        """Redraw first if the size has changed, because Textual sends Resize only after painting a frame."""
         size = self.size
         if size and size != self._drawn_size:
             self._keep(self._lines if self.view is None else self.draw(self.view, *size)[: size.height])
@@ -91,7 +91,7 @@ class LineWidget(Widget):
     def render_line(self, y: int) -> Strip:
         width = self._drawn_size.width
         style = self._base
-        if style is None:  # asking Textual costs more than drawing the line
+        if style is None:  # cached, because the lookup costs more than drawing the line
             style = self._base = self.rich_style
         if y >= len(self._lines):
             return Strip.blank(width, style)
@@ -102,7 +102,8 @@ class LineWidget(Widget):
             strip = self._make_strip(self._lines[y], cursor, style).adjust_cell_length(
                 width, self._ground(cursor, style)
             )
-            if len(self._strips) > 2 * self._drawn_size.height:  # enough for lines that scroll
+            # Room for two screens, so that scrolled lines stay cached.
+            if len(self._strips) > 2 * self._drawn_size.height:
                 self._strips.clear()
             if not cursor:
                 self._strips[key] = strip
@@ -112,7 +113,7 @@ class LineWidget(Widget):
         ground = self._ground(cursor, style)
         segments = []
         for text, ink in line:
-            base = style if ink.startswith("frame") else ground  # the cursor ends at the frame
+            base = style if ink.startswith("frame") else ground  # the cursor's highlight excludes the frame
             segments.append(Segment(to_ascii(text) if self.ascii else text, base + self._ink(ink) if ink else base))
         return Strip(segments)
 
@@ -123,12 +124,12 @@ class LineWidget(Widget):
         style = self._inks.get(name)
         if style is None:
             style = style_of(name, self.app.theme_variables, has_256_colours=has_256_colours(self.app))
-            if not name.startswith(LITERAL_INK):  # programs can print millions of colours
+            if not name.startswith(LITERAL_INK):  # not cached, because task output can use millions of colours
                 self._inks[name] = style
         return style
 
     def notify_style_update(self) -> None:
-        """Another theme: every ink is looked up again."""
+        """Drop the cached styles, because the theme may have changed."""
         super().notify_style_update()
         self._inks.clear()
         self._strips.clear()

@@ -26,19 +26,18 @@ MARGIN = 1  # cells at the right edge
 
 
 class ListPane(FramedPane, can_focus=True):
-    """A list of rows of which a window is shown. `top` is the first row shown.
+    """A scrollable list whose first visible row is `top`. Subclasses implement `load`, `row` and `fields`.
 
-    A pane says what its rows are (`load`), how many there are (`count`) and how one looks (`row`). A pane with
-    `HAS_CURSOR` has one chosen row and scrolls to keep it in sight; the others are a `StreamPane`.
+    A pane with `HAS_CURSOR` has one selected row and scrolls to keep it visible; the others derive from `StreamPane`.
 
-    The cursor stays on its thing (`identity`) while other rows come and go. When that has gone nothing is chosen until
-    the user chooses again: a key that was meant for it shall not meet its neighbour.
+    The cursor stays on the same object (`identity`) as other rows come and go. If that object disappears, nothing is
+    selected until the user selects again, so that a key meant for it cannot hit its neighbour.
     """
 
     HAS_CURSOR: ClassVar[bool] = False
     HAS_HEADER: ClassVar[bool] = True
-    SORTS: ClassVar[bool] = False  # `load` applies `sorting`
-    TOLD_BY_NODES: ClassVar[bool] = False  # before any node has answered, no rows mean nothing
+    SORTS: ClassVar[bool] = False  # whether `load` applies `sorting`
+    TOLD_BY_NODES: ClassVar[bool] = False  # whether an empty list means "unknown" until a node responds
     NUMBER: ClassVar[int] = 0
     TITLE: ClassVar[str] = ""
 
@@ -46,39 +45,39 @@ class ListPane(FramedPane, can_focus=True):
         super().__init__(id=id)
         self.top = 0
         self.cursor = 0
-        self.chosen_id = ""  # "" until there is a row
-        self.is_gone = False  # what was chosen has gone
+        self.chosen_id = ""  # the selected row's `identity`; "" until there is a row
+        self.is_gone = False  # whether the selected object has disappeared
         self.filter = ""
         self.search = ""
-        self.hit_text = ""  # `2 of 5`, as of the last jump
-        self.hit_key: object = None  # of the row that it led to, if any
-        self.selection_start: object = None  # the key of a row; the selection ends at the cursor
+        self.hit_text = ""  # such as `2 of 5`, as of the last jump
+        self.hit_key: object = None  # the `key` of the row that the last jump found
+        self.selection_start: object = None  # the `key` of the first row; the selection ends at the cursor
         self._pressed_key: object = None
         self.sorting = Sorting()
-        self._head = 0  # lines above the rows
+        self._head = 0  # the number of lines above the rows
         self.count = 0
-        self.window = 0  # rows in sight
-        self.shift = 0  # letters that the last field of each row has moved to the left, to show the rest of long ones
+        self.window = 0  # the number of visible rows
+        self.shift = 0  # the horizontal scroll offset of each row's last field, in characters
 
     # ------------------------------------------------------------------------------------ what a pane must answer
 
     def load(self, view: View) -> int:
-        """Take what is needed from the view; the number of rows after filtering."""
+        """Read the rows from the view and return their number after filtering."""
         raise NotImplementedError
 
     def identity(self, position: int) -> str:
-        """What the row is about. Asked of panes with a cursor."""
+        """Return the ID of the row's object. Only panes with `HAS_CURSOR` need this."""
         raise NotImplementedError
 
     def key(self, position: int) -> object:
-        """Identifies the row while others come and go."""
+        """Return a value that identifies the row even if its position changes."""
         return self.identity(position)
 
     def find(self, key: object) -> int | None:
         return next((at for at in range(self.count) if self.key(at) == key), None)
 
     def fields(self, position: int) -> tuple[str, ...]:
-        """The row's text in full, for copying."""
+        """Return the row's untruncated fields, for copying."""
         raise NotImplementedError
 
     def searched_fields(self, position: int) -> tuple[str, ...]:
@@ -86,11 +85,11 @@ class ListPane(FramedPane, can_focus=True):
 
     @property
     def line_count(self) -> int:
-        """Less than `count` if lines are wrapped."""
+        """The number of logical lines, which is less than `count` if lines are wrapped."""
         return self.count
 
     def line_starts(self, rows: range) -> Sequence[int]:
-        """The positions from which to read the `fields` of these rows."""
+        """Return the first position of each logical line in `rows`."""
         return rows
 
     def selected_text(self, position: int) -> str:
@@ -100,19 +99,19 @@ class ListPane(FramedPane, can_focus=True):
         return "  ".join(one_line(field) for field in self.fields(position) if field)
 
     def header(self, width: int) -> Line:
-        """The names of the columns. Asked of panes with a header."""
+        """Draw the column titles. Only panes with a header need this."""
         raise NotImplementedError
 
     def row(self, position: int, width: int) -> Line:
-        """One row."""
+        """Draw one row."""
         raise NotImplementedError
 
     def empty(self) -> str:
-        """What to say when there is no row, with what to do about it."""
+        """Return the text to show when there are no rows."""
         return "nothing here yet"
 
     def detail(self) -> list[Span]:
-        """What stands at the right end of the title: the filter, and how much there is."""
+        """Return the right end of the top edge: the state of the selection, search, filter, scrolling and sorting."""
         spans: list[Span] = []
         if self.filter:
             spans.append((f" /{self.filter} · {self.line_count:,} ", "warn"))
@@ -131,7 +130,7 @@ class ListPane(FramedPane, can_focus=True):
         return spans + self.sorting.detail()
 
     def take(self, view: View) -> None:
-        """The user comes here: know what there is before it is drawn, so that something is chosen at once."""
+        """Load the rows when the user enters the pane, so that a row is selected even before it is drawn."""
         self.count = self.load(view)
         if self.HAS_CURSOR:
             self._stay()
@@ -166,7 +165,7 @@ class ListPane(FramedPane, can_focus=True):
         return self.HAS_HEADER
 
     def is_unknown(self, view: View) -> bool:
-        """No node has told yet what rows there are."""
+        """Whether the pane is still waiting for its data."""
         picture = view.picture
         return self.TOLD_BY_NODES and (picture.connection is Connection.CONNECTING or not picture.has_records)
 
@@ -176,19 +175,19 @@ class ListPane(FramedPane, can_focus=True):
         return f"nothing matches /{self.filter}   esc shows all" if self.filter else self.empty()
 
     def _settle(self) -> None:
-        """Keep window and cursor within the rows."""
+        """Clamp the cursor and the scroll position to the current rows."""
         self.cursor = max(0, min(self.cursor, self.count - 1))
         self._stay()
         self._frame(self.cursor)
 
     def _frame(self, row: int | None) -> None:
-        """Move the window as little as it takes to be full and to show this row."""
+        """Scroll as little as possible to show `row` and keep the window full."""
         if row is not None:
             self.top = max(min(self.top, row), row - max(1, self.window) + 1)
         self.top = max(0, min(self.top, self.count - self.window))
 
     def _stay(self) -> None:
-        """Put the cursor where its thing is now."""
+        """Move the cursor to the selected object's current position."""
         if not self.chosen_id:
             self._choose(self.cursor)
             return
@@ -205,7 +204,7 @@ class ListPane(FramedPane, can_focus=True):
 
     @property
     def chosen_row(self) -> int | None:
-        """The row that keys act upon, None where there is none, or where what was chosen has gone."""
+        """The position of the selected row, or None if nothing is selected or the selected object has disappeared."""
         return self.cursor if self.chosen_id and not self.is_gone and self.cursor < self.count else None
 
     def cursor_line(self) -> int | None:
@@ -214,7 +213,7 @@ class ListPane(FramedPane, can_focus=True):
         return self._head + self.cursor - self.top
 
     def pointer(self, position: int) -> Span:
-        """The sign before the chosen row while keys act upon it: the ground alone is lost on a projector."""
+        """Return the `▸` for the selected row of the current pane. A highlight alone is invisible on a projector."""
         return ("▸" if position == self.chosen_row and self.is_place else " "), "key"
 
     # ----------------------------------------------------------------------------------------------------- moving
@@ -227,12 +226,12 @@ class ListPane(FramedPane, can_focus=True):
         self.action_move(pages * max(1, self.window - 1))
 
     def action_across(self, steps: int) -> None:
-        """Show what of long rows lies further to the right, or back."""
+        """Scroll long rows sideways."""
         self.shift = max(0, self.shift + steps * SHIFT_LETTERS)
         self.redraw()
 
     def shifted(self, text: str) -> str:
-        """What is shown of the last field of a row."""
+        """Apply the horizontal scroll offset to a row's last field."""
         return text[self.shift :]
 
     def action_home(self) -> None:
@@ -252,31 +251,31 @@ class ListPane(FramedPane, can_focus=True):
     def on_click(self, event: events.Click) -> None:
         position = self.top + event.y - self._head
         if self.selection_start is not None:
-            return  # the end of a drag
+            return  # this click ends a drag
         if self.top <= position < min(self.count, self.top + self.window):
             self.clicked(position)
         elif self.SORTS and self.has_header and event.y == self._head - 1:
             spans = self.drawn_up_to(event.x, event.y)
-            if spans and (title := spans[-1][0].strip()).isalpha():  # neither a gap nor cut off
+            if spans and (title := spans[-1][0].strip()).isalpha():  # ignore gaps and truncated titles
                 self.sorting.choose(title)
                 self._sorted()
 
     def sort_by_next(self, step: int) -> None:
-        """Sorts by the next or previous column that is shown. Each column takes two steps, one for each direction."""
+        """Sort by the next or previous visible column. Each column takes two steps, one for each direction."""
         titles = [text.strip() for text, _ in self.header(self.size.width - FRAME_CELLS - MARGIN)]
         self.sorting.step([title for title in titles if title.isalpha()], step)
         self._sorted()
 
     def _sorted(self) -> None:
         self.redraw()
-        if self.count > self.window:  # the window follows the cursor, and the first rows are what was asked for
+        if self.count > self.window:  # show the first rows instead of following the cursor
             self.action_home()
 
     def clicked(self, position: int) -> None:
         self.action_move(position - self.cursor)
 
     def set_filter(self, words: str) -> None:
-        """Show only rows that match this filter. A choice that it hides is made anew, among those in sight."""
+        """Show only the rows that match the filter. If that hides the selected row, select the first one."""
         self.filter, self.selection_start = words.strip(), None
         if self.view is not None and self.HAS_CURSOR:
             self.count = self.load(self.view)
@@ -287,17 +286,17 @@ class ListPane(FramedPane, can_focus=True):
     # -------------------------------------------------------------------------------------------------- selecting
 
     def stand_still(self) -> None:
-        """Loads all rows and makes sure that there is a cursor."""
+        """Load all rows and make sure that there is a cursor."""
         if self.view is not None:
             self.take(self.view)
 
     def jump_to(self, position: int) -> None:
-        """Moves the cursor there, with the rows before and after it in view."""
+        """Move the cursor to `position` and centre it in the window."""
         self.top = max(0, position - self.window // 2)
         self.action_move(position - self.cursor)
 
     def show_hit(self, position: int) -> None:
-        """Jumps to a row that matches the search."""
+        """Jump to a row that matches the search."""
         self.jump_to(position)
 
     def toggle_selection(self) -> None:
@@ -312,7 +311,7 @@ class ListPane(FramedPane, can_focus=True):
         return range(min(start, self.cursor), min(self.count, max(start, self.cursor) + 1))
 
     def lines_to_copy(self) -> list[str]:
-        """The selection, or the row at the cursor, or else the last row in view."""
+        """Return the text of the selection, or of the row at the cursor, or else of the last visible row."""
         row = self.chosen_row
         if row is None:
             row = -1 if self.HAS_CURSOR else min(self.count, self.top + self.window) - 1

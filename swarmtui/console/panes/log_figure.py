@@ -1,7 +1,7 @@
-"""Turns the managers' logs into the figure of boxes, with the newest entries in words.
+"""Turns the managers' logs into a figure of boxes, with a description of the newest entries.
 
-The figure shows the newest entries and, further back, the places where the logs end, part or change term. It never draws
-an entry as committed while its rows show that fewer than a majority of the voters have it.
+The figure shows the newest entries and, further back, the indexes where the logs end, diverge or change term. It never
+draws an entry as committed while its rows show that only a minority of the voters have it.
 """
 
 from __future__ import annotations
@@ -25,16 +25,16 @@ NAME_WIDTH_MAX = 10
 NOTE_WIDTH = 16
 WORDS_FROM_WIDTH = 110
 WORDS_GAP = 2
-WORDS_DEPTH = 60  # entries
-NEWEST_MIN = 3  # columns
+WORDS_DEPTH = 60  # how many of the newest entries are described
+NEWEST_MIN = 3  # columns reserved for the newest entries
 TERM_CHANGES_SHOWN = 2
-BEHIND_MIN = 3  # reports arrive at different times, so a smaller distance means nothing
+BEHIND_MIN = 3  # a smaller lag is not shown, because reports arrive at different times
 _NUMBER = re.compile(r"\d+")
 
 
 @attrs.frozen
 class LogFigure:
-    """`newest` is the newest entry in words, if there is no room for words beside the boxes."""
+    """The drawn figure. `newest` describes the newest entry if there is no room for descriptions beside the boxes."""
 
     indexes: Sequence[int]
     rows: Sequence[BoxRow]
@@ -43,7 +43,9 @@ class LogFigure:
 
 
 def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> LogFigure:
-    """`shown_before` is the newest index of the last figure: a node that comes back must not turn the figure back."""
+    """Draw the figure. `shown_before`, the previous figure's last index, stops a returning node from scrolling it
+    back.
+    """
     picture, book = view.picture, view.log
     managers = picture.managers
     end = book.last
@@ -58,7 +60,7 @@ def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> Lo
     )
     columns = [_column(book, picture, index) for index in indexes]
     rows: list[BoxRow] = []
-    for side in picture.sides:  # in the order of the cards
+    for side in picture.sides:  # in the same order as the cards
         own = [
             _row(node, [column[at] for column in columns], picture, end)
             for at, node in enumerate(managers)
@@ -75,7 +77,7 @@ def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> Lo
 
 
 def shown_indexes(book: LogBook, managers: Sequence[NodeRow], end: int, width: int, cell: int) -> list[int]:
-    """As many as fit in `width`, ascending."""
+    """Choose the most informative indexes that fit in `width`, in ascending order."""
     first = max(1, book.first)
     logs = [log for node in managers if (log := book.nodes.get(node.name)) is not None and log.last]
     parted = [(log.commit, log.commit + 1, min(log.last, log.commit + 2)) for log in logs if log.last > log.commit]
@@ -121,7 +123,7 @@ def _column(book: LogBook, picture: Picture, index: int) -> list[Box]:
             box if node.condition.answers or box.entry is not Entry.MISSING else Box(Entry.UNKNOWN)
             for node, box in zip(managers, boxes, strict=True)
         ]
-    if row.committed and is_on_a_minority():  # the reports of the other copies are still on their way
+    if row.committed and is_on_a_minority():  # the other nodes' reports have not arrived yet
         boxes = [Box(Entry.UNCOMMITTED, box.term) if box.entry is Entry.COMMITTED else box for box in boxes]
     return boxes
 
@@ -144,7 +146,7 @@ def _row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: int) -> Box
     is_usual = node.condition is NodeCondition.FOLLOWER
     name = shorten(one_line(node.name), NAME_WIDTH_MAX)
     label = (f"  {name}", "") if is_usual else (f"{look.glyph} {name}", look.ink)
-    if not answers:  # after one unknown entry, nothing is known to be missing
+    if not answers:  # after an unknown entry, later ones cannot be known to be missing
         known = next((at for at, box in enumerate(boxes) if box.entry is Entry.UNKNOWN), len(boxes))
         boxes = [*boxes[:known], *(Box(Entry.UNKNOWN) if box.entry is Entry.MISSING else box for box in boxes[known:])]
     note: Span = ("", "")
@@ -164,7 +166,7 @@ def _row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: int) -> Box
 
 
 def _in_words(book: LogBook, picture: Picture, end: int, width: int, count: int) -> list[Line]:
-    """The newest entries first. Neighbours that differ only in their numbers share a line."""
+    """Describe the newest entries, newest first. Consecutive entries that differ only in numbers share a line."""
     runs: list[list[tuple[int, int, str]]] = []
     shape = None
     for index, term, text in book.texts(

@@ -1,8 +1,7 @@
-"""Draws the Raft log: as a figure of boxes or, while the user works in it, as a list with one column per manager.
+"""Draws the Raft log as a figure of boxes or, while the user browses it, as a list with one column per manager.
 
-In the list, a cell is filled when the node itself knows the entry to be committed, so that one sees a commit travel a heartbeat later.
-A row on which all managers agree is dim. Where logs differ, each entry of that index has a row, and the one that loses stays,
-struck out.
+In the list, a cell is filled once its own node knows that the entry is committed, which shows how a commit spreads. A
+row on which all managers agree is dim. Conflicting entries get a row each, and an overwritten one is struck out.
 """
 
 from __future__ import annotations
@@ -24,16 +23,16 @@ from swarmtui.console.view import View
 from swarmtui.objects.membership import majority
 
 ENTRY_WIDTH_MIN, ENTRY_WIDTH_MAX = 14, 90
-ENTRY_WIDTH_FAIR = 20  # with less, the cells of the nodes move together first
+ENTRY_WIDTH_FAIR = 20  # below this, the nodes' cells are narrowed first
 _INDEX, _STATE = 8, 13
-TERM_DIGITS_MAX = 4  # in a new epoch terms and indexes have many digits, of which the last ones tell them apart
-FOLLOWED_MARGIN = 60  # entries asked for beyond the window, so that answers of several nodes overlap
-FILTER_DEPTH = 1000  # rows that a filter looks through
+TERM_DIGITS_MAX = 4  # terms in a new epoch are long, and differ in their last digits
+FOLLOWED_MARGIN = 60  # extra entries to fetch, so that the nodes' responses overlap
+FILTER_DEPTH = 1000  # the number of newest rows that a filter searches
 
 
 @attrs.frozen
 class Fields:
-    """How wide the parts of a row are, on a pane of this width. `cell`: a node's, with `gap` behind it."""
+    """The column widths for a pane of this `width`. Each node has a `cell` followed by a `gap`."""
 
     width: int
     term: int
@@ -43,7 +42,7 @@ class Fields:
 
 
 class LogGrid(StreamPane):
-    """The rows of the replicated log. Follows the newest entry until the user scrolls."""
+    """The Log pane. It follows the newest entry until the user scrolls."""
 
     TOLD_BY_NODES = True
     NUMBER: ClassVar[int] = 1
@@ -115,7 +114,7 @@ class LogGrid(StreamPane):
             indexes = {row.index for row in row_filter(self.filter).select(rows, _columns)}
             self._found = [row for row in rows if row.index in indexes]
             return len(self._found)
-        # A live log may grow faster than it is read. A held one has nothing to wait for.
+        # A live log can grow faster than it is fetched, so stop at the last fetched entry.
         end = view.log.readable(self._answering) if self.following and view.held_at is None else last
         count = max(0, end - first + 1) if last else 0
         self._first = first
@@ -165,7 +164,7 @@ class LogGrid(StreamPane):
         self._fields = None
 
     def missing(self) -> list[tuple[str, int, int]]:
-        """The ranges to ask for, so that what is in sight can be shown: (node, first, last)."""
+        """Return the (node, first, last) ranges that must be fetched for the visible rows."""
         if self._book is not None and self._boxed:
             return self._book.newest_or(self._answering, FOLLOWED_MARGIN, self._boxed)
         if self._book is None or not self.window or not (self.count or self.filter):
@@ -182,7 +181,7 @@ class LogGrid(StreamPane):
     # ------------------------------------------------------------------------------------------------------- draw
 
     def _fields_for(self, width: int) -> Fields:
-        """The fields of a row, as roomy as the width allows; worked out once a tick."""
+        """Return the widest columns that fit. The result is cached until the next tick."""
         if self._fields is None or self._fields.width != width:
             count = max(1, len(self._managers))
             longest = max([1, *(len(str(cell.term)) for row in self._rows.values() for cell in row.cells if cell.term)])
@@ -223,12 +222,12 @@ def _columns(row: LogRow) -> tuple[str, ...]:
 
 
 def row_key(row: LogRow) -> tuple[int, int]:
-    """Identify and order rows: conflicting entries come after the main row of their index."""
+    """Return a row's identity and sort key. Conflicting entries come after the main row of their index."""
     return row.index, (row.term or 0) if row.is_conflict else 0
 
 
 def log_line(row: LogRow, fields: Fields, shift: int = 0, pointer: Span = (" ", "")) -> Line:
-    """One index across all nodes; `shift`: letters of the entry left out at its beginning."""
+    """Draw one index across all nodes. `shift` scrolls the entry's text by that many characters."""
     agreed = is_agreed(row)
     ink = "quiet" if agreed else ""
     pen = Pen(fields.width).write(*pointer).number(last_digits(row.index, _INDEX - 1), _INDEX - 1, ink).skip()
@@ -251,18 +250,18 @@ def log_line(row: LogRow, fields: Fields, shift: int = 0, pointer: Span = (" ", 
 
 
 def is_agreed(row: LogRow) -> bool:
-    """Every manager has this very entry and knows that it is committed."""
+    """Whether every manager has this entry and knows that it is committed."""
     return all(cell.state == "compacted" or (cell.committed and cell.term == row.term) for cell in row.cells)
 
 
 def entry_text(row: LogRow) -> str:
-    """What the entry says, `…` while no node has told it."""
+    """Return the entry's text, or `…` if it has not been fetched yet."""
     return one_line(row.text) if row.text else "…" if row.term is None else row.kind
 
 
 def state_text(row: LogRow) -> str:
-    """How many have the entry or, for a conflicting one, who does."""
-    if row.term is None and not row.committed:  # copies cannot be counted before they are read
+    """Return the state column: how many voters have the entry or, for a conflicting one, which nodes."""
+    if row.term is None and not row.committed:  # the copies have not been fetched yet
         return "waiting"
     if row.committed and not row.note and row.holders < majority(row.voters):
         return "committed"  # a majority has it, but not all of them have reported to the console yet
@@ -270,7 +269,7 @@ def state_text(row: LogRow) -> str:
 
 
 def cell_span(place: Cell, width: int) -> Span:
-    """Filled: committed here. Bare digits: appended here. A dot: not here. A block: compacted into a snapshot."""
+    """Draw one node's cell: its term, filled if committed, or `·` if absent, or `▤` if compacted."""
     if place.state == "absent" or place.differs:
         return "·".center(width), "faint"
     if place.state == "compacted":

@@ -14,7 +14,7 @@ from swarmtui.console.model.services import Override, TaskRow
 from swarmtui.objects.states import Availability
 from swarmtui.util.durations import elapsed
 
-VOTES_SHOWN_S = 60.0  # an election is over in less than a frame, so its votes stay on the links
+VOTES_SHOWN_S = 60.0  # votes stay on the links this long, because an election takes less than a frame
 
 STANDINGS = {
     NodeCondition.LEADER: Standing.LEADER,
@@ -29,7 +29,7 @@ AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tas
 
 
 def card_of(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_selected: bool) -> Card:
-    """`room` is the width and the number of rows for its tasks."""
+    """Build a node's card. `room` is the (width, rows) available for its tasks."""
     condition = node.condition
     if condition.answers:
         standing = STANDINGS.get(condition, Standing.FOLLOWER)
@@ -58,7 +58,7 @@ def card_of(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_select
 
 
 def _linked_to(node: NodeRow, picture: Picture) -> NodeRow | None:
-    """The leader that reaches this node, or the candidate that has its vote."""
+    """Return the leader that reaches this node, or the candidate that has its vote."""
     if not node.condition.answers:
         return None
     for other in picture.managers:
@@ -85,7 +85,7 @@ def _note(node: NodeRow, picture: Picture) -> Span | None:
 
 
 def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
-    """Says why this side of the cluster has no leader, if it is too small to elect one."""
+    """Return why this side has no leader if it is too small to elect one, otherwise ""."""
     voters = sum(node.name in picture.voters and node.condition.answers for node in side)
     is_cut_off = len(picture.sides) > 1 and any(node.cut_off for node in side)
     if voters >= picture.quorum.needed or not (is_cut_off or picture.quorum.health is Health.NO_QUORUM):
@@ -96,7 +96,7 @@ def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
 
 
 def _role(node: NodeRow, standing: Standing, picture: Picture, width: int) -> str:
-    """A pre-vote is named by what the node does, or by its cause. The node's details call it a pre-vote."""
+    """Return the role line of a card. The term "pre-vote" is replaced with plainer words."""
     look = LOOKS[node.condition]
     word = look.word
     if node.condition is NodeCondition.PRE_CANDIDATE:
@@ -106,7 +106,7 @@ def _role(node: NodeRow, standing: Standing, picture: Picture, width: int) -> st
 
 
 def _card_words(node: NodeRow, picture: Picture, width: int, rows: int) -> tuple[Span, ...]:
-    """Starts every row with its heading if there is room for that. The word `runs` gives way to the names."""
+    """Lay out a card's tasks, starting every row with its heading if there is room. `runs` is dropped first."""
     groups, before = _task_groups(node, picture), [[word] for word in availability_words(node)]
     lines = before + [row for heading, names in groups for row in _headed_rows(heading, names, width)]
     if len(lines) > rows or any(_width(line) > width for line in lines):
@@ -124,13 +124,13 @@ def _headed_rows(heading: Span, names: Sequence[Span], width: int) -> list[list[
         rows[-1].append(name)
     if heading != RUNS and len(rows) > 1 and _width([heading, *rows[0]]) > width:
         return [[heading], _listed(names)]
-    if len(rows) > 2:  # a card has no third row to repeat the heading in
+    if len(rows) > 2:  # too many rows, so do not repeat the heading
         return [[heading, *_listed(rows[0])], _listed(names[len(rows[0]) :])]
     return [[heading, *_listed(row)] for row in rows]
 
 
 def _one_row(heading: Span, names: Sequence[Span], width: int) -> list[Span]:
-    """Shortens the names to what is left beside the heading."""
+    """Fit a heading and its names into one row, truncating the names."""
     words = [heading, *_listed(names)]
     if heading == RUNS and _width(words) > width:
         words = words[1:]
@@ -155,13 +155,13 @@ def availability_words(node: NodeRow) -> list[Span]:
 
 
 def task_words(node: NodeRow, picture: Picture, *, says_runs: bool = False) -> list[Span]:
-    """Lists the node's services: `runs db, web`, `lost web`, `still runs web`, `cut web`."""
+    """List the node's services, such as `runs db, web`, `lost web`, `still runs web` or `cut web`."""
     words = [word for heading, names in _task_groups(node, picture) for word in (heading, *_listed(names))]
     return words if says_runs else [word for word in words if word != RUNS]
 
 
 def _task_groups(node: NodeRow, picture: Picture) -> list[tuple[Span, list[Span]]]:
-    """The names of the node's services under each heading, those that run first."""
+    """Group the node's services by heading, with the running ones first."""
     groups: dict[Span, list[Span]] = {}
     counts = Counter((*_task_look(task, node, picture), task.service) for task in node.tasks)
     for (heading, ink, service), count in counts.items():
@@ -170,12 +170,12 @@ def _task_groups(node: NodeRow, picture: Picture) -> list[tuple[Span, list[Span]
 
 
 def _task_look(task: TaskRow, node: NodeRow, picture: Picture) -> tuple[Span, str]:
-    """The task's heading and ink."""
+    """Return the heading to list the task under, and the ink of its name."""
     if task.lost:
         return ("lost", "error"), "quiet"
     if task.is_unknown and node.condition is NodeCondition.PAUSED:
         return (NOT_RUNNING[Override.PAUSED], "quiet"), "quiet"
-    if task.is_unknown and node.condition.answers and task.id in picture.usage:  # its process was just measured
+    if task.is_unknown and node.condition.answers and task.id in picture.usage:  # usage shows that its process is alive
         return ("still runs", "warn"), service_ink(task.ink)
     if task.is_unknown or (picture.can.is_local and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING)):
         return ("unknown:", "quiet"), "quiet"

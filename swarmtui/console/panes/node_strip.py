@@ -19,7 +19,7 @@ from swarmtui.console.panes.node_cards import availability_words, caption_of, ca
 from swarmtui.console.panes.node_table import node_table
 from swarmtui.console.view import View
 
-CARDS_MAX = 7  # managers
+CARDS_MAX = 7  # with more managers, a table is shown
 WORKER_CARD_WIDTH_MIN = 16
 TASK_ROWS = 2
 TABLE_EDGES = 3  # the frame and the header
@@ -28,25 +28,25 @@ USUAL = (NodeCondition.FOLLOWER, NodeCondition.REACHABLE, NodeCondition.WORKER)
 
 
 class NodeStrip(FramedPane, can_focus=True):
-    """Its height decides the form: one row is a line, and cards get the rows that their tasks need.
+    """The nodes. With a height of one row they form a line, and otherwise cards or a table.
 
-    Spare rows become margins, so that the panes below stay in place when a task moves.
+    Rows that the cards do not need become margins, so that the panes below stay in place when a task moves.
     """
 
     class Chosen(Message):
-        """Another node is selected."""
+        """The selection has changed."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
         self.chosen = ""
-        self.top = 0  # the first node in the table
-        self._followed = True  # until a leader is known, or the user chooses, the cursor waits for one
-        self._names: tuple[str, ...] = ()  # in the order in which they are drawn
+        self.top = 0  # the position of the table's first visible node
+        self._followed = True  # whether to select the leader once one is known
+        self._names: tuple[str, ...] = ()  # in display order
         self._places: dict[str, Region] = {}
         self._cursor_line: int | None = None
 
     def rows_wanted(self, picture: Picture, width: int, screen_height: int) -> range:
-        """The heights at which cards or a table can be drawn."""
+        """Return the range of heights at which cards or a table can be drawn."""
         sides = _carded(picture, width)
         if not sides:
             most = max(TABLE_ROWS_MIN, screen_height // (4 if picture.can.shows_raft else 5))
@@ -64,7 +64,7 @@ class NodeStrip(FramedPane, can_focus=True):
         elif not self.chosen and self._followed and self._names:
             self.chosen = self._names[0]
         elif self.chosen not in self._names:
-            self.chosen = ""  # it has gone: no key that was meant for it shall meet its neighbour
+            self.chosen = ""  # the node is gone, and a key meant for it must not hit its neighbour
         super().show(view)
 
     @property
@@ -116,7 +116,7 @@ class NodeStrip(FramedPane, can_focus=True):
     def _line(
         self, title: str, nodes: Sequence[NodeRow], picture: Picture, width: int, y: int, *, with_tasks: bool
     ) -> Line:
-        """Starts at the selected node if that would otherwise be out of sight."""
+        """Draw the nodes on one line, starting at the selected node if it would otherwise not fit."""
         pen = Pen(width).write(f" {title} ", "quiet")
         room = pen.room // len(nodes) if with_tasks else 0
         entries = [_entry(node, picture, room, is_selected=node.name == self._selected) for node in nodes]
@@ -134,7 +134,7 @@ class NodeStrip(FramedPane, can_focus=True):
         return self._cursor_line
 
     def choose(self, name: str) -> None:
-        """Put the cursor on this node; from now on it follows no leader."""
+        """Select a node, and stop selecting the leader automatically."""
         self._followed = False
         if name in self._names and name != self.chosen:
             self.chosen = name
@@ -142,13 +142,13 @@ class NodeStrip(FramedPane, can_focus=True):
             self.post_message(self.Chosen())
 
     def action_move(self, rows: int) -> None:
-        """Move the cursor by some nodes; it stops at the ends."""
+        """Move the selection by `rows` nodes, stopping at the ends."""
         if self._names:
             at = self._names.index(self.chosen) if self.chosen in self._names else -1 if rows > 0 else 1
             self.choose(self._names[min(len(self._names) - 1, max(0, at + rows))])
 
     def action_page(self, pages: int) -> None:
-        """There is but one page of nodes: to its first or its last."""
+        """Select the first or last node, as all nodes form one page."""
         self.action_move(pages * len(self._names))
 
     def action_home(self) -> None:
@@ -162,16 +162,16 @@ class NodeStrip(FramedPane, can_focus=True):
 
 
 def _carded(picture: Picture, width: int) -> list[list[NodeRow]]:
-    """The nodes that get a card, by side of a partition: all, or the managers, or none."""
+    """Return the nodes that get a card, grouped by partition side: all nodes, only the managers, or none."""
     if picture.can.shows_raft and 0 < len(picture.managers) <= CARDS_MAX:
         for nodes, least in ((picture.nodes, WORKER_CARD_WIDTH_MIN), (picture.managers, CARD_WIDTH_MIN)):
-            if card_places([len(nodes)], width)[0] >= least:  # without walls, so that a partition keeps the form
+            if card_places([len(nodes)], width)[0] >= least:  # ignore walls, so a partition keeps the form
                 return [found for side in picture.sides if (found := [node for node in nodes if node.name in side])]
     return []
 
 
 def _entry(node: NodeRow, picture: Picture, room: int, *, is_selected: bool) -> list[Span]:
-    """A node's name, its condition unless that is the usual one, and as many tasks as fit in `room`."""
+    """Draw a node's name, its condition if that is unusual, and as many tasks as fit in `room`."""
     look, name = LOOKS[node.condition], one_line(node.name)
     spans = [(" ", ""), (f" ▸ {name} ", "title-focus") if is_selected else (f" {name}", "strong")]
     if node.condition not in USUAL:

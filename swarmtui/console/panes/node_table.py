@@ -19,7 +19,7 @@ LANE_GLYPHS = {NodeCondition.LEADER: "━", NodeCondition.DOUBTED: "╍"}
 
 
 def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected: str) -> list[Line]:
-    """A header and a line for each of these nodes."""
+    """Draw a header and one line per node."""
     names = min(width // 4, max([len("node"), *(len(node.name) for node in picture.nodes)]))
     columns = {"role": 11, **({"term": 5} if picture.can.shows_raft else {}), "status": 7, "availability": 12}
     if width >= ROOMY_WIDTH and not picture.can.is_local:
@@ -57,14 +57,14 @@ def _values(node: NodeRow) -> dict[str, Span]:
         if record.spec.role is not record.role and node.condition.answers:
             values["role"] = "demoting" if node.is_manager else "promoting", "warn"
         elif not node.is_manager and node.condition in (NodeCondition.DOWN, NodeCondition.UNKNOWN):
-            values["role"] = "worker", "follower"  # its status says the rest
+            values["role"] = "worker", "follower"  # the status column shows that it is down
     if node.cut_off:
         values["status"] = "cut off", "bad"
     return values
 
 
 def _lane_cell(cell: LaneCell) -> Span:
-    """What a node became is shown by its glyph once. A dead node then leaves an empty lane."""
+    """Draw one lane cell. An outage starts with its glyph, and a dead node's lane is then empty."""
     condition = cell.condition
     if condition is None or condition is NodeCondition.ASKING:
         return " ", ""

@@ -13,7 +13,7 @@ LINES_CACHED = 256  # more than a screen shows
 
 
 def coloured(row: OutputRow, start: int, end: int) -> list[Span]:
-    """This range of the row's text."""
+    """Return the coloured spans of `row.text[start:end]`."""
     spans = []
     for first, last, ink in _runs(row.coloured):
         first, last = max(first, start), min(last, end)
@@ -27,5 +27,5 @@ def coloured(row: OutputRow, start: int, end: int) -> list[Span]:
 def _runs(line: str) -> tuple[tuple[int, int, str], ...]:
     try:
         return tuple((span.start, span.end, f"{LITERAL_INK}{span.style}") for span in Text.from_ansi(line).spans)
-    except ValueError:  # a number with too many digits
+    except ValueError:  # an escape sequence has a number with too many digits
         return ()

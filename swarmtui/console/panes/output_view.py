@@ -24,13 +24,13 @@ from swarmtui.util.durations import clock_text
 LABEL_WIDTH_MAX = 20
 LABEL_SHARE = 3  # a label takes at most a third of the pane
 TARGET_SHOWN_MAX = 24
-PREFIX_WIDTH = len("  !")  # beside the label
+PREFIX_WIDTH = len("  !")  # cells before the text, in addition to the label
 TIME_FROM_WIDTH = 72
 TEXT_WIDTH_MIN = 10
 
 
 class OutputView(StreamPane):
-    """Lines of output, the newest last and followed until the user scrolls up."""
+    """The Output pane. It follows the newest line until the user scrolls up."""
 
     HAS_HEADER: ClassVar[bool] = False
     CHOOSES: ClassVar[bool] = False
@@ -39,7 +39,7 @@ class OutputView(StreamPane):
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.rows: list[tuple[OutputRow, int, str]] = []  # a line, and number and text of one of its pieces
+        self.rows: list[tuple[OutputRow, int, str]] = []  # (line, piece number, piece text) after wrapping
         self.wraps = True
         self._target = ""
         self._left_out = 0
@@ -66,7 +66,7 @@ class OutputView(StreamPane):
 
     def key(self, position: int) -> object:
         row, number, _ = self.rows[position]
-        return id(row), number  # equal lines may come at the same moment
+        return id(row), number  # by identity, because two lines can be equal
 
     def fields(self, position: int) -> tuple[str, ...]:
         row = self.rows[position][0]
@@ -80,7 +80,7 @@ class OutputView(StreamPane):
         return self._line_count
 
     def show_hit(self, position: int) -> None:
-        """Also brings the matching part of a long line into view."""
+        """Jump to a matching row, and scroll the matching part of a long line into view."""
         offset = row_filter(self.search).offset_in(self.rows[position][0].text)
         if self.wraps:
             while position + 1 < self.count and self.rows[position + 1][1] and offset >= len(self.rows[position][2]):
@@ -148,7 +148,9 @@ def _columns(row: OutputRow) -> tuple[str, str]:
 
 @lru_cache(maxsize=OUTPUT_LINES_MAX)
 def wrapped(text: str, width: int) -> tuple[str, ...]:
-    """The line in pieces of at most this many cells, broken after a space where there is one in the second half."""
+    """Split a line into pieces of at most `width` cells, breaking after a space in a piece's second half if
+    possible.
+    """
     pieces: list[str] = []
     start = 0
     while start < len(text):

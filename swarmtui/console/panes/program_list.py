@@ -20,7 +20,7 @@ def programs_width(picture: Picture, screen_width: int) -> int:
 
 
 def program_header(pen: Pen) -> Line:
-    """The headings of a list with usage."""
+    """Draw the header, which is shown only with the usage columns."""
     pen.skip(4).field("service", pen.room - STATE_WIDTH - USAGE_WIDTH - 1, "quiet").skip()
     return pen.field("state", STATE_WIDTH, "quiet").number("cpu", 5, "quiet").number("memory", 7, "quiet").line()
 

@@ -17,7 +17,7 @@ from swarmtui.console.view import View
 from swarmtui.util.durations import elapsed
 
 STATE_WIDTH_MIN = 24
-TABLE_WIDTH_MIN = 56  # below it, a list of names with their state
+TABLE_WIDTH_MIN = 56  # a narrower pane shows only names and states
 STATE_LOOKS = {
     ServiceState.RUNNING: ("●", "good"),
     ServiceState.STARTING: ("◐", "warn"),
@@ -33,7 +33,9 @@ STATE_LOOKS = {
 
 
 def look_of(service: ServiceRow) -> tuple[str, str]:
-    """Its sign and ink wherever it is named: red needs the user, amber lacks tasks that may yet come."""
+    """Return a service's glyph and ink. Red needs the user's attention, and amber means that tasks are missing for
+    now.
+    """
     glyph, ink = STATE_LOOKS[service.state]
     return glyph, "warn" if service.is_short and ink != "bad" else ink
 
@@ -87,7 +89,7 @@ class ServiceList(ListPane):
         return one.name, f"{one.running}/{one.wanted}", one.mode, one.version, one.address or one.ports, one.text
 
     def chosen(self) -> ServiceRow | None:
-        """The service under the cursor."""
+        """Return the service under the cursor."""
         return self.services[self.chosen_row] if self.chosen_row is not None else None
 
     def empty(self) -> str:

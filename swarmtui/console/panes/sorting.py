@@ -10,12 +10,15 @@ from swarmtui.util.natural_order import natural
 
 Row = TypeVar("Row")
 SortValues = Mapping[str, str | float]
-"""What a row is sorted by, for each column title."""
+"""A row's sort value for each column title."""
 
 
 class Sorting:
-    """The first click puts text in alphabetical order and the largest numbers first, the second reverses that, and the
-    third restores the table's own order."""
+    """The sort order of a table.
+
+    The first click on a column sorts text alphabetically and numbers descending. The second reverses that, and the
+    third restores the default order.
+    """
 
     def __init__(self) -> None:
         self._title = ""

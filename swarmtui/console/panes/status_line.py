@@ -17,13 +17,14 @@ from swarmtui.console.panes.time_bar import past_span
 from swarmtui.console.view import View
 from swarmtui.util.durations import clock_text, elapsed
 
-NAME_SHARE = 6  # of the line goes to the cluster's name at most: health and whether this is live must be read
-CONTEXT_SHARE = 4  # a Docker context gets more, because its name tells production from staging
+NAME_SHARE = 6  # the cluster's name takes at most a sixth of the line
+CONTEXT_SHARE = 4  # a Docker context gets more, because its name distinguishes production from staging
 
 
 class StatusLine(LineWidget):
-    """One line. Without `shows_raft` it tells of services only, for as long as writes work. Without
-    `tells_health` it only names the leader."""
+    """The header line. Without `shows_raft` it summarises the services, and without `tells_health` it only names the
+    leader.
+    """
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -41,7 +42,7 @@ class StatusLine(LineWidget):
 
 
 def whole_trouble(view: View, width: int) -> Span | None:
-    """The only problem of a project with its cause, if that fits in the header."""
+    """Return a badge with the cause if exactly one service is in trouble and the text fits in the header."""
     troubled = [service for service in view.picture.services if service.trouble]
     if len(troubled) != 1 or not view.answers or view.picture.headline.cause is not Cause.TROUBLE:
         return None
@@ -76,7 +77,7 @@ def _corner(view: View, *, says_live: bool) -> list[Span]:
 
 
 def connection_span(view: View) -> Span | None:
-    """How the screen relates to the cluster; None if it is live and at full speed."""
+    """Return the label for a past, held, slowed or disconnected view, or None if it is live at full speed."""
     picture = view.picture
     if view.time is not None and view.time.is_past:
         return past_span(view, view.time)
@@ -96,7 +97,7 @@ def connection_span(view: View) -> Span | None:
 
 
 def _cluster_clauses(picture: Picture) -> list[Clause]:
-    """The most important first."""
+    """Return the header's statements about the leader and quorum, the most important first."""
     quorum = picture.quorum
     if picture.connection is not Connection.LIVE:
         since = picture.connection_since

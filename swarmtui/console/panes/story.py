@@ -1,4 +1,4 @@
-"""Draws What happened: each recent fault with its measured consequences, and whatever needs attention now."""
+"""Draws the story pane, titled "What happened": recent faults with their consequences, and current problems."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ BANNER_INKS = {"good": "", "warn": "warn", "bad": "error"}
 
 
 class Story(FramedPane):
-    """The newest fault comes first, a step per row where there is room. With few rows it is a notice without a frame."""
+    """The story pane. The newest fault comes first. Below FRAMED_ROWS_MIN rows it becomes a notice without a frame."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.service = ""  # the selected one, whose trouble is told before that of others
+        self.service = ""  # the selected service, whose problem is shown first
         self.tells_trouble = True
         self.hint: Line = ()  # shown until the first fault
         self._dismissed_since = 0.0
@@ -44,7 +44,7 @@ class Story(FramedPane):
         return self.in_frame(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
 
     def rows(self, view: View, width: int, room: int) -> list[Line]:
-        """What is to be said now, in at most `room` lines."""
+        """Draw the current banner, problems and faults in at most `room` lines."""
         picture = view.picture
         if picture.connection is not Connection.LIVE:
             glyph, ink, parts = _connection(view)
@@ -52,7 +52,7 @@ class Story(FramedPane):
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
         faults = _standing_faults(picture, banner)
         is_news = banner is None or any(fault.since > banner.since for fault in faults)
-        least = 0 if is_news else 1  # rows for the banner
+        least = 0 if is_news else 1  # rows reserved for the banner
         trouble = self._trouble(picture, width, room - least - bool(faults))
         standing = _fault_rows(faults, view, width, room - least - len(trouble))
         left = room - len(trouble) - len(standing)
@@ -60,7 +60,9 @@ class Story(FramedPane):
         return [*standing, *trouble, *told] if is_news else [*told, *trouble, *standing]
 
     def notice_height(self, view: View, width: int) -> int:
-        """The rows that it needs above other panes. Warnings and the wait for a volume are long, and get a frame."""
+        """Return the height needed as a notice above other panes. Warnings and volume waits are long, and get a
+        frame.
+        """
         if view.picture.has_warnings or any(task.waits_for_volume for task in view.picture.tasks):
             return max(FRAMED_ROWS_MIN, len(self.rows(view, width - FRAME_CELLS, WARNING_ROWS_MAX)) + FRAME_CELLS)
         return len(self.rows(view, width, NOTICE_ROWS_MAX))
@@ -81,14 +83,14 @@ class Story(FramedPane):
         return _paragraph("✗", [text], "error", width, most)
 
     def dismiss(self) -> None:
-        """Clears what has happened so far."""
+        """Hide the current banner and all earlier ones."""
         if self.view is not None and (banner := self.view.picture.banner) is not None:
             self._dismissed_since = max(self._dismissed_since, banner.since)
             self.redraw()
 
 
 def _connection(view: View) -> tuple[str, str, list[str]]:
-    """The glyph, ink and phrases that explain why the screen is not live."""
+    """Return the glyph, ink and phrases that explain why the screen is not live."""
     picture = view.picture
     since = "" if picture.connection_since is None else clock_text(picture.connection_since, utc=view.utc)
     if picture.swarm is not None:
@@ -109,7 +111,7 @@ def _connection(view: View) -> tuple[str, str, list[str]]:
 
 
 def _standing_faults(picture: Picture, banner: Banner | None) -> list[FaultRow]:
-    """The faults in force of which the cards and the banner do not tell everything."""
+    """Return the active faults that the cards and the banner do not fully describe."""
     faults = (fault for fault in picture.faults if fault.kind != "pace")
     return [
         fault
@@ -119,7 +121,7 @@ def _standing_faults(picture: Picture, banner: Banner | None) -> list[FaultRow]:
 
 
 def _fault_rows(faults: Sequence[FaultRow], view: View, width: int, room: int) -> list[Line]:
-    """A row for each fault and, while there is room, the traffic that it misses."""
+    """Draw a row for each fault, followed by as many of its warnings as fit."""
     lines: list[Line] = []
     for position, fault in enumerate(faults[: max(0, room)], 1):
         spare = room - len(lines) - 1 - (len(faults) - position)
@@ -142,7 +144,9 @@ def _fault_row(fault: FaultRow, view: View, width: int, unshown_warnings: int) -
 
 
 def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: bool = False) -> list[Line]:
-    """The cause with its first step, and the other steps below. What does not fit is left out whole, from the end."""
+    """Draw a banner's cause and first step, with the other steps below. The last steps are dropped if they do not
+    fit.
+    """
     ink, text_width = "quiet" if is_over else BANNER_INKS[banner.ink], width - TIME_WIDTH - 1
     cause, steps = (
         one_line(banner.cause),
@@ -164,7 +168,7 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
 
 
 def _fitting(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[str], str]]:
-    """The rows and ink of each step that fits. Where rows are short, neighbours share one."""
+    """Wrap the steps and return the rows and ink of those that fit. If rows are scarce, adjacent steps share one."""
     listed = [(textwrap.wrap(text, max(width, 9)), ink) for text, ink in steps]
     position = 0
     while sum(len(rows) for rows, _ in listed) > room and position + 1 < len(listed):
@@ -180,7 +184,7 @@ def _fitting(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[st
 
 
 def _paragraph(glyph: str, parts: Sequence[str], ink: str, width: int, most: int) -> list[Line]:
-    """A row for each part or, if they do not fit so, running text."""
+    """Draw each part on its own row or, if that does not fit, all parts as running text."""
     rows = list(parts)
     if len(rows) > most or any(len(row) > width - 4 for row in rows):
         rows = textwrap.wrap("; ".join(parts), max(width - 4, 9), max_lines=max(1, most), placeholder=" …")

@@ -10,10 +10,12 @@ from swarmtui.console.view import View
 
 
 class StreamPane(ListPane):
-    """While it does not follow, the window and the chosen row stay on their things, whatever comes and goes at the ends.
-    While it follows nothing is chosen, and `load` need take no more than is in sight."""
+    """A list that either follows its newest row or stays anchored to the same rows as others are added and dropped.
 
-    CHOOSES: ClassVar[bool] = True  # else the arrows move the window, except in a filter, search or selection
+    While it follows, nothing is selected and `load` only needs the visible rows.
+    """
+
+    CHOOSES: ClassVar[bool] = True  # if False, the arrows scroll, except in a filter, search or selection
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -38,7 +40,7 @@ class StreamPane(ListPane):
 
     def take(self, view: View) -> None:
         super().take(view)
-        self._settle()  # an arrow may come before it is drawn
+        self._settle()  # an arrow key may arrive before the pane is drawn
 
     def _settle(self) -> None:
         if self.following:
@@ -57,7 +59,7 @@ class StreamPane(ListPane):
             self._top_key, self._cursor_key = self.key(min(self.top, self.count - 1)), self.key(self.cursor)
 
     def follow(self, following: bool) -> None:
-        """Follow the newest row, or stay on those in sight."""
+        """Start or stop following the newest row."""
         self.following = following
         if self.view is not None:
             self.count = self.load(self.view)
@@ -69,7 +71,7 @@ class StreamPane(ListPane):
             if rows >= 0 or not self.count:
                 return
             self.follow(False)
-            self.cursor += 1  # the first step up chooses the newest
+            self.cursor += 1  # so that the first step up selects the newest row
         if self._chooses:
             self.cursor += rows
             self.following = self.cursor >= self.count and self.selection_start is None
@@ -84,7 +86,8 @@ class StreamPane(ListPane):
         self.action_move(-self.count)
 
     def clicked(self, position: int) -> None:
-        if self._chooses or not self.following or self.selection_start is not None:  # else a click only focuses
+        # Otherwise a click only focuses the pane.
+        if self._chooses or not self.following or self.selection_start is not None:
             self._wants_cursor, self._cursor_key = True, self.key(position)
             self.follow(False)
 
@@ -101,7 +104,7 @@ class StreamPane(ListPane):
         return lines
 
     def set_filter(self, words: str) -> None:
-        """When the filter is cleared, the chosen row stays and its context appears."""
+        """Set the filter. Clearing it keeps the selected row, and shows the rows around it."""
         stays = bool(self.filter) and not words.strip() and self.chosen_row is not None
         self.following, self._wants_cursor = not stays, stays
         super().set_filter(words)

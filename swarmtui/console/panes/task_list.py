@@ -21,9 +21,10 @@ ENDED_WELL = (TaskState.COMPLETE, TaskState.SHUTDOWN)
 
 
 class TaskList(ListPane):
-    """One row for each task; ended attempts are indented under their slot, and hidden by `a`.
+    """One row per task, with past attempts indented under their slot. `a` toggles the past attempts.
 
-    Where not all fit, those that ended well give way, the oldest first, until `a` or a filter asks for them."""
+    If the rows do not fit, the oldest attempts that exited normally are hidden until `a` or a filter requests them.
+    """
 
     HAS_CURSOR: ClassVar[bool] = True
     SORTS = True
@@ -55,7 +56,7 @@ class TaskList(ListPane):
         return len(self.tasks)
 
     def _why(self, task: TaskRow) -> str:
-        """Docker's errors are quoted unchanged, so that they can be looked up."""
+        """Return the task's reason. Docker's errors are not shortened, so that they can be looked up."""
         return one_line(task.why if self._is_swarm else brief(task.why))
 
     def _columns_of(self, task: TaskRow) -> tuple[str, ...]:
@@ -88,7 +89,7 @@ class TaskList(ListPane):
         return self._columns_of(self.tasks[position])
 
     def chosen(self) -> TaskRow | None:
-        """The task under the cursor."""
+        """Return the task under the cursor."""
         return self.tasks[self.chosen_row] if self.chosen_row is not None else None
 
     def detail(self) -> list[Span]:
@@ -151,7 +152,7 @@ class TaskList(ListPane):
             "path": (" ".join(task.path[-5:]), "quiet"),
         }
         columns = self._columns
-        if task.state.is_terminal or not task.node:  # it has no figures, and its reason needs their room
+        if task.state.is_terminal or not task.node:  # it has no usage, so give the space to its reason
             columns = [column for column in columns if column.title == "version"]
         write_columns(pen, columns, values)
         if marks := picture.marks_of([task]):
@@ -168,14 +169,14 @@ class TaskList(ListPane):
         return max(6, min(self._longest["node"], width // 6))
 
     def turn_to(self, service: str) -> None:
-        """Bring the tasks of this service into sight."""
+        """Scroll to this service's tasks and select the first."""
         first = next((at for at, task in enumerate(self.tasks) if task.service == service), None)
         if first is not None:
             self.top = first
             self._choose(first)
 
     def toggle_past(self) -> None:
-        """Show the ended attempts that are left out; if there are none, hide all that ended."""
+        """Show the past attempts that are hidden or, if none are, hide them all."""
         self._shows_all = bool(self._left_out)
         self.with_past = self._shows_all or not self.with_past
         self.redraw()
@@ -190,7 +191,7 @@ OVERRIDE_LOOKS = {
 
 
 def task_look(task: TaskRow) -> tuple[str, str, str]:
-    """Glyph, word and ink of a task's state."""
+    """Return the glyph, label and ink of a task's state."""
     if task.override is not Override.NONE:
         return OVERRIDE_LOOKS[task.override]
     state = task.state
@@ -203,9 +204,9 @@ def task_look(task: TaskRow) -> tuple[str, str, str]:
     if state.is_terminal:
         return "○", state.word.lower(), "quiet"
     if task.past and not task.is_leaving:
-        return "○", "withdrawn", "quiet"  # not wanted any more before it had a node
+        return "○", "withdrawn", "quiet"  # shut down before it was assigned to a node
     if state <= TaskState.PENDING and task.error:
-        return "◐", state.word.lower(), "bad"  # as its service, which is stuck
+        return "◐", state.word.lower(), "bad"  # red, like its service, which is stuck
     return "◐", state.word.lower(), "warn" if task.error else ""
 
 

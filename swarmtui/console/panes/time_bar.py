@@ -17,11 +17,11 @@ LANDMARKS: dict[str, Span] = {
     "fault": ("✗", "bad"),
     "marker": ("▪", "strong"),
 }
-"""By the kind of event; in one cell the last of them shows."""
+"""The symbol for each kind of event. If several share a cell, the one listed last is shown."""
 
 
 class TimeBar(LineWidget):
-    """Two lines."""
+    """Two lines: the history keys and the timeline."""
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         return (
@@ -35,7 +35,7 @@ class TimeBar(LineWidget):
 
 
 def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
-    """As many as fit."""
+    """Draw as many history keys as fit."""
     keys = [
         ("space", "live" if time.speed is None else "pause" if time.is_playing else "play"),
         ("[ ]", "event"),
@@ -55,7 +55,7 @@ def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
 
 
 def track_line(time: TimeView, width: int, *, utc: bool) -> Line:
-    """From the first moment that can be shown to the last."""
+    """Draw the timeline with its landmarks and the current position."""
     end = f" {clock_text(time.ends, utc=utc)}{'…' if time.has_more else ' '}"
     pen = Pen(width).write(f" {clock_text(time.begins, utc=utc)} ", "quiet")
     length = max(1, pen.room - len(end))
@@ -73,7 +73,7 @@ def track_line(time: TimeView, width: int, *, utc: bool) -> Line:
 
 
 def past_span(view: View, time: TimeView) -> Span:
-    """The chip that says that this is not the present."""
+    """Return the header label for a view of the past or a replay."""
     clock = clock_text(view.now, utc=view.utc)
     if time.speed is None:
         return f" PAST {clock} ", "held-fill"
@@ -81,7 +81,7 @@ def past_span(view: View, time: TimeView) -> Span:
 
 
 def frame_title(view: View) -> str:
-    """The last event before the moment that is shown."""
+    """Return the title of the screen's frame, which describes the last event up to the moment shown."""
     event = None if view.time is None else view.time.event
     if event is None:
         return ""

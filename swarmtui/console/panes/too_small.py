@@ -11,7 +11,7 @@ WIDTH_MIN, HEIGHT_MIN = 60, 16
 
 
 class TooSmall(LineWidget):
-    """Stands in for everything else while the window is too small."""
+    """Replaces all other widgets while the window is too small."""
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         lead = view.picture.leadership

@@ -14,7 +14,7 @@ LEGEND_WIDTH = 26
 
 
 class WritePane(FramedPane):
-    """With one row it has neither a frame nor the leaders."""
+    """The write graph. At a height of one row it has no frame and does not show the leaders."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -29,7 +29,7 @@ class WritePane(FramedPane):
 
     def _graph(self, picture: Picture, width: int, height: int) -> list[Line]:
         seconds, outage = seconds_of(picture), _last_outage(picture)
-        rate = "?" if seconds[-1].writes is None else f"{seconds[-1].writes:,}"  # the last bar
+        rate = "?" if seconds[-1].writes is None else f"{seconds[-1].writes:,}"  # the value of the last bar
         if height == 1:
             pen = Pen(width).write(" writes  ", "quiet")
             pen.spans(bar_rows(seconds, min(GRAPH_SECONDS, pen.room - LEGEND_WIDTH), 1)[0])
@@ -43,7 +43,7 @@ class WritePane(FramedPane):
 
 
 def seconds_of(picture: Picture) -> list[Second]:
-    """The last whole seconds, oldest first. An outage that began after them is shown in the last one."""
+    """Return the last complete seconds, oldest first. An outage that has just begun is shown in the last one."""
     last = int(picture.now) - 1
     seconds = []
     for at in range(last - GRAPH_SECONDS + 1, last + 1):
@@ -54,7 +54,7 @@ def seconds_of(picture: Picture) -> list[Second]:
 
 
 def _last_outage(picture: Picture) -> list[Span]:
-    """Explains the newest gap in the graph."""
+    """Return the legend for the newest gap in the graph."""
     began, ended = max(picture.outages, key=lambda outage: outage[0], default=(0.0, 0.0))
     if ended is None:
         return [(" ╳ stopped ", "bad")]

@@ -12,7 +12,7 @@ from rich.cells import cell_len
 from rich.segment import Segment
 from rich.style import Style
 
-FOREGROUND, BACKGROUND = "#e0e0e0", "#121212"  # where the screen uses the terminal's default colours
+FOREGROUND, BACKGROUND = "#e0e0e0", "#121212"  # used in place of the terminal's default colours
 ATTRIBUTES = ("bold", "dim", "italic", "underline", "strike")  # each is a CSS class in page.html
 
 

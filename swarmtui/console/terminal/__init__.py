@@ -1,1 +1,1 @@
-"""Terminal support: minimal repaints, hangup handling and screenshots."""
+"""Low-level terminal code: minimal repaints, hangups, the clipboard, screenshots and Textual's private API."""

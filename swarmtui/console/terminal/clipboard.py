@@ -20,7 +20,7 @@ PROGRAM_LIMIT_S = 2.0
 
 
 async def copy_text(app: App[Any], text: str, what: str, prefix: str = "") -> None:
-    """Reports the result, calling the text `what`."""
+    """Copy the text and notify the user, referring to the text as `what`."""
     data = text.encode(errors="replace")
     app.copy_to_clipboard(data.decode())
     is_confirmed = not app.is_headless and await asyncio.to_thread(copy_with_programs, data)
@@ -28,8 +28,8 @@ async def copy_text(app: App[Any], text: str, what: str, prefix: str = "") -> No
 
 
 def copy_with_programs(data: bytes) -> bool:
-    """Returns whether any program accepted it."""
-    # -w passes it on to the terminal around tmux, and needs tmux 3.2.
+    """Pass the data to tmux and the desktop's clipboard program, and return whether either accepted it."""
+    # -w forwards the text to the terminal outside tmux, and needs tmux 3.2.
     tmux = ("tmux load-buffer -w -", "tmux load-buffer -") if os.environ.get("TMUX") else ()
     in_tmux = any(_run(command, data) for command in tmux)
     return any(_run(command, data) for command in _desktop_programs()) or in_tmux

@@ -1,10 +1,10 @@
 """Exits gracefully on a signal, and forces an exit if the terminal has closed.
 
-Textual leaves the alternate screen on when it is killed politely, so SIGTERM and SIGHUP are answered by an ordinary exit.
-A terminal that is closed takes more: Textual writes in a thread of its own, which the first failed write ends; the queue
-before it fills, and the application waits for room in it for ever, deaf to its loop. So the death of that thread counts as
-a hangup, the handlers are plain ones, which Python also runs while the main thread waits for a lock, and a process that has not
-left in LEAVE_SECONDS is ended by the kernel.
+By default SIGTERM and SIGHUP would leave the terminal on the alternate screen, so they trigger a normal exit.
+
+A closed terminal needs more. The failed write kills Textual's writer thread, its queue fills up, and the event loop
+blocks on the queue forever. So that thread's death is treated as SIGHUP, the handlers are plain signal handlers, which
+run even while the loop is blocked, and an alarm kills the process after LEAVE_SECONDS.
 """
 
 from __future__ import annotations
@@ -15,17 +15,19 @@ import threading
 from collections.abc import Callable
 from types import FrameType
 
-LEAVE_SECONDS = 5  # longer than the connection takes to end
+LEAVE_SECONDS = 5  # longer than the backend needs to stop
 
 
 def leave_on_signals(leave: Callable[[int], object]) -> Callable[[], None]:
-    """Call `leave(signal number)` on SIGTERM and SIGHUP; what is returned puts the handlers back that were there before.
-    `leave` has to return at once, wherever the main thread stands."""
+    """Call `leave(signal number)` on SIGTERM and SIGHUP, and return a function that restores the previous handlers.
+
+    `leave` runs inside a signal handler, so it must not block.
+    """
     if threading.current_thread() is not threading.main_thread():
-        return lambda: None  # only there can signals be handled: an application under test
+        return lambda: None  # only the main thread can set handlers; tests may use another
 
     def left(number: int, frame: FrameType | None) -> None:
-        signal.alarm(LEAVE_SECONDS)  # unhandled: it ends the process
+        signal.alarm(LEAVE_SECONDS)  # SIGALRM has no handler, so it kills the process
         leave(number)
 
     before = {number: signal.signal(number, left) for number in (signal.SIGTERM, signal.SIGHUP)}
@@ -38,7 +40,7 @@ def leave_on_signals(leave: Callable[[int], object]) -> Callable[[], None]:
 
 
 def hang_up_with_the_terminal() -> None:
-    """Treat the end of a thread by a failed write to the terminal as SIGHUP."""
+    """Send SIGHUP to this process if a failed write kills Textual's writer thread."""
     others = threading.excepthook
 
     def ended(problem: threading.ExceptHookArgs) -> None:
@@ -50,4 +52,4 @@ def hang_up_with_the_terminal() -> None:
     threading.excepthook = ended
 
 
-WRITER = "textual-output"  # as Textual calls the thread that writes to the terminal
+WRITER = "textual-output"  # the name of Textual's writer thread

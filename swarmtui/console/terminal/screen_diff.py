@@ -1,7 +1,7 @@
 """Sends only changed cells to the terminal.
 
-Textual sends a changed line whole, with both colours before every word. A log that moves up by one entry changes every line,
-but only a few digits of each.
+Textual resends each changed line in full, with both colours before every word. A log that scrolls by one entry changes
+every line, but only a few digits of each.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from rich.console import Console, RenderableType, RenderResult
 from swarmtui.console.terminal.textual_internals import ChopsUpdate, CompositorUpdate
 
 Cell = tuple[str, str]
-"""The parameters of its style, and its character."""
+"""(SGR style parameters, character)"""
 
-GAP_MAX = 6  # unchanged cells between two changes that are cheaper to write than to jump over
+GAP_MAX = 6  # rewriting this many unchanged cells is cheaper than moving the cursor over them
 RESET = "\x1b[0m"
 
 _MOVE = re.compile(r"\x1b\[(\d+);(\d+)H")
@@ -26,14 +26,14 @@ _STYLE = re.compile(r"\x1b\[([\d;]*)m")
 
 
 class ScreenDiff:
-    """Remembers what the terminal shows."""
+    """A copy of the terminal's cells, used to drop redundant output."""
 
     def __init__(self) -> None:
-        self._rows: defaultdict[int, list[Cell | None]] = defaultdict(list)  # None: not known
+        self._rows: defaultdict[int, list[Cell | None]] = defaultdict(list)  # None for an unknown cell
         self._style = "0"
 
     def reduce(self, update: RenderableType) -> RenderableType:
-        """The update without what is there already. A whole screen is sent whole, so it mends whatever else wrote there."""
+        """Strip the unchanged cells from a partial update. A full update is kept, to repair other programs' output."""
         if isinstance(update, ChopsUpdate):
             return _Reduced(update, self)
         self.forget()
@@ -43,7 +43,9 @@ class ScreenDiff:
         self._rows.clear()
 
     def changes(self, output: str) -> str:
-        """What has the same effect as this output, in which each piece of a line begins with a move of the cursor."""
+        """Return shorter output with the same effect. Each piece of a line in `output` must start with a cursor
+        move.
+        """
         before, *parts = _MOVE.split(output)
         self._style = "0"
         sent = before + "".join(
@@ -79,7 +81,7 @@ class ScreenDiff:
 
 
 def _runs(positions: list[int]) -> list[list[int]]:
-    """First and last of each group of positions that lie close together."""
+    """Group nearby positions and return the [first, last] of each group."""
     runs: list[list[int]] = []
     for position in positions:
         if runs and position - runs[-1][1] <= GAP_MAX:
@@ -90,7 +92,7 @@ def _runs(positions: list[int]) -> list[list[int]]:
 
 
 class _Reduced(CompositorUpdate):
-    """Compared only when it is written: Textual drops some updates."""
+    """An update that is diffed only when it is written, because Textual discards some updates."""
 
     def __init__(self, update: ChopsUpdate, diff: ScreenDiff) -> None:
         self._update = update

@@ -14,32 +14,32 @@ from textual.app import App
 from swarmtui.console.terminal.textual_internals import whole_screen
 
 SUFFIXES = (".svg", ".txt")
-FONT_SIZE = "20.264px"  # a usual monospace letter, 0.602 of this wide, then fills the picture's cell of 12.2
+FONT_SIZE = "20.264px"  # a typical monospace glyph is 0.602 em wide, so this fills the SVG's 12.2 px cell
 
 
 def screen_svg(app: App[Any]) -> str:
-    """The screen with its colours. Whoever opens the picture fetches no font for it."""
+    """Return the screen as SVG, without references to web fonts."""
     svg = re.sub(r"@font-face\s*{.*?}", "", app.export_screenshot(simplify=True), flags=re.DOTALL)
-    # Some converters try only the first font, and take a proportional one where that is missing.
+    # Some converters try only the first font, and fall back to a proportional one if it is missing.
     svg = svg.replace("font-family: Fira Code, monospace;", "font-family: monospace;", 1)
     return svg.replace("font-size: 20px;", f"font-size: {FONT_SIZE};", 1)
 
 
 def screen_text(app: App[Any]) -> str:
-    """The screen's characters, a line a row."""
+    """Return the screen as plain text."""
     text = "".join(segment.text for segment in app.console.render(whole_screen(app)) if not segment.control)
     return "".join(f"{line.rstrip()}\n" for line in text.split("\n"))
 
 
 def save_screen(app: App[Any], path: Path) -> None:
-    """Write SVG if the name ends so, else text. Raises OSError, also where the file exists."""
+    """Write SVG if the suffix is `.svg`, otherwise text. Raises OSError, including when the file exists."""
     content = screen_svg(app) if path.suffix.lower() == ".svg" else screen_text(app)
     with path.open("x", encoding="utf-8") as file:
         file.write(content)
 
 
 def free_names(cluster: str, moment: float, suffixes: tuple[str, ...] = SUFFIXES) -> list[Path]:
-    """`demo-20261218-140211.svg` and `.txt` in the working directory, numbered where those are taken."""
+    """Return unused paths such as `demo-20261218-140211.svg`, one per suffix, adding a number if necessary."""
     stem = f"{cluster}-{time.strftime('%Y%m%d-%H%M%S', time.localtime(moment))}"
     stems = itertools.chain([stem], (f"{stem}-{number}" for number in itertools.count(2)))
     pairs = ([Path(f"{name}{suffix}") for suffix in suffixes] for name in stems)

@@ -1,4 +1,4 @@
-"""Holds every use of Textual's private parts, so that a new release of Textual has one file to be checked against."""
+"""Holds every use of Textual's private API, so that only this file needs checking for a new Textual release."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class FilteredApp(App[int]):
 
 
 class SteadyModalScreen(ModalScreen[T]):
-    """Skips the second layout that Textual runs for the size that it has just laid out and painted."""
+    """A modal screen that skips Textual's redundant second layout for an unchanged size."""
 
     def _screen_resized(self, size: Size) -> None:
         if size != self._compositor.size:
@@ -36,7 +36,7 @@ class SteadyModalScreen(ModalScreen[T]):
 
 
 def rebind(app: App[Any], key: str, action: str) -> None:
-    """Binds the key in place of whatever it did before."""
+    """Bind a key to an action, replacing its previous binding."""
     app._bindings.key_to_bindings[key] = [Binding(key, action, show=False, priority=True)]
 
 
@@ -45,7 +45,7 @@ def has_notifications(app: App[Any]) -> bool:
 
 
 def remove_empty_toasts(screen: Screen[Any]) -> None:
-    """Textual leaves an empty row where a toast was cleared."""
+    """Remove the empty rows that Textual leaves behind when a toast is cleared."""
     for rack in screen.children:
         if rack.id == "textual-toastrack":
             for holder in rack.children:
@@ -62,12 +62,12 @@ def strips_of(screen: Screen[Any]) -> list[Strip]:
 
 
 def whole_screen(app: App[Any]) -> RenderableType:
-    """The top screen, drawn over those below it."""
+    """Render the top screen over the screens below it."""
     update = app.screen._compositor.render_update(full=True, screen_stack=app._background_screens)
     assert update is not None
     return update
 
 
 async def wait_until_mounted(screen: Screen[Any]) -> None:
-    """Textual hands keys to the application while its first screen is still being mounted."""
+    """Wait until the screen is mounted. Textual delivers keys even before that."""
     await screen._mounted_event.wait()
