@@ -34,7 +34,7 @@ LOG_DRIVER, LOG_OPTIONS = "HostConfig.LogConfig.Type", "HostConfig.LogConfig.Con
 
 
 def read_service_spec(json: Any, strict: bool = False) -> ServiceSpec:
-    """With `strict`, raises ValueError for a value of the wrong type or an unknown choice."""
+    """Convert a service spec. With `strict`, raises ValueError for a value of the wrong type or an unknown choice."""
     spec = Fields(json, strict)
     return ServiceSpec(
         name=spec.text("Name"),

@@ -1,7 +1,7 @@
-"""Converts a service spec to the form in which Docker stores it, so that a posted spec can be compared with a stored one.
+"""Converts a service spec to the form in which Docker stores it, so that posted and stored specs can be compared.
 
-The engine adds defaults and drops the fields that it does not know. An empty object is kept, because Docker replaces tasks
-when one appears or disappears.
+The engine adds defaults and drops the fields that it does not know. An empty object is kept, because Docker replaces
+tasks when one appears or disappears.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Any
 
 from swarmtui.docker_swarm.spec_fields import Field
 
-TEXT_TABLES = ("Labels", "Options", "DriverOpts", "Sysctls")  # their keys are the user's
+TEXT_TABLES = ("Labels", "Options", "DriverOpts", "Sysctls")  # their keys are user-defined
 ZERO_IS_A_VALUE = {
     ("ContainerSpec", "Init"),
     ("ContainerSpec", "StopGracePeriod"),
@@ -58,7 +58,7 @@ PARSES_ADDRESSES = (1, 52)  # the first API version whose engine stores a name s
 
 
 class StoredForm:
-    """The form of one engine. `network_names` are by ID: a posted spec names its networks, and a stored one has their IDs."""
+    """Normalizes specs as one engine version does. `network_names` maps the IDs in stored specs to the posted names."""
 
     def __init__(self, api_version: tuple[int, ...], network_names: Mapping[str, str]) -> None:
         self._unknown = {field for field, first in FIRST_API_VERSIONS.items() if api_version < first}
@@ -72,7 +72,7 @@ class StoredForm:
         return self._object("TaskTemplate", spec)
 
     def dropped(self, value: Any, field: Field = ()) -> Iterator[Field]:
-        """The fields of a posted spec that the engine is too old for."""
+        """Yield the fields of a posted spec that the engine is too old for."""
         if field[-2:] in self._unknown and value:
             yield field
         for item in value if isinstance(value, list) else ():
@@ -92,7 +92,7 @@ class StoredForm:
         return self._completed(name, stored, fields)
 
     def _completed(self, name: str, stored: dict[str, Any], fields: Mapping[str, Any]) -> dict[str, Any]:
-        """Adds the values that depend on others, and replaces IDs by names."""
+        """Add the values that depend on others, and replace IDs by names."""
         if name == "ReplicatedJob":
             stored.setdefault("TotalCompletions", stored["MaxConcurrent"])
         if name == "Networks" and "Target" in stored:

@@ -33,7 +33,7 @@ _UNKNOWN_CONTEXT = re.compile(r'context not found|context "[^"]*" does not exist
 
 
 def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, str]]:
-    """Returns the arguments and environment of a docker command that can only reach this context."""
+    """Return the arguments and environment of a docker command that can only reach this context."""
     if not _CONTEXT_NAME.fullmatch(context):  # for an empty name, docker would use the current context
         raise Unreachable(f"invalid Docker context name {context!r}; see: docker context ls")
     # These variables are the definition of the default context, as `docker context ls` shows.
@@ -42,13 +42,14 @@ def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, s
 
 
 def docker_environment(kept: Collection[str] = ()) -> dict[str, str]:
-    """This process's variables, without those that choose an engine, unless they are `kept`."""
+    """Return this process's environment without the variables that choose an engine, except those in `kept`."""
     return {name: value for name, value in os.environ.items() if name in kept or name not in OVERRIDING_VARIABLES}
 
 
 class Dialer(httpcore.AsyncNetworkBackend):
-    """Only the first connection may prompt for a password or a host key. After that, the console owns the terminal.
+    """Opens each connection as a `dial-stdio` process.
 
+    Only the first connection may prompt for a password or a host key, because after that the console owns the terminal.
     Docker starts ssh without a terminal, so a prompt needs SSH_ASKPASS.
     """
 
@@ -119,7 +120,7 @@ class _Connection(httpcore.AsyncNetworkStream):
             raise httpcore.ReadError(one_line(lines[-1]).removeprefix("failed to open the raw stream connection: "))
 
     async def aclose(self) -> None:
-        """Has no checkpoint, so that a cancellation cannot leave a process behind."""
+        """Kill the process. There is no checkpoint, so that a cancellation cannot leave it behind."""
         if self._process.poll() is None:
             with suppress(*UNREADABLE):
                 for child in psutil.Process(self._process.pid).children():
@@ -130,5 +131,5 @@ class _Connection(httpcore.AsyncNetworkStream):
         self._stderr.close()
 
     def get_extra_info(self, info: str) -> Any:
-        """httpcore discards an idle connection that is readable, because the other side has closed it."""
+        """Report readability, from which httpcore detects that the other side has closed an idle connection."""
         return self._stream.socket.is_readable() if info == "is_readable" else None

@@ -1,4 +1,4 @@
-"""Serves the swarm part of the Docker Engine API for `swarmtui docker`. The server is an ordinary client of the cluster.
+"""Serves the swarm part of the Docker Engine API for `swarmtui docker`, as an ordinary client of the cluster.
 
 listener, server, messages    the socket, HTTP, and requests and responses
 routes                        which handler answers a request, and the status of each error
