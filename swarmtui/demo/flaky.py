@@ -16,7 +16,7 @@ REASONS = (
 def main() -> None:
     print(f"{os.environ.get('SWARMTUI_NODE', 'here')}: working, for now")
     time.sleep(random.uniform(20, 40))
-    sys.exit(random.choice(REASONS))  # on standard error, with status 1
+    sys.exit(random.choice(REASONS))  # prints to standard error and exits with status 1
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ from swarmtui.client.errors import ClientError
 
 KEY = "ticker"
 PERIOD_S = 0.5
-ATTEMPT_S = 1.0  # then retry, possibly on another manager
+ATTEMPT_S = 1.0  # timeout of one attempt; a retry may use another manager
 RETRY_S = 0.02
 
 

@@ -134,7 +134,7 @@ def _why_lost(term: int, facts: Facts) -> tuple[str, rules.Rule]:
     again = next((one for one in roles if (one.node, one.term, role_of(one)) == (best, term, "pre-candidate")), None)
     if again is None and (state := absence(best, best, ended, facts.events)):
         return f"the candidate {best} was {state}", rules.ELECTION
-    if again is not None and again.data.get("rule") == "dial-refused":  # only nodes of 0.5.0 and before do that
+    if again is not None and again.data.get("rule") == "dial-refused":  # only 0.5.0 and earlier do this
         return f"{best} started over before its votes arrived", rules.EARLY
     if count < facts.needed:
         return f"too few voted for {best}", rules.MAJORITY

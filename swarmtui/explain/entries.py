@@ -18,9 +18,10 @@ CHANGES_SHOWN = 5
 
 @attrs.frozen
 class Copy:
-    """What one manager holds at an index.
+    """One manager's copy of a log entry.
 
-    If it committed the entry as the leader, it did so because `holders` had the entry `counted_index` of `counted_term`.
+    If that manager committed it as leader, `holders` are the nodes that had the entry at `counted_index` and
+    `counted_term`, whose replication caused the commit.
     """
 
     term: int
@@ -99,7 +100,7 @@ def _committed(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[s
     committers = {name: copy for name, copy in copies.items() if copy.holders}
     for name, copy in sorted(committers.items(), key=lambda item: item[1].counted_term):
         majority = f"on disk at {listed(copy.holders)}: a majority."
-        # Version 0.5.0 reports no counted term, but a node that is still in the entry's term committed it in that term.
+        # 0.5.0 reports no counted term, but a node that is still in the entry's term committed it in that term.
         if (copy.counted_term or facts.standings.get(name, Standing()).term) == entry.term:
             return f"It was committed when the leader knew it to be {majority}", [rules.COMMIT]
         if copy.counted_term:

@@ -1,6 +1,6 @@
-"""Reads the typed fields of events that version 0.6.0 did not send.
+"""Reads event fields that 0.6.0 did not send, falling back to the event's text for its clusters and recordings.
 
-Its clusters and recordings have these facts only in the text for people. This is the one module that matches such text.
+This is the only module that matches such text.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ OLD_BEGINNINGS = {
 
 
 def what_of(event: Event) -> str:
-    """Returns the name of what happened, or "" if it has none."""
+    """Return the event's subtype, such as "snapshot taken", or "" if it has none."""
     if what := event.data.get("what") or event.data.get("milestone"):
         return str(what)
     old = (what for (kind, text), what in OLD_BEGINNINGS.items() if event.kind == kind and event.text.startswith(text))
@@ -25,7 +25,7 @@ def what_of(event: Event) -> str:
 
 
 def availability_of(event: Event) -> str:
-    """Returns the availability that a node was given, or "" for any other event."""
+    """Return the availability that a node was given, or "" for any other event."""
     if event.kind != "node":
         return ""
     old = event.text.rpartition("→ ")[2] if " availability " in event.text else ""
@@ -39,7 +39,7 @@ def sides_of(partition: Event) -> list[set[str]]:
 
 
 def reason_in(event: Event) -> str:
-    """Returns the reason in the sender's own words."""
+    """Return the reason as the event's text states it."""
     return event.text.partition(": ")[2] or event.text
 
 
@@ -48,10 +48,10 @@ def pace_in(fault_text: str) -> float:
 
 
 def changed_nothing(entry_text: str) -> bool:
-    """Log lines are stored as text, in every version."""
+    """Whether a log entry had no effect. Every version reports this only in the entry's text."""
     return entry_text.startswith("no change: ")
 
 
 def without_condition(entry_text: str) -> str:
-    """Returns `put a = 1` for the compare-and-swap `put a = 1 if version 7`."""
+    """Strip the condition from a compare-and-swap: `put a = 1 if version 7` becomes `put a = 1`."""
     return re.sub(r" if version \d+(?=[,;]|$)", "", entry_text)

@@ -71,12 +71,12 @@ def _explain(event: Event, facts: Facts) -> Explanation:
 
 
 def _not_shown_yet(event: Event, task: Task, facts: Facts) -> str:
-    """Says why the task's record is older than this event, or "" if it is not."""
+    """Explain why the task's record lags behind this event, or return "" if it does not."""
     shown = f"{facts.task_name(task)} is still shown as {task.status.state.word.lower()}"
-    if reported := TaskState.__members__.get(str(event.data.get("state")).upper()):  # by the task's node
+    if reported := TaskState.__members__.get(str(event.data.get("state")).upper()):  # reported by the task's node
         if task.status.state < reported and not task.status.state.is_terminal:
             return f"At this moment the report is not committed yet, so {shown}."
-    elif "name" in event.data and event.index > task.version:  # by the leader, after it applied the entry
+    elif "name" in event.data and event.index > task.version:  # reported by the leader after applying the entry
         return f"Entry {event.index} is committed, but had not reached this view at that moment, so {shown}."
     return ""
 

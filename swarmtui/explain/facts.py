@@ -40,12 +40,12 @@ class Facts:
     standings: Mapping[str, Standing] = {}
     voters: Sequence[str] = ()
     leader: str = ""
-    pace: float = 1.0  # by how much slow motion stretches every timer
+    pace: float = 1.0  # factor by which slow motion stretches every timer
     utc: bool = False
 
     @cached_property
     def nodes(self) -> Mapping[str, Node]:
-        """By id, in the order of their names."""
+        """The nodes by ID, sorted by name."""
         found = (record for record in self.records if isinstance(record, Node))
         return {node.id: node for node in sorted(found, key=lambda node: (len(node.name), node.name))}
 
@@ -55,7 +55,7 @@ class Facts:
 
     @cached_property
     def tasks(self) -> Mapping[str, Task]:
-        """By id, the oldest first."""
+        """The tasks by ID, oldest first."""
         found = (record for record in self.records if isinstance(record, Task))
         return {task.id: task for task in sorted(found, key=lambda task: (task.spec_version, task.slot, task.id))}
 

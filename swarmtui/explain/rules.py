@@ -186,4 +186,4 @@ _REASONS = {
     DROPPED: "malformed another-cluster another-addressee impossible-match damaged-piece",
 }
 OF_REASON: Mapping[str, Rule] = {name: rule for rule, names in _REASONS.items() for name in names.split()}
-"""By the `rule` in an event's data."""
+"""Maps the `rule` field of an event to the rule to cite."""

@@ -22,14 +22,14 @@ from swarmtui.placement.node_usage import NodeUsage, is_active, ledger_of, versi
 from swarmtui.placement.rebalance import plan_moves, sample_of, why_no_rebalance
 
 HEADINGS = ("NODE", "OWN", "ALL", "WHY")
-TASKS_NAMED = 2  # in one node's row
+TASKS_NAMED = 2  # most tasks named in one node's row
 MIB = 1024 * 1024
 
 Choices = Mapping[str, tuple[int, int]]
 
 
 def choices(facts: Facts, service_id: str) -> Choices:
-    """Return, by task id, its node's task counts (this service, total) when the scheduler chose it."""
+    """Map each task ID to its node's task counts (this service, total) at the time the scheduler chose the node."""
     found: dict[str, tuple[int, int]] = {}
     for event in facts.events:
         if event.object == service_id and (had := event.data.get("had")):

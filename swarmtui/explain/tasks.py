@@ -61,7 +61,8 @@ def _patience(name: str, facts: Facts) -> str:
     fault = fault_between(name, facts.leader, facts.now, facts.events)
     if fault is not None and fault.data["kind"] in ("kill", "stop") and facts.settings.death_is_down:
         return f"{name} is marked down once the leader finds its port closed"
-    # A node that has never reported to this leader gets longer. Without a known fault, only a recent win suggests that.
+    # A new leader gives longer to a node that has not reported yet. Without a known fault, only a recent election
+    # suggests that case.
     missing_since = facts.now - NEW_LEADER_PATIENCE * timeout_s if fault is None else fault.time
     if win is not None and missing_since < win.time:
         return f"a new leader gives {name} {NEW_LEADER_PATIENCE * timeout_s:g} s to report"

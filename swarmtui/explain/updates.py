@@ -12,7 +12,7 @@ from swarmtui.objects.specs import ServiceSpec
 
 
 def bad_update(service: Service, own: Sequence[Task], is_short: bool) -> list[str]:
-    """Returns paragraphs about the last update if it is paused or its tasks fail, else none. `is_short`: tasks are missing."""
+    """Return paragraphs about the last update if it is paused or its tasks fail. `is_short` means tasks are missing."""
     before, status = service.previous_spec, service.update_status
     if before is None or service.stopped or service.is_job or service.restarted:
         return []
@@ -34,7 +34,7 @@ def bad_update(service: Service, own: Sequence[Task], is_short: bool) -> list[st
 
 
 def _change(key: str, before: ServiceSpec, after: ServiceSpec) -> str:
-    """Shows values only for the command and the image: those of variables may be secret."""
+    """Describe one changed key. Only a command or an image is shown, since other values may be secret."""
     old, new = (
         {"image": container.image, "command": shlex.join((*container.command, *container.args))}.get(key)
         for container in (before.task_template.container_spec, after.task_template.container_spec)

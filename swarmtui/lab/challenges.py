@@ -17,7 +17,7 @@ GOALS = {
 
 @attrs.frozen
 class Challenge:
-    """`par` is the length of a known solution."""
+    """A challenge. `par` is the number of moves in a known solution."""
 
     rule: str
     harm: Harm

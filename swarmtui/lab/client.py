@@ -1,4 +1,4 @@
-"""The lab's client: the requests it has made and what it has been told."""
+"""The lab's client: its requests and their outcomes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,9 @@ class Outcome(enum.StrEnum):
 @attrs.define
 class Request:
     """A write or a read. `index` and `term` identify a write's entry; a read must see the write at index `floor`.
-    `harm` says in a word what the judge found wrong with its outcome."""
+
+    `harm` names the violation, if any, that the judge found in the outcome.
+    """
 
     node: str
     is_write: bool
@@ -39,7 +41,7 @@ class Request:
 
 
 class Client:
-    """A request's ticket is its position in `requests`."""
+    """The list of requests. A request's ticket is its position in `requests`."""
 
     def __init__(self) -> None:
         self.requests: list[Request] = []

@@ -1,4 +1,4 @@
-"""The lab's nodes and the messages in flight between them. Nothing happens until a move asks for it."""
+"""The lab's nodes and the messages in flight between them. Nothing happens except through a move."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from swarmtui.raft.messages import AnyMessage
 
 
 class Cluster:
-    """`in_flight` holds messages by number, oldest first. `separated` is one side of a partition, if there is one."""
+    """The nodes and network. `in_flight` holds messages by number, oldest first; `separated` is one side of a cut."""
 
     def __init__(self, size: int, without: str = "") -> None:
         ids = [f"n{number}" for number in range(1, size + 1)]
@@ -46,7 +46,7 @@ class Cluster:
         self.events.append(Event(kind, node, text))
 
     def outline(self) -> str:
-        """Return a short text that differs between two runs once a node or the number of messages in flight does."""
+        """Return a summary of the nodes and the number of messages in flight, for comparing two runs."""
         return " ".join([str(len(self.in_flight)), *(node.outline() for node in self.nodes.values())])
 
     def obstacle(self, source: str, target: str) -> str:
@@ -129,7 +129,7 @@ class Cluster:
         observer = self.judge.observer
         for entry in entries:
             node.apply(entry)
-            try:  # not `checking`, which costs more than the check: every restart applies the whole log again
+            try:  # `Judge.checking` is too slow here, since every restart applies the whole log again
                 observer.agrees(node, entry, node.machine.digest)
             except InvariantViolation as error:
                 self.judge.record(error, node)

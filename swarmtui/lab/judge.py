@@ -1,7 +1,7 @@
 """Runs the simulator's invariant checks and names the violations that they raise.
 
-The simulator also checks causes, such as a reply that is sent before the disk is synced. The lab leaves those checks out:
-they would fail as soon as a rule is off, before any harm is visible.
+The simulator also checks causes, such as a reply that is sent before the disk is synced. The lab leaves those checks
+out: they would fail as soon as a rule is off, before any harm is visible.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class Violation:
 
 
 class Judge:
-    """`violations` holds the first violation of each kind, in the order in which they happened."""
+    """Checks the invariants. `violations` holds the first violation of each kind, in order of occurrence."""
 
     def __init__(self, nodes: Mapping[str, Node], client: Client) -> None:
         self.observer = Observer(nodes)
@@ -70,7 +70,7 @@ class Judge:
         violation = self._describe(error, node)
         if violation.harm is Harm.ENTRY_LOST and Harm.WRITE_LOST in self.violations:
             return  # a lost write is already a lost entry
-        if violation.harm is not Harm.OTHER or not self.violations:  # otherwise it follows from an earlier one
+        if violation.harm is not Harm.OTHER or not self.violations:  # else it follows from an earlier one
             self.violations.setdefault(violation.harm, violation)
 
     def _describe(self, error: InvariantViolation, node: Node) -> Violation:
@@ -89,7 +89,7 @@ class Judge:
         return Violation(Harm.OTHER, f"{node.id} failed the check '{error.rule}'.")
 
     def _loss(self, node: Node, index: int) -> tuple[Harm, str]:
-        """Return what the node lacks up to `index`: a write that the client was promised, or else that entry."""
+        """Describe what the node lacks up to `index`: an acknowledged write, or else the entry at that index."""
         for write in self._client.with_outcome(Outcome.ACKNOWLEDGED):
             held = [(entry.term, entry.data) for entry in node.running.entries(write.index, write.index)]
             if write.index <= index and held != [(write.term, write.value.encode())]:

@@ -16,7 +16,7 @@ from swarmtui.raft.inputs import Proposed, ReadAsked
 from swarmtui.raft.leader import Leader
 
 SETTLE_MESSAGES_MAX = 1000
-SETTLE_RESULTS_MAX = 3  # that its sentence names
+SETTLE_RESULTS_MAX = 3  # most results named in the sentence of a `settle`
 VALUE_LETTERS_MAX = 4
 
 
@@ -39,7 +39,7 @@ def perform(cluster: Cluster, move: str) -> str:
 
 
 def natural_move(cluster: Cluster) -> str:
-    """Return what would happen next if nobody interfered, or "" if that would change nothing."""
+    """Return the move that would happen next without interference, or "" if it would change nothing."""
     if cluster.in_flight:
         return f"deliver {message_word(cluster, next(iter(cluster.in_flight)))}"
     working = [node for node in cluster.nodes.values() if node.core and not node.is_stalled]

@@ -1,4 +1,4 @@
-"""Describes messages with the names of the paper's Figure 2, and says what a receiver did and why."""
+"""Describes messages with the names of the paper's Figure 2, and explains what a receiver did and why."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def describe(message: AnyMessage) -> tuple[str, str]:
 
 
 def summary(message: AnyMessage) -> str:
-    """Return a message in a few words."""
+    """Describe a message in a few words."""
     match message:
         case VoteReply():
             return "vote granted" if message.granted else "vote refused"
@@ -78,7 +78,7 @@ def summary(message: AnyMessage) -> str:
 
 
 def _hint(reply: AppendReply) -> str:
-    """The follower's last entry that may still match the leader's log. A reply to an older term has none."""
+    """Describe the follower's last entry that may still match the leader's log. A reply to an older term has none."""
     return f" hint={reply.conflict_index}/t{reply.conflict_term}" if reply.conflict_index else ""
 
 

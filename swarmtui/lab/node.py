@@ -23,15 +23,15 @@ OPTIONS = RaftOptions(
 
 
 class Node:
-    """`core` is None while the node is down. `value_index` is the index of the entry that set `value`."""
+    """A lab node. `core` is None while it is down. `value_index` is the index of the entry that set `value`."""
 
     def __init__(self, id: str, members: Configuration, core_class: type[RaftCore]) -> None:
         self.id = id
-        self.lost = False  # the invariant checks ask whether the disk was destroyed
+        self.lost = False  # required by `ObservedNode`; the lab never destroys a disk
         genesis = Entry(1, 1, EntryKind.CONFIGURATION, encode_configuration(members))
         self.disk = SimulatedDisk(members, genesis, random.Random(0))
         self.is_stalled = False
-        self.elected_by: tuple[str, ...] = ()  # in the last election that it won
+        self.elected_by: tuple[str, ...] = ()  # the voters in the last election that it won
         self.core: RaftCore | None = None
         self._core_class = core_class
         self._random = random.Random(id)
@@ -85,7 +85,8 @@ class Node:
         if self.is_leader:
             core.feed(Tick(), core.now + OPTIONS.heartbeat_s)
         else:
-            # A transfer's election is that of Figure 2: it has no pre-vote, and followers of a live leader take part.
+            # An election started by a transfer matches Figure 2: it has no pre-vote, and even followers of a live
+            # leader vote.
             core.begin_election(Why("timer", timer_ms=0), transfer=True)
 
     def sync(self) -> bool:

@@ -16,7 +16,7 @@ from swarmtui.raft.reasons import Why
 
 
 class LabCore(RaftCore):
-    """The core with all rules. As in Figure 2, a candidate that a majority has refused stays one; a real one steps down."""
+    """The core with all rules on. As in Figure 2, and unlike in a real node, a refused candidate stays a candidate."""
 
     def become_follower(self, term: int, leader: str, why: Why) -> None:
         if why.rule != "election-lost":
@@ -74,7 +74,7 @@ class ReadsWithoutQuorum(LabCore):
 
 @attrs.frozen
 class Rule:
-    """`source` is a place in the extended Raft paper, and `scene` the scene that shows why the rule exists."""
+    """A safety rule. `source` is its place in the extended Raft paper, and `scene` shows why it exists."""
 
     summary: str
     source: str

@@ -17,14 +17,14 @@ from swarmtui.lab.script import InvalidScript, Script, Step
 
 MOVES_MAX = 10_000
 MARKS_MAX = 100  # each keeps a copy of the cluster
-# A copy of the cluster grows with the run, so copies are dense only near the position that is being played to.
+# Copies of the cluster get larger as a run gets longer, so checkpoints are dense only near the target position.
 NEAR_CHECKPOINT_MOVES, FAR_CHECKPOINT_MOVES = 25, 1000
 NEAR_MOVES = 50
 
 
 @attrs.frozen
 class Played:
-    """What a move caused. `violations` includes those of earlier moves, and `state` is the cluster's `outline`."""
+    """The result of a move. `violations` includes those of earlier moves, and `state` is the cluster's `outline`."""
 
     sentence: str
     events: tuple[Event, ...]
@@ -33,7 +33,7 @@ class Played:
 
 
 class Run:
-    """`steps` begins as the script's, and branches off when the user makes another move."""
+    """A replayable run. `steps` starts as the script's steps, and branches off when the user makes another move."""
 
     def __init__(self, script: Script) -> None:
         self.script = script
@@ -44,7 +44,7 @@ class Run:
     def _reset(self) -> None:
         self.cluster = Cluster(self.script.nodes, self.script.without)
         self.played: list[Played] = []
-        # Copies of the cluster by position, which never leave this process. Pickling is much faster than deepcopy.
+        # Checkpoints are pickled clusters by position: much faster than deepcopy, and they never leave this process.
         self._checkpoints = {0: pickle.dumps(self.cluster)}
 
     @property
@@ -69,12 +69,12 @@ class Run:
         return attrs.evolve(self.script, steps=tuple(self.steps[: self.position])).text()
 
     def make(self, move: str) -> None:
-        """Make a move in place of those that were undone."""
+        """Make a move, discarding any moves that were undone."""
         self._play(move, self.position + 1)
         self.steps[self.position - 1 :] = [Step(move)]
 
     def go_to(self, position: int) -> None:
-        """Step back or forward. Raises InvalidMove, and stops there, at a move that cannot be made."""
+        """Step back or forward to `position`. Stops and raises InvalidMove at a move that cannot be made."""
         position = max(0, min(position, len(self.steps)))
         if position < self.position:
             self._checkpoints = {at: state for at, state in self._checkpoints.items() if at <= position}
@@ -85,7 +85,7 @@ class Run:
             self._play(self.steps[self.position].move, position)
 
     def cluster_at(self, position: int) -> Cluster:
-        """Return the cluster as it was at an earlier position, or as it is."""
+        """Return the cluster as it was at `position`, without changing the run."""
         earlier = copy.copy(self)
         earlier.played = list(self.played)
         earlier.go_to(position)
@@ -101,8 +101,10 @@ class Run:
                 raise InvalidScript(f"{self.script.name}: line {step.line}: {error}") from None
 
     def switch_off(self, rule: str) -> Played | None:
-        """Replay the moves without this rule or, for "", with all rules. Stop after the first one that has another
-        result, and return its earlier result."""
+        """Replay the moves with this rule off, or with all rules on for "".
+
+        Stop after the first move whose result differs, and return its earlier result.
+        """
         earlier = self.played
         self.script = attrs.evolve(self.script, without=rule)
         self._reset()
@@ -111,7 +113,7 @@ class Run:
                 self._play(step.move, len(earlier))
                 if (
                     attrs.evolve(self.played[-1], sentence=played.sentence) != played
-                ):  # other words alone are no difference
+                ):  # a different sentence alone does not count
                     return played
         return None
 
@@ -131,7 +133,7 @@ class Run:
             self._checkpoints[self.position] = pickle.dumps(self.cluster)
 
     def _marks(self) -> list[int]:
-        """The positions after each `mark` so far. Each has a checkpoint."""
+        """Return the position after each `mark` so far. Each has a checkpoint."""
         return [at for at in self._checkpoints if at and self.steps[at - 1].move == "mark"]
 
     def _rewind(self) -> str:

@@ -43,7 +43,7 @@ class Step:
 
 @attrs.frozen
 class Script:
-    """`rule` is the rule that a scene is about, and `without` the rule that is off."""
+    """A scene, challenge or saved run. `rule` is the rule that a scene is about, and `without` the rule that is off."""
 
     name: str = ""
     nodes: int = DEFAULT_NODES

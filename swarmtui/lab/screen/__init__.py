@@ -1,1 +1,1 @@
-"""The lab in a terminal: `app` handles keys and clicks, `layout` arranges the panes, and `nodes` and `messages` draw them."""
+"""The lab's terminal UI: `app` handles input, `layout` arranges the panes, and the other modules draw them."""

@@ -81,7 +81,7 @@ class LabScreen(Screen[None]):
 
 
 class LabApp(ShareableApp):
-    """`saved` holds the text of each script that was saved, by its path."""
+    """The lab's application. `saved` holds the text of each saved script, by path."""
 
     CSS_PATH = "../../console/console.tcss"
     TITLE = "swarmtui lab"
@@ -116,7 +116,7 @@ class LabApp(ShareableApp):
         self._restore_signals()
 
     def notify(self, message: str, **options: object) -> None:
-        """Show a warning, such as that of a broken theme, as plain text among the lab's own."""
+        """Show a Textual notification, such as a warning about a broken theme, as a plain lab notice."""
         self.say(message)
 
     def say(self, notice: str) -> None:
@@ -197,7 +197,7 @@ class LabApp(ShareableApp):
             self.lab.is_running = not self.lab.is_running
 
     def run_one_move(self) -> None:
-        """Play the next recorded move, pausing at the last. Beyond them, let the cluster work undisturbed."""
+        """Play the next recorded move, pausing at the last one. After that, play the moves that happen naturally."""
         run = self.lab.run
         if not self.lab.is_running or len(self.screen_stack) != 1:
             return

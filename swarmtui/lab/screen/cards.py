@@ -13,7 +13,7 @@ from swarmtui.lab.screen.state import Change, Changes, sides_of
 from swarmtui.lab.screen.view import Block, View
 from swarmtui.raft.candidate import Candidate
 
-ONE_ROW_WIDTH_MIN = 22  # of a card that has room for its value beside what changed
+ONE_ROW_WIDTH_MIN = 22  # narrowest card that fits its value and its change in one row
 STANDINGS = {
     NodeCondition.LEADER: Standing.LEADER,
     NodeCondition.DOUBTED: Standing.CANDIDATE,
@@ -38,7 +38,7 @@ def draw_cards(view: View, changes: Changes, width: int) -> Block:
 def _card(view: View, node: Node, change: Change) -> Card:
     cluster, now = view.run.cluster, change.now
     leaders = (other.running.term for other in cluster.nodes.values() if other.is_leader)
-    is_replaced = node.is_leader and now.term < max(leaders)  # which it cannot know
+    is_replaced = node.is_leader and now.term < max(leaders)  # the node itself cannot know this yet
     condition = NodeCondition.DOUBTED if is_replaced else now.condition
     look, standing = LOOKS[condition], STANDINGS[condition]
     votes = _votes(node)
@@ -58,14 +58,14 @@ def _card(view: View, node: Node, change: Change) -> Card:
 
 
 def _votes(node: Node) -> tuple[str, ...]:
-    """The votes that a candidate or a leader has counted."""
+    """Return the votes that a candidate or a leader has counted."""
     if node.core and isinstance(role := node.core.role, Candidate):
         return tuple(id for id, is_granted in role.votes.items() if is_granted)
     return node.elected_by if node.is_leader else ()
 
 
 def _linked_to(node: Node, cluster: Cluster) -> Node | None:
-    """The leader that this node follows, or the candidate that it voted for, if they can reach each other."""
+    """Return the leader that this node follows, or the candidate that it voted for, if they can reach each other."""
     source = cluster.nodes.get(node.core.role.leader or node.core.vote) if node.core else None
     if source is None or source is node or cluster.obstacle(node.id, source.id):
         return None
@@ -85,7 +85,7 @@ def _words(node: Node, change: Change, *, has_value: bool) -> tuple[Span, ...]:
 
 
 def _what_changed(change: Change) -> str:
-    """The most important change, in a word or two."""
+    """Describe the most important change in a word or two."""
     before, now = change
     if now.condition is NodeCondition.LEADER and (before.condition, before.term) != (now.condition, now.term):
         return "elected"

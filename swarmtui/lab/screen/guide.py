@@ -47,7 +47,7 @@ def _rule(run: Run) -> list[Span]:
 
 
 def _next_key(view: View) -> list[Span]:
-    """Says what Page Down does, unless it simply turns the page."""
+    """Return the hint for the next key to press, or nothing if Page Down simply turns the page."""
     run = view.run
     if not run.page_starts:
         return []
@@ -87,7 +87,7 @@ def _challenge(view: View, challenge: Challenge) -> str:
 
 
 def _news(view: View, width: int) -> list[Line]:
-    """A notice, a new violation, or what the last move did. A page has many moves, so its caption tells of those."""
+    """Return a notice, a new violation, or the last move's sentence. When paging, the caption replaces the sentence."""
     run = view.run
     if view.notice:
         return paragraph(view.notice, width, "warn")

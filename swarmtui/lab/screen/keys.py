@@ -1,4 +1,4 @@
-"""The lab's keys. One table provides the bindings and the help page; the row of keys offers those that fit the moment."""
+"""The lab's keys. One table provides the bindings and the help page; the bottom row shows those that apply now."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def _page_keys(view: View) -> Iterator[KeyHint]:
 
 
 def _move_keys(view: View) -> Iterator[KeyHint]:
-    """The most useful first."""
+    """Yield the keys for making moves, the most useful first."""
     run = view.run
     node = run.cluster.nodes[view.node]
     if view.is_running:

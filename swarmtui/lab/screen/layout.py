@@ -1,4 +1,4 @@
-"""Arranges the lab's screen as the console's: the header, the caption, the cards, the panes and the keys."""
+"""Arranges the lab's screen like the console's: the header, the caption, the cards, the panes and the keys."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from swarmtui.lab.screen.messages import draw_messages, request_line
 from swarmtui.lab.screen.state import Changes, changes_of, shown_leader
 from swarmtui.lab.screen.view import Block, View
 
-WIDTH_MIN, HEIGHT_MIN = 80, 21  # of the body in a window of 80x24, when sharing takes one of its rows
+WIDTH_MIN, HEIGHT_MIN = 80, 21  # the body of an 80x24 window, less one row for sharing
 NAME_LETTERS_MAX = 23
 MESSAGE_TEXT_WIDTH = 24
 REQUESTS_SHOWN_MAX = 10
-TABLE_EDGES = 3  # a frame and a header
+TABLE_EDGES = 3  # rows taken by a frame and a header
 
 
 def draw_header(run: Run, width: int) -> Line:
@@ -34,7 +34,7 @@ def draw_header(run: Run, width: int) -> Line:
 
 
 def draw_body(view: View, width: int, height: int) -> Block:
-    """Everything between the header and the keys."""
+    """Draw everything between the header and the keys."""
     if width < WIDTH_MIN or height < HEIGHT_MIN:
         return Block(width).add(Pen(width).write(" The lab needs a window of 80x24.", "warn").line())
     cluster, changes = view.run.cluster, changes_of(view)
@@ -47,7 +47,7 @@ def draw_body(view: View, width: int, height: int) -> Block:
 
 
 def _panes(view: View, changes: Changes, width: int, height: int) -> Block:
-    """The logs beside the messages. A large window also shows the variables and the legend."""
+    """Draw the logs beside the messages. A large window also shows the variables and the legend."""
     cluster, count = view.run.cluster, len(changes)
     right = max(width // 2 - 4, LANE_WIDTH_MIN * count + MESSAGE_TEXT_WIDTH)
     left = width - right

@@ -1,4 +1,4 @@
-"""Explains the lab's signs, on the help page and in a pane of a large window."""
+"""Explains the lab's symbols, on the help page and in a pane of a large window."""
 
 from __future__ import annotations
 

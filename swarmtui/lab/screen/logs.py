@@ -16,7 +16,7 @@ from swarmtui.lab.screen.state import Change, Changes, NodeState, sides_of
 from swarmtui.lab.screen.view import Block
 
 LABEL_WIDTH = len("index")
-WORDS_ROWS_MIN = 3  # the rows of boxes are spaced only if these are left
+WORDS_ROWS_MIN = 3  # rows that must remain for text before the boxes get spacing
 SHORT_LEGEND = ((" [term] committed  (term) not yet ", "quiet"),)
 VARIABLES = {
     "currentTerm": "term",
@@ -30,7 +30,7 @@ VARIABLES_WIDTH = 72
 
 
 def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Block:
-    """The newest entries as boxes and, below them, in words."""
+    """Draw the newest entries as boxes, with a description of some of them below."""
     room, rows_max = width - FRAME_CELLS - 1, height - FRAME_CELLS
     notes = {id: _note(node, changes[id]) for id, node in cluster.nodes.items()}
     last = max(len(now.terms) for _, now in changes.values())
@@ -63,7 +63,7 @@ def _box(change: Change, index: int) -> Box:
 
 
 def _entry(state: NodeState, index: int) -> tuple[Entry, int]:
-    """An entry is drawn as committed once its node knows that it is."""
+    """Return how to draw an entry, and its term. It is drawn as committed once its node knows that it is."""
     if index > len(state.terms):
         return Entry.MISSING, 0
     return Entry.COMMITTED if index <= state.commit else Entry.UNCOMMITTED, state.terms[index - 1]
@@ -81,8 +81,10 @@ def _note(node: Node, change: Change) -> Span:
 
 
 def _in_words(cluster: Cluster, changes: Changes, first: int, width: int, count: int) -> list[Line]:
-    """Says what some entries hold and how many nodes have them: those that changed, those that conflict with
-    them, those that conflict with each other, and then the newest."""
+    """Describe up to `count` entries: their content and how many nodes have them.
+
+    Changed entries are preferred, then those that conflict with them, then other conflicts, and then the newest.
+    """
     shown = (entry for node in cluster.nodes.values() for entry in node.entries[first - 1 :])
     copies = Counter((entry.index, entry.term, entry_text(entry)) for entry in shown)
 

@@ -15,7 +15,7 @@ from swarmtui.console.modals.dialog import Dialog
 class Menu(Dialog[str]):
     """Offers names with their descriptions, and returns the chosen name."""
 
-    DEFAULT_CSS = "Menu OptionList { text-wrap: nowrap; text-overflow: ellipsis; }"  # Textual cannot wrap to no width
+    DEFAULT_CSS = "Menu OptionList { text-wrap: nowrap; text-overflow: ellipsis; }"  # Textual fails to wrap at width 0
     BINDINGS: ClassVar[list[BindingType]] = [Binding("escape,q", "dismiss", show=False)]
 
     def __init__(self, heading: str, choices: Mapping[str, str]) -> None:

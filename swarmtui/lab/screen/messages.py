@@ -1,4 +1,4 @@
-"""Draws the messages that have arrived and those in flight as one sequence diagram, and the client's requests."""
+"""Draws the delivered messages and those in flight as one sequence diagram, and the client's requests."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ EVENT_STYLES = {
 }
 OUTCOME_INKS = {Outcome.PENDING: "warn", Outcome.ACKNOWLEDGED: "good", Outcome.ANSWERED: "strong"}
 FIELDS_FROM_WIDTH = 70
-DIAGRAM_FIELDS = 3  # of each message
-FIELD_ROWS_MAX = 3  # of the selected message
+DIAGRAM_FIELDS = 3  # fields shown per message
+FIELD_ROWS_MAX = 3  # rows for the selected message's fields
 
 
 def draw_messages(view: View, width: int, height: int) -> Block:
-    """What happened, oldest first, then as many messages in flight as fit, and the fields of the selected one."""
+    """Draw past events, oldest first, then as many messages in flight as fit, and the fields of the selected one."""
     run, in_flight, room = view.run, view.run.cluster.in_flight, width - FRAME_CELLS
     selected = None if view.is_paging else view.message
     fields = [] if selected is None else _fields(in_flight[selected], room, height // 3)
@@ -49,7 +49,7 @@ def draw_messages(view: View, width: int, height: int) -> Block:
 
 
 def _past_rows(view: View, width: int, count: int) -> list[Row]:
-    """The newest events. A page shows only its own; otherwise those of earlier moves are dim."""
+    """Return rows for the newest events. A page shows only its own; otherwise those of earlier moves are dim."""
     played, since = view.run.played, view.changed_since
     first = since if view.is_paging and view.other_run is None else 0
     newest = (
@@ -73,7 +73,7 @@ def _row(event: Event, width: int) -> Row:
 
 
 def _message_row(message: AnyMessage, width: int) -> Row:
-    """A wide pane has the names of Figure 2, and a narrow one a few words."""
+    """Return a message's row, with the names of Figure 2 in a wide pane and a short summary in a narrow one."""
     name, fields = describe(message) if width >= FIELDS_FROM_WIDTH else (summary(message), "")
     return Row(message.source, message.target, name, " ".join(fields.split()[:DIAGRAM_FIELDS]), term_ink(message.term))
 

@@ -15,8 +15,10 @@ from swarmtui.lab.screen.view import View
 
 @attrs.frozen
 class NodeState:
-    """A node that is down has what is on its disk, and the `commit` up to which it had applied entries. `terms` has the
-    term of each entry. `next` and `match` are a leader's view of this node."""
+    """A node as the screen shows it. `terms` has each entry's term; `next` and `match` are a leader's view of it.
+
+    A node that is down is shown with the state on its disk, and `commit` is then the last index that it had applied.
+    """
 
     condition: NodeCondition
     term: int
@@ -42,13 +44,13 @@ def changes_of(view: View) -> Changes:
 
 
 def shown_leader(cluster: Cluster, selected: str) -> Node | None:
-    """The leader whose nextIndex and matchIndex are shown: the selected node if it leads, or else the newest."""
+    """Return the leader whose nextIndex and matchIndex are shown: the selected node if it leads, else the newest."""
     leaders = [node for node in cluster.nodes.values() if node.is_leader]
     return max(leaders, key=lambda node: (node.id == selected, node.running.term), default=None)
 
 
 def sides_of(cluster: Cluster) -> list[list[str]]:
-    """The nodes on each side of the partition, the larger side first."""
+    """Return the nodes on each side of the partition, the larger side first."""
     sides = ([id for id in cluster.nodes if (id in cluster.separated) is cut] for cut in (False, True))
     return sorted(filter(None, sides), key=len, reverse=True)
 

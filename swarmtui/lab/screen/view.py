@@ -1,4 +1,4 @@
-"""What the panes draw from, and what they draw into."""
+"""The input of the panes (`View`) and their output (`Block`)."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from swarmtui.lab.run import Played, Run
 class View:
     """A run and the user's selections. `cursor` is a position among the messages in flight.
 
-    `is_stepping`: the user has made or selected something since turning a page. `other_run`: what the last move did
-    before a rule was switched, while the screen shows the move at which the two runs part.
+    `is_stepping` is true if the user has made a move or a selection since turning a page. `other_run` is the last
+    move's result before a rule was switched, and is set while the screen shows where the two runs diverge.
     """
 
     run: Run
     node: str = "n1"
     cursor: int = 0
-    hint: int = 0  # the hint on the screen, from 1
+    hint: int = 0  # the hint being shown, numbered from 1
     is_running: bool = False
     is_stepping: bool = False
     other_run: Played | None = None
@@ -39,8 +39,10 @@ class View:
 
     @property
     def changed_since(self) -> int:
-        """The position from which changes are highlighted: the start of the page, or the move before. What a
-        `rewind` takes back is not a change: no node crashed or was elected."""
+        """The position from which changes are highlighted: the start of the page, or the previous move.
+
+        It is never before a `rewind`, whose differences are not real changes.
+        """
         run = self.run
         start = run.page_start if self.is_paging and self.other_run is None else max(0, run.position - 1)
         return max((at + 1 for at in range(start, run.position) if run.steps[at].move == "rewind"), default=start)
@@ -54,7 +56,7 @@ class View:
 
 @attrs.define
 class Block:
-    """Lines of a given width. `targets` holds the row, the columns and the action of everything that can be clicked."""
+    """Lines of a given width. `targets` holds the row, columns and action of each clickable area."""
 
     width: int
     lines: list[Line] = attrs.field(factory=list)
