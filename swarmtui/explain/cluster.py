@@ -47,7 +47,10 @@ def _quorum(facts: Facts) -> str:
     needs = f"{facts.needed} of {len(facts.voters)} managers"
     missing = f" There is no response from {listed(silent)}." if silent else ""
     if facts.leader:
-        return f"{facts.leader} leads term {facts.standings[facts.leader].term} and accepts writes, which need {needs}.{missing}"
+        return (
+            f"{facts.leader} leads term {facts.standings[facts.leader].term} and accepts writes, "
+            f"which need {needs}.{missing}"
+        )
     claims = [name for name, standing in facts.standings.items() if standing.role == "leader"]
     doubted = f" {listed(claims)} has not stepped down yet, but cannot commit anything." if claims else ""
     return f"Nothing can be written or scheduled until {needs} reach one another and have a leader.{missing}{doubted}"

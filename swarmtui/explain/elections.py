@@ -32,7 +32,9 @@ BECAUSE: Mapping[str, str] = {
     "old-term/pre-vote": "term {asked} has already begun",
     "voted": "it already voted for {vote} in term {mine}",
     "log-behind": "its log ends at {my_last}, {other}'s at {its_last}",
-    "log-behind/term": "its log ends at {my_last} in term {my_term}, {other}'s at {its_last} in the older term {its_term}",
+    "log-behind/term": (
+        "its log ends at {my_last} in term {my_term}, {other}'s at {its_last} in the older term {its_term}"
+    ),
     "conflict": "its entry {index} has term {here}, {other}'s has term {asked}; their logs may match at {go_on_at}",
     "conflict/missing": "it has no entry {index}; {other} retries after entry {go_on_at}",
     "no-quorum": "it reaches {answering} managers, itself included; it needs {needed}",

@@ -105,8 +105,10 @@ def _committed(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[s
             return f"It was committed when the leader knew it to be {majority}", [rules.COMMIT]
         if copy.counted_term:
             return (
-                f"{name} became leader without having seen it committed, and a leader does not count copies of an entry "
-                f"from an earlier term. {name} committed it indirectly, with entry {copy.counted_index} of its own term "
+                f"{name} became leader without having seen it committed, "
+                "and a leader does not count copies of an entry "
+                f"from an earlier term. {name} committed it indirectly, "
+                f"with entry {copy.counted_index} of its own term "
                 f"{copy.counted_term}, when entry {copy.counted_index} was {majority}"
             ), [rules.OWN_TERM]
     cited = [rules.COMMIT, rules.OWN_TERM] if entry.term < facts.term else [rules.COMMIT]

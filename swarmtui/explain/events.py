@@ -89,7 +89,10 @@ def _said(event: Event) -> str:
         case "hears no majority":
             return f"{node} is still the leader, but {elections.because(event)}"
         case "snapshot begun":
-            return f"{data['to']} needs entry {data['needs']}, which {node} no longer has: it gets snapshot {data['index']}"
+            return (
+                f"{data['to']} needs entry {data['needs']}, which {node} no longer has: "
+                f"it gets snapshot {data['index']}"
+            )
         case "write" | "read" | "transfer" as what:
             return f"{node} refused a {what}: {elections.because(event)}"
     return event.text if event.kind == "fault" or event.text.startswith(node) else f"{node} reported: {event.text}"

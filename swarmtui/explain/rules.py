@@ -18,7 +18,8 @@ class Rule:
 
 
 ELECTION = Rule(
-    "A follower that hears from no leader before its timer runs out becomes a candidate in a new term, sends RequestVote, and "
+    "A follower that hears from no leader before its timer runs out becomes a candidate in a new term, "
+    "sends RequestVote, and "
     "wins if a majority votes for it. Timeouts are randomized to make split votes rare.",
     "Raft paper, section 5.2",
 )
@@ -28,26 +29,31 @@ ONE_VOTE = Rule(
     "Raft paper, section 5.2",
 )
 UP_TO_DATE = Rule(
-    "A manager never votes for a candidate whose log is behind its own: the term of the last entry decides, then the length. So the "
+    "A manager never votes for a candidate whose log is behind its own: the term of the last entry decides, "
+    "then the length. So the "
     "winner has every committed entry.",
     "Raft paper, section 5.4.1",
 )
 TERMS = Rule(
-    "Terms are Raft's clock. A manager that sees a higher term adopts it and becomes a follower; a request from an older "
+    "Terms are Raft's clock. A manager that sees a higher term adopts it and becomes a follower; "
+    "a request from an older "
     "term is refused.",
     "Raft paper, section 5.1",
 )
 PRE_VOTE = Rule(
-    "Before an election, a manager asks whether it would win. This pre-vote changes no term and is not binding, so a manager "
+    "Before an election, a manager asks whether it would win. This pre-vote changes no term and is not binding, "
+    "so a manager "
     "that cannot win does not disrupt the cluster.",
     "Raft dissertation, section 9.6",
 )
 EARLY = Rule(
-    "When the leader's port refuses connections its process is gone, so a manager asks for votes without waiting for its "
+    "When the leader's port refuses connections its process is gone, "
+    "so a manager asks for votes without waiting for its "
     "timer. A majority must still vote. This shortcut is swarmtui's own: the Raft paper always waits for the timer."
 )
 FIRST = Rule(
-    "The first manager of a new cluster, and a manager that is the only voter, start an election at once. This shortcut "
+    "The first manager of a new cluster, and a manager that is the only voter, start an election at once. "
+    "This shortcut "
     "is swarmtui's own: the Raft paper always waits for a timer."
 )
 RIVAL = Rule(
@@ -55,17 +61,20 @@ RIVAL = Rule(
     "finish. This rule is swarmtui's own."
 )
 LIVING_LEADER = Rule(
-    "A manager that has heard from a leader within the last election timeout refuses to vote. So one with a bad connection "
+    "A manager that has heard from a leader within the last election timeout refuses to vote. "
+    "So one with a bad connection "
     "cannot depose a healthy leader.",
     "Raft paper, section 6",
 )
 HEARTBEAT = Rule(
-    "The leader sends heartbeats (empty AppendEntries). A manager that receives one from its own term or a higher one follows "
+    "The leader sends heartbeats (empty AppendEntries). "
+    "A manager that receives one from its own term or a higher one follows "
     "the sender and resets its election timer.",
     "Raft paper, section 5.2",
 )
 STEP_DOWN = Rule(
-    "A leader that cannot reach a majority for an election timeout steps down: it cannot commit, and its clients should look "
+    "A leader that cannot reach a majority for an election timeout steps down: it cannot commit, "
+    "and its clients should look "
     "for another.",
     "Raft dissertation, section 6.2",
 )
@@ -85,7 +94,8 @@ COMMIT = Rule(
     "Raft paper, section 5.3",
 )
 OWN_TERM = Rule(
-    "A leader counts copies only of entries of its own term: an older entry can be overwritten even when a majority has it "
+    "A leader counts copies only of entries of its own term: "
+    "an older entry can be overwritten even when a majority has it "
     "(Figure 8). Committing an entry commits all before it, so a leader begins its term with an empty entry.",
     "Raft paper, sections 5.4.2 and 8",
 )
@@ -104,11 +114,15 @@ LEADER_ONLY = Rule(
     "Raft paper, section 8",
 )
 READS = Rule(
-    "A read is answered only after a majority has confirmed the leader; otherwise it might miss a newer leader's writes.",
+    (
+        "A read is answered only after a majority has confirmed the leader; "
+        "otherwise it might miss a newer leader's writes."
+    ),
     "Raft paper, section 8",
 )
 MEMBERS = Rule(
-    "The set of voters is stored in the log. It changes one step at a time, so that old and new majorities overlap, and a "
+    "The set of voters is stored in the log. It changes one step at a time, "
+    "so that old and new majorities overlap, and a "
     "new manager copies the log before it may vote.",
     "Raft paper, section 6; dissertation, chapter 4",
 )
@@ -127,26 +141,33 @@ ADMISSION = Rule(
     "and ignores assignments older than the ones it has."
 )
 PLACEMENT = Rule(
-    "A task needs a node that is ready and active, has room for its reservations, meets its constraints and is below its "
-    "maximum per node. Of those, the one with the fewest tasks of the service is chosen, then the one with the fewest in total."
+    "A task needs a node that is ready and active, has room for its reservations, "
+    "meets its constraints and is below its "
+    "maximum per node. Of those, the one with the fewest tasks of the service is chosen, "
+    "then the one with the fewest in total."
 )
 DESIRED_STATE = Rule(
-    "A service says what should run. The leader compares that with what does run, and starts or stops tasks. A task never "
+    "A service says what should run. The leader compares that with what does run, and starts or stops tasks. "
+    "A task never "
     "moves or restarts: a new one takes its slot, as the restart policy says. `restarts` counts these replacements."
 )
 UPDATE = Rule(
-    "An update replaces tasks a few at a time and monitors each new one. If they fail, its failure action decides: pause (the "
+    "An update replaces tasks a few at a time and monitors each new one. If they fail, its failure action decides: "
+    "pause (the "
     "default), roll back or continue."
 )
 TASK_REPORTS = Rule(
-    "A node reports each change of a task to the leader. It becomes part of the cluster's state when its log entry is committed."
+    "A node reports each change of a task to the leader. "
+    "It becomes part of the cluster's state when its log entry is committed."
 )
 NODE_DOWN = Rule(
-    "The leader cannot tell a silent node from a slow one, so it replaces a node's tasks only after the node timeout (twice "
+    "The leader cannot tell a silent node from a slow one, "
+    "so it replaces a node's tasks only after the node timeout (twice "
     "that after an election), or, in the fast profile, once the node's port refuses connections."
 )
 DRAIN = Rule(
-    "A drained node gets no tasks, and those it has are replaced elsewhere; tasks of global services just stop. A drained "
+    "A drained node gets no tasks, and those it has are replaced elsewhere; tasks of global services just stop. "
+    "A drained "
     "manager still votes. Tasks do not come back by themselves."
 )
 LEASE = Rule(
@@ -158,7 +179,8 @@ GAP = Rule(
     "rather than slowing the cluster."
 )
 HOST = Rule(
-    "The host is the nodes' power supply and network: it starts them, publishes ports and injects faults. It does not tell "
+    "The host is the nodes' power supply and network: it starts them, publishes ports and injects faults. "
+    "It does not tell "
     "the managers who has failed; they have to find out."
 )
 

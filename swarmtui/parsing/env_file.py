@@ -82,7 +82,8 @@ def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Ma
             if missing:
                 line, counted = line + text.count("\n", counted, position), position
                 notes.append(
-                    f"line {line}: {key} refers to a variable that is not set and defaults to an empty string; use $$ for a dollar sign"
+                    f"line {line}: {key} refers to a variable that is not set and defaults to an empty string; "
+                    "use $$ for a dollar sign"
                 )
             position = end
         except _Fault as fault:

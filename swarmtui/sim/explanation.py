@@ -26,7 +26,10 @@ def explain(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> str:
     judgement = judge_key(smallest, steps_max)
     left_out = len(judgement.order) - SHOWN_ORDER_MAX
     lines = [
-        f"key {judgement.key} is not linearizable: of {len(operations)} operations these {len(smallest)} suffice to see it",
+        (
+            f"key {judgement.key} is not linearizable: of {len(operations)} operations these {len(smallest)} suffice "
+            "to see it"
+        ),
         *([f"  ({left_out} that can be ordered before)"] if left_out > 0 else []),
         *(f"  then {one}" for one in judgement.order[-SHOWN_ORDER_MAX:]),
         f"  after that: {judgement.register}; one of these had to come next:",

@@ -253,7 +253,10 @@ def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:
 def sharing_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
     """Return a warning for each service whose tasks all listen on the same port, which few programs can share."""
     return [
-        f"{name}: all its tasks listen on port {port.target_port}, which most programs cannot share; {auto_port_hint(port)}"
+        (
+            f"{name}: all its tasks listen on port {port.target_port}, which most programs cannot share; "
+            f"{auto_port_hint(port)}"
+        )
         for name, spec in services.items()
         if not runs_alone(spec)
         for port in spec.endpoint_spec.ports
