@@ -1,9 +1,9 @@
 """Renews certificates well before they expire, while the cluster keeps running.
 
-the host       looks every hour, and at once when the clock has jumped, for what is past half its life (`Renewals`)
-who dials in   and owns the directory gets a new certificate for itself if the old one has ended (`credentials_of`): the
-               machine slept for a quarter of a year, and the first command is quicker than the host
-all of them    look at the file of their certificate before each connection (`wire.certificates.Credentials`)
+- The host renews those that are past half their lifetime. It checks hourly and after a clock jump (`Renewals`).
+- A client that owns the directory reissues its own expired certificate (`credentials_of`). After a months-long
+  suspension, the first command may run before the host's check.
+- Every process checks its certificate's file before each connection (`wire.certificates.Credentials`).
 """
 
 from __future__ import annotations
@@ -25,17 +25,17 @@ from swarmtui.wire.authority import Authority
 from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials, needs_renewal
 from swarmtui.wire.roles import PeerRole
 
-CLIENT_ROLES = (PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST)  # who has a certificate without being a node
+CLIENT_ROLES = (PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST)  # certificate holders other than nodes
 LOOK_AGAIN_S = 3600.0
 
 
 def read_authority(layout: Layout) -> Authority:
-    """The cluster's own authority. Raises OSError, NotCertified."""
+    """Read the cluster's certificate authority. Raises OSError or NotCertified."""
     return Authority.from_pem(layout.authority_certificate.read_bytes(), layout.authority_key.read_bytes())
 
 
 def peerage_of(node: NodeEntry) -> PeerRole:
-    """The role that a node's certificate names."""
+    """Return the role for a node's certificate."""
     return PeerRole.MANAGER if node.role is NodeRole.MANAGER else PeerRole.WORKER
 
 
@@ -45,8 +45,11 @@ Tell = Callable[[str], None]
 def renew_certificates(
     layout: Layout, manifest: Manifest, now: float, passed_over: Tell = lambda text: None
 ) -> list[str]:
-    """Issues again what is past half its life, or missing. Returns whose certificate that was. One whose directory lets no file
-    in keeps no other from being renewed: that is told. Raises OSError, NotCertified, if none can be issued."""
+    """Reissue the certificates that are missing or past half their lifetime, and return their holders' names.
+
+    A certificate that cannot be written is reported to `passed_over` and skipped. Raises OSError or NotCertified if
+    none can be issued.
+    """
     wanted = [(layout.certificate(role), role, "", "") for role in CLIENT_ROLES]
     for node in manifest.nodes:
         own = layout.node(node.name)
@@ -59,7 +62,7 @@ def renew_certificates(
     with _alone(layout):
         authority = read_authority(layout)
         for path, role, node_id, name in wanted:
-            if not needs_renewal(path, now):  # any more: another process was quicker
+            if not needs_renewal(path, now):  # another process may have renewed it meanwhile
                 continue
             whose = f"tasks of {name}" if role is PeerRole.TASK else name or role.value
             try:
@@ -73,8 +76,10 @@ def renew_certificates(
 
 @contextmanager
 def _alone(layout: Layout) -> Iterator[None]:
-    """Host and commands may renew at the same moment, and would write one file. NFS gives a lock of one's own only to who may
-    write."""
+    """Lock the authority's key, because the host and commands may renew the same file concurrently.
+
+    NFS grants an exclusive lock only on a writable file, so a read-only key gets a shared one.
+    """
     lock = fcntl.LOCK_EX
     try:
         descriptor = os.open(layout.authority_key, os.O_RDWR | os.O_CLOEXEC)
@@ -97,7 +102,7 @@ def _is_there(directory: Path) -> bool:
 
 
 class Renewals:
-    """The host's. Never raises: a certificate that cannot be renewed has half its life left to wait for better times."""
+    """The host's periodic renewal. Errors are logged, not raised: half a certificate's lifetime remains for retries."""
 
     def __init__(self, layout: Layout, tell: Tell) -> None:
         self._layout = layout
@@ -106,12 +111,12 @@ class Renewals:
         self._troubles: set[str] = set()
 
     def look(self, manifest: Manifest, now: float) -> None:
-        """As often as one likes: looks at the files when it is time to."""
+        """Renew certificates if the interval has passed or the clock was set back. Otherwise this costs nothing."""
         if not self._looked_at <= now < self._looked_at + LOOK_AGAIN_S:
             self.renew(manifest, now)
 
     def renew(self, manifest: Manifest, now: float) -> None:
-        """Look now."""
+        """Renew certificates now, and log each renewal and each new error."""
         self._looked_at = now
         troubles: set[str] = set()
         renewed: list[str] = []
@@ -125,8 +130,10 @@ class Renewals:
 
 
 def credentials_of(directory: Path, role: str, *, now: float | None = None) -> Credentials:
-    """What host, admin or observer of the cluster in this `.swarmtui/` show, or a task from its own directory. A certificate
-    that has ended, or is lost, is issued anew if the authority's key is there to do it. Raises NotCertified, OSError."""
+    """Load the credentials for a role from a `.swarmtui/` or a task's directory. Raises NotCertified or OSError.
+
+    An expired or missing certificate is reissued if the authority's key is readable.
+    """
     layout = Layout(directory)
     certificate, authority = layout.certificate(role), layout.authority_certificate
     try:
@@ -138,12 +145,12 @@ def credentials_of(directory: Path, role: str, *, now: float | None = None) -> C
             raise
     else:
         if not _may_issue(layout, role):
-            return found  # who is asked will say what is wrong with it
+            return found  # the server will report that it has expired
     with _alone(layout):
         pem = read_authority(layout).issue(PeerRole(role), now=now).pem
         try:
             replace_file(certificate, pem)
-        except OSError:  # a full disk, or one that may only be read, locks no user out
+        except OSError:  # a full or read-only disk must not lock the user out
             return _credentials_for_now(pem, authority)
     return load_credentials(certificate, authority)
 
@@ -153,7 +160,7 @@ def _may_issue(layout: Layout, role: str) -> bool:
 
 
 def _credentials_for_now(pem: bytes, authority: Path) -> Credentials:
-    """Of a certificate that lies nowhere: OpenSSL reads them from files only."""
+    """Load an unsaved certificate through a temporary file, because OpenSSL only reads from files."""
     with tempfile.TemporaryDirectory() as private:
         file = Path(private) / "own.pem"
         file.touch(mode=0o600)

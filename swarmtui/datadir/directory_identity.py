@@ -1,15 +1,14 @@
 """Detects whether a cluster's directory was moved or copied.
 
-`cluster.json` remembers where it lay when the cluster was last started. Who looks from another place has moved, unless a
-directory of the same cluster is still there: then this one is a copy, and whatever it says (addresses, certificates, the
-host of a copy made while the cluster ran) leads to the original. No command acts by it; `up` makes a cluster of its own of
-it (`restore.read_copy`).
+`cluster.json` records the directory's path at the last start. A directory at another path is a copy if the same cluster
+still exists at the recorded path, and was moved otherwise. A copy's addresses, certificates and `host.json` all lead to
+the original, so commands refuse to use it, and `up` turns it into a separate cluster.
 
-Only an original that is still there makes a copy. Whatever else looks strange, such as another file number of `host.lock`, comes
-from moves to other disks, restored backups and deleted locks as well: that is the cluster itself, and keeps its acknowledged writes.
+Only a surviving original proves a copy. Other signs, such as a new inode for `host.lock`, also result from moves
+between disks, restored backups and deleted locks, after which the cluster must keep its data.
 
-What was released before wrote no such place. Then the note that each `up` leaves in the user's state directory tells it,
-and the host that `host.json` names, if it lives. With neither, a directory is believed to have been moved.
+Older releases recorded no path. For them, the note that `up` leaves in the user's state directory and the live host in
+`host.json` serve instead. With neither, the directory counts as moved.
 """
 
 from __future__ import annotations
@@ -27,10 +26,11 @@ from swarmtui.objects.manifest import Manifest
 
 
 def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) -> Path | None:
-    """The `.swarmtui/` that this one was copied from; None if it is the cluster's own, moved or not. `noted` is where the
-    cluster was when `up` last left a note of it."""
+    """Return the `.swarmtui/` that this one was copied from, or None if it is no copy. `noted` is the path that `up`
+    last noted.
+    """
     if not Layout(directory).nodes.is_dir():
-        return None  # a task's way to the cluster, which holds no nodes
+        return None  # a task's connection directory has no nodes
     is_at_home = bool(manifest.home) and is_same(Path(manifest.home), directory)
     for other in _last_directories(manifest, noted):
         if not is_same(directory, other) and _is_claimed(other, manifest.id, is_at_home):
@@ -43,7 +43,7 @@ def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) 
 
 
 def is_ours_alone(directory: Path) -> bool:
-    """No other user may write here, and so give orders as us."""
+    """Whether this user owns the directory and no other user can write to it, and so act as this user."""
     found = directory.stat()
     return found.st_uid == os.getuid() and not found.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
 
@@ -56,7 +56,7 @@ def user_name(uid: int) -> str:
 
 
 def _last_directories(manifest: Manifest, noted: Path | None) -> Iterator[Path]:
-    """Where the cluster may have been started last."""
+    """Yield the directories in which the cluster may last have been started."""
     if noted is not None:
         yield noted
     if manifest.home:
@@ -64,13 +64,15 @@ def _last_directories(manifest: Manifest, noted: Path | None) -> Iterator[Path]:
 
 
 def _is_claimed(other: Path, cluster_id: str, is_at_home: bool) -> bool:
-    """This cluster is there, and not as a copy of the directory that asks, which may be at home itself."""
+    """Whether `other` holds this cluster and is not itself the copy. `is_at_home`: the caller's directory is at its
+    recorded path.
+    """
     try:
         if not Layout(other).nodes.is_dir():
             return False
         theirs = read_manifest(other)
     except PermissionError:
-        return True  # another user's: a directory that was only moved here keeps its data, as a new cluster
+        return True  # assume a copy, which is safe: it keeps its data as a new cluster
     except UnreadableCluster:
         return False
     is_copy = bool(theirs.home) and not is_same(Path(theirs.home), other)

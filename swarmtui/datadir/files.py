@@ -9,11 +9,11 @@ from swarmtui.storage.files import REAL
 
 PRIVATE_FILE = 0o600
 PRIVATE_DIRECTORY = 0o700
-LAST_WORDS_MAX = 2000  # characters of a process's last line: it names a file, and ends with what to do
+LAST_WORDS_MAX = 2000  # characters; enough for an error that names a file and ends with advice
 
 
 def write_new(path: Path, data: bytes) -> None:
-    """A file that does not exist yet, readable by its owner only, synced."""
+    """Create and sync a file that only its owner can read. Fails if the file exists."""
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, PRIVATE_FILE)
     with os.fdopen(descriptor, "wb") as file:
         file.write(data)
@@ -22,13 +22,13 @@ def write_new(path: Path, data: bytes) -> None:
 
 
 def sync_directories(root: Path) -> None:
-    """Makes the names in this directory and in all below it durable, the deepest first."""
+    """Sync this directory and all directories below it, deepest first."""
     for path, _, _ in os.walk(root, topdown=False):
         REAL.sync_directory(Path(path))
 
 
 def last_line(path: Path) -> str:
-    """The last line that says something, shortened; "" if there is none."""
+    """Return a file's last non-blank line, shortened, or "" if there is none."""
     try:
         with path.open("rb") as file:
             file.seek(0, os.SEEK_END)

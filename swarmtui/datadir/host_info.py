@@ -1,9 +1,10 @@
 """Reads and writes `host.json`, which records the process and address of the directory's host.
 
-Believed only while that very process lives, and only in the directory that it serves: a copy of a directory is another cluster's,
-and its `host.json` speaks of the original. It serves where the `host.lock` is that it holds, and where its command line says, for
-people delete locks. The lock is held from the host's first moment to its last, so
-who is about to touch what lies in the directory asks for that (`is_held`): it also tells of a host that is only starting.
+The file is trusted only while that process lives and serves this directory; in a copy, it describes the original's
+host. A host serves a directory if it holds its `host.lock` or, since users delete locks, if its command line names it.
+
+The host holds the lock from start to exit. Check `is_held` before changing the directory, because it also detects a
+host that is still starting.
 """
 
 from __future__ import annotations
@@ -25,8 +26,11 @@ from swarmtui.version import FIRST_RELEASE, __version__
 
 @attrs.frozen
 class HostInfo:
-    """`address` is where the host's TLS port listens, "127.0.0.1:40123"; `lock` the file number (inode) of the `host.lock`
-    that it holds; `command_socket` the path at which commands reach its warm process; the rest is the name of its process."""
+    """The contents of `host.json`.
+
+    `address` is the host's TLS address, `lock` the inode of the `host.lock` that it holds, and `command_socket` the
+    path of its warm process's socket. `process` combines the fields that identify its process.
+    """
 
     pid: int
     start_time: float
@@ -35,7 +39,7 @@ class HostInfo:
     start_ticks: int = 0
     lock: int = 0
     command_socket: str = ""
-    version: str = __version__  # of the swarmtui that it runs
+    version: str = __version__  # the swarmtui version that the host runs
 
     @classmethod
     def at(cls, address: str, process: ProcessName, lock: int, command_socket: str = "") -> HostInfo:
@@ -51,7 +55,7 @@ def write_info(layout: Layout, info: HostInfo) -> None:
 
 
 def read_info(layout: Layout) -> HostInfo | None:
-    """What `host.json` says; None if it is not there, or damaged."""
+    """Read `host.json`, or return None if it is missing or damaged."""
     try:
         fields = json.loads(layout.host_info.read_bytes())
         process = ProcessName.read(fields, layout.directory)
@@ -66,12 +70,11 @@ def read_info(layout: Layout) -> HostInfo | None:
 
 
 def running_host(directory: Path) -> HostInfo | None:
-    """The host that serves this directory now; None if there is none, or if `host.json` is the leftover of a crash, or a
-    copy."""
+    """Return the host that serves this directory, or None if `host.json` is missing, stale or copied."""
     info = read_info(Layout(directory))
     if info is None or info.process.find() is None:
         return None
-    if not info.lock:  # written by a version that did not say
+    if not info.lock:  # an older version did not record the lock
         return info if is_held(directory) else None
     if info.lock == lock_number(directory):
         return info
@@ -80,16 +83,20 @@ def running_host(directory: Path) -> HostInfo | None:
 
 
 def directory_in_title(words: list[str]) -> Path | None:
-    """What a host with this command line serves; None if it is no host's. A title is read split at its spaces."""
-    if words[-2:-1] == ["swarmtui.host"]:  # on macOS it keeps the command line that started it
+    """Return the directory in a host's command line, or None for any other command. A process title may be split at
+    spaces.
+    """
+    if words[-2:-1] == ["swarmtui.host"]:  # on macOS the host keeps its original command line
         return Path(words[-1])
     directory = " ".join(words).partition(" -m swarmtui.host ")[2].strip()
     return Path(directory) if directory else None
 
 
 def served_directory(info: HostInfo) -> Path | None:
-    """Which directory this host serves, if it lives: the last word of its command line, as that process sees it. In a container, or
-    under another root, the same path is another directory."""
+    """Return the directory that this host serves, or None if it is not running.
+
+    The path on its command line is resolved under its own root, which differs from ours in a container.
+    """
     process = info.process.find()
     try:
         words = process.cmdline() if process is not None else []
@@ -99,12 +106,12 @@ def served_directory(info: HostInfo) -> Path | None:
         return None
     served = directory_in_title(words) or Path(words[-1])
     seen = Path(f"/proc/{info.pid}/root{served}")
-    may_look = os.path.exists(seen)  # not from another user namespace
+    may_look = os.path.exists(seen)  # not accessible from another user namespace
     return seen if may_look and not is_same(seen, served) else served
 
 
 def is_same(one: Path, other: Path) -> bool:
-    """One directory, however it is named or mounted."""
+    """Whether both paths lead to the same directory."""
     try:
         return one.samefile(other)
     except OSError:
@@ -112,7 +119,7 @@ def is_same(one: Path, other: Path) -> bool:
 
 
 def lock_number(directory: Path) -> int:
-    """Which file `host.lock` is; 0 if there is none."""
+    """Return the inode of `host.lock`, or 0 if it is missing."""
     try:
         return (directory / LOCK_NAME).stat().st_ino
     except OSError:
@@ -120,7 +127,7 @@ def lock_number(directory: Path) -> int:
 
 
 def is_held(directory: Path) -> bool:
-    """A host has this directory, whether it can be reached or not."""
+    """Whether a host holds the directory's lock, even if it cannot be reached."""
     try:
         lock = os.open(directory / LOCK_NAME, os.O_RDONLY | os.O_CLOEXEC)
     except OSError:

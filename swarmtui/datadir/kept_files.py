@@ -20,8 +20,8 @@ FILE_NAME = "project-files.json"
 @attrs.frozen
 class KeptFiles:
     names: tuple[str, ...] = ()  # relative to the directory that holds `.swarmtui/`
-    piped_text: str = ""  # of the one that came from standard input
-    is_from_run: bool = False  # `run` created the cluster, and the first `up` replaces them
+    piped_text: str = ""  # the contents of the file that was read from standard input
+    is_from_run: bool = False  # `run` created the cluster, so the first `up` replaces these files
 
 
 def read_kept_files(directory: Path, manifest: Manifest) -> KeptFiles:
@@ -32,5 +32,5 @@ def read_kept_files(directory: Path, manifest: Manifest) -> KeptFiles:
 
 
 def write_kept_files(directory: Path, files: KeptFiles) -> None:
-    """Raises OSError."""
+    """Replace `project-files.json`. Raises OSError."""
     replace_file(directory / FILE_NAME, encode_json(files).encode())

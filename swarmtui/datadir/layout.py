@@ -1,6 +1,5 @@
-"""Defines the paths of all files in a cluster's directory.
-
-All but one: `host.lock`, which `main` opens before it imports anything that takes long.
+"""Defines the paths of the files in a cluster's directory. `host.lock` is in `host_lock`, which is quicker to
+import.
 """
 
 from __future__ import annotations
@@ -11,15 +10,15 @@ import attrs
 
 from swarmtui.objects.manifest import NodeEntry, raft_directory
 
-CLUSTER_FILE_NAME = "cluster.toml"  # beside the directory, unless another one was named
+CLUSTER_FILE_NAME = "cluster.toml"  # next to the directory, unless the user names another file
 DIRECTORY_NAME = ".swarmtui"
-NEW_DIRECTORY_NAME = ".swarmtui.new"  # being created; one without its lock is thrown away
-OLD_DIRECTORY_NAME = ".swarmtui.old"  # being replaced, until the new one is in its place
+NEW_DIRECTORY_NAME = ".swarmtui.new"  # the directory while it is being created; deleted if it is found unlocked
+OLD_DIRECTORY_NAME = ".swarmtui.old"  # the previous directory, while it is being replaced
 
 
 @attrs.frozen
 class Layout:
-    """Paths inside `.swarmtui/`, here called the directory."""
+    """The paths inside a `.swarmtui/` directory."""
 
     directory: Path
 
@@ -49,12 +48,12 @@ class Layout:
 
     @property
     def processes(self) -> Path:
-        """Who ran last, so that the next host finds what a power cut left over."""
+        """The list of the host's processes, from which the next host finds leftovers."""
         return self.directory / "processes.json"
 
     @property
     def for_run(self) -> Path:
-        """There if the cluster was started by `run`, and no `up` has come since."""
+        """A marker that exists if `run` started the cluster and `up` has not been used since."""
         return self.directory / "for-run"
 
     @property
@@ -63,7 +62,7 @@ class Layout:
 
     @property
     def output_path(self) -> Path:
-        """Names the directory outside the project that holds the output of tasks."""
+        """The file that names the directory for task output, which is outside the project."""
         return self.directory / "output-path"
 
     @property
@@ -71,7 +70,9 @@ class Layout:
         return self.directory / "nodes"
 
     def certificate(self, role: str) -> Path:
-        """`admin.pem`, `observer.pem` or `host.pem`: certificate and key in one file."""
+        """Return the path of `admin.pem`, `observer.pem` or `host.pem`, each of which holds a certificate and its
+        key.
+        """
         return self.directory / f"{role}.pem"
 
     def node(self, name: str) -> NodeLayout:
@@ -79,7 +80,7 @@ class Layout:
 
 
 def locate(directory: Path) -> Layout:
-    """The layout of this `.swarmtui/`, however it was named."""
+    """Return the layout of a `.swarmtui/`, with its path resolved."""
     return Layout(directory.resolve())
 
 
@@ -99,7 +100,7 @@ class NodeLayout:
 
     @property
     def task_certificate(self) -> Path:
-        """For the tasks that run on the node; they reach `kv` with it and nothing else."""
+        """The certificate for the node's tasks, which grants access only to `kv`."""
         return self.directory / "task.pem"
 
     @property
@@ -107,7 +108,7 @@ class NodeLayout:
         return self.directory / "ca.pem"
 
     def raft_of(self, node: NodeEntry) -> Path:
-        """The log and the snapshots of the node as the member that it is now."""
+        """Return the directory of the log and snapshots for the node's current Raft membership."""
         return self.directory / raft_directory(node.promotions)
 
     @property

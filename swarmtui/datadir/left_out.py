@@ -20,13 +20,15 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.updates import stopped
 from swarmtui.storage.files import replace_file
 
-# In the cluster's directory, with a name on each line.
+# These files are in the cluster's directory and have one item per line.
 LEFT_OUT_NAME, IN_PROJECT_NAME = "left-out", "in-project"
 DIGESTS_NAME = "file-digests"
 
 
 def leave_out(directory: Path, names: Collection[str], in_project: Collection[str] | None = None) -> None:
-    """`in_project` are all services of the project's files, or None if those that are missing may start."""
+    """Record the services that must not start. `in_project` lists all services in the files; with None, others may
+    start too.
+    """
     _write(directory / LEFT_OUT_NAME, names or None)
     _write(directory / IN_PROJECT_NAME, in_project)
 
@@ -57,13 +59,13 @@ def holds_of_outdated(directory: Path, services: Collection[Service]) -> list[Tr
 
 
 def unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:
-    """Those that must not start after `down`."""
+    """Return the services that must not start after `down`."""
     names = {*(_read(directory / LEFT_OUT_NAME) or ()), *(one.name for one in removed_services(directory, services))}
     return [service for service in services if service.name in names]
 
 
 def removed_services(directory: Path, services: Iterable[Service]) -> list[Service]:
-    """Those that came from the project's files, and were no longer in them when `up` started the cluster."""
+    """Return the project's services that were no longer in its files when `up` started the cluster."""
     names = _read(directory / IN_PROJECT_NAME)
     return [] if names is None else [one for one in services if is_from_project(one) and one.name not in names]
 

@@ -1,8 +1,7 @@
 """Reads and writes `cluster.json`: the cluster's initial settings and its local nodes.
 
-A module of its own, and a light one: everything outside a node begins by reading this file, and a format that is newer than
-this version must be refused by each of them alike. Every node holds a copy, as it was told, so a file that was lost is no
-cluster lost: the next start of the host writes it again.
+Every command and the host start by reading this file, so this module has few imports. Each node holds a copy of the
+manifest, from which a lost file is rebuilt at the host's next start.
 """
 
 from __future__ import annotations
@@ -20,23 +19,25 @@ from swarmtui.objects.manifest import MANIFEST_FORMAT, Manifest, NodeBirth
 
 
 class UnreadableCluster(Exception):
-    """A directory that is no cluster's, or one of another version's format. One sentence with what to do."""
+    """The directory holds no readable cluster, or one with a newer format. The message says what to do."""
 
 
 def holds_manifest(directory: Path) -> bool:
-    """`cluster.json` is in this `.swarmtui/`, or can be written again. Raises PermissionError."""
+    """Whether this `.swarmtui/` has a `cluster.json`, or nodes to rebuild it from. Raises PermissionError."""
     layout = Layout(directory)
     return layout.manifest.is_file() or any(layout.nodes.glob("*/node.json"))
 
 
 def read_manifest(directory: Path) -> Manifest:
-    """The manifest of the cluster in this `.swarmtui/`; if the file is lost or damaged, as the nodes know it. Raises
-    UnreadableCluster."""
+    """Read the manifest in a `.swarmtui/`, falling back on the nodes' copies. Raises UnreadableCluster."""
     path = Layout(directory).manifest
     try:
         return _decoded(path)
     except FileNotFoundError:
-        why = f"{directory} is not a cluster directory: it has no {path.name}; move it away and create a cluster with swarmtui up"
+        why = (
+            f"{directory} is not a cluster directory: it has no {path.name}; "
+            "move it away and create a cluster with swarmtui up"
+        )
     except OSError as error:
         raise UnreadableCluster(f"{path} cannot be read: {error.strerror or error}") from None
     except MalformedObject as error:
@@ -48,12 +49,14 @@ def read_manifest(directory: Path) -> Manifest:
 
 
 def encode_manifest(manifest: Manifest) -> bytes:
-    """With the format, which the codec leaves out as it does every default: an older version is to refuse the directory."""
+    """Encode the manifest with an explicit format, so that older versions refuse it. The codec would omit that
+    default.
+    """
     return (json.dumps({**plain(manifest), "format": MANIFEST_FORMAT}, indent=2, ensure_ascii=False) + "\n").encode()
 
 
 def _decoded(path: Path) -> Manifest:
-    """Raises OSError, MalformedObject, and UnreadableCluster for a newer format, which may look like anything."""
+    """Read a manifest file. Raises OSError, MalformedObject, or UnreadableCluster for a newer format."""
     text = path.read_bytes()
     with suppress(ValueError, AttributeError):
         found = json.loads(text).get("format", MANIFEST_FORMAT)
@@ -65,21 +68,21 @@ def _decoded(path: Path) -> Manifest:
 
 
 def _known_to_nodes(directory: Path) -> Manifest | None:
-    """What the nodes here were told of the cluster, and each of itself. None if there is none that can be read."""
+    """Rebuild the manifest from the nodes' `node.json` files, or return None if none is readable."""
     births = []
     for path in sorted(Layout(directory).nodes.glob("*/node.json")):
         try:
             birth = decode_json(path.read_bytes(), NodeBirth)
         except (OSError, MalformedObject):
-            continue  # its start will say so
+            continue  # the node reports this when it starts
         own = birth.manifest.node(birth.node_id)
-        if own is not None and own.name == path.parent.name:  # else another one's, or half made
+        if own is not None and own.name == path.parent.name:  # otherwise it is misplaced or half created
             births.append((birth.manifest, own))
     if not births:
         return None
     most, _ = Counter(manifest.id for manifest, _ in births).most_common(1)[0]
     births = [birth for birth in births if birth[0].id == most]
-    known = attrs.evolve(births[0][0], nodes=(), home="")  # where it lay then, and may have left
+    known = attrs.evolve(births[0][0], nodes=(), home="")  # the recorded path may be out of date
     for _, own in births:
         known = known.with_node(own)
     return known

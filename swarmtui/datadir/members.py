@@ -1,9 +1,8 @@
 """Checks, before a manager starts, whether it was removed from the cluster.
 
-Who was put out is written down in one place alone, the snapshots of those that are in: a new epoch holds from the rename
-of the survivor's snapshot on, so there is no second file that could disagree with it after a crash. As long as such a
-snapshot is there, whom it removed is not started as what it was: a majority of old voters that came back together would be
-a second cluster. Whom no snapshot names yet is told by the members themselves.
+After a recovery, a majority of the old voters could form a second cluster if they were started together. Removals are
+read from the other managers' snapshots, because a separate file could disagree with them after a crash. A removal that
+is in no snapshot yet is reported by the running members instead.
 """
 
 from __future__ import annotations
@@ -21,8 +20,7 @@ AS_NEW = "to use it again: swarmtui node demote {name} && swarmtui start {name} 
 
 
 def why_out(layout: Layout, manifest: Manifest, node: NodeEntry) -> str:
-    """Why this manager is not to be started as what it was: another one's snapshot says that it was removed. "" if none
-    does; what cannot be read says nothing."""
+    """Return why this manager must not start, or "" if no readable snapshot of another manager lists it as removed."""
     for other in manifest.managers:
         newest = _newest_snapshot(layout.node(other.name).raft_of(other)) if other.id != node.id else None
         if newest is not None and node.member_id in newest.configuration.removed:
@@ -34,7 +32,7 @@ def why_out(layout: Layout, manifest: Manifest, node: NodeEntry) -> str:
 def _newest_snapshot(raft: Path) -> SnapshotMark | None:
     try:
         if not any(raft.glob("*.snap")):
-            return None  # most clusters are young, and the import below takes its time
+            return None  # the usual case, which avoids the slow imports below
     except OSError:
         return None
     from swarmtui.storage.errors import StorageError

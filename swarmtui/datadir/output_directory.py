@@ -1,5 +1,5 @@
-"""Manages the directory for what a running cluster writes all the time: task output and journals. It is outside the project,
-where no file watcher sees it.
+"""Manages the directory for what a running cluster writes all the time: task output and journals. It is outside the
+project, where no file watcher sees it.
 
     PROJECT/.swarmtui/output-path     the path of the output directory
     STATE/output/RANDOM/.owner        the path of that `.swarmtui/` when the cluster last started
@@ -7,11 +7,11 @@ where no file watcher sees it.
     STATE/output/RANDOM/NODE/         a node's journal
     STATE/output/RANDOM/NODE/TASK/    one task's output
 
-A moved project takes `output-path` along. So does a copy, but the owner then still names the same directory, so the copy gets
-none of it. A cluster without an output directory keeps its output in `.swarmtui/`.
+A moved project takes `output-path` along. So does a copy, but the owner then still names the same directory, so the
+copy gets none of it. A cluster without an output directory keeps its output in `.swarmtui/`.
 
-A deleted project looks the same as one that was moved and has not started since. Such output is therefore kept, within limits.
-Output is disposable, so no function here raises OSError. All of them block.
+A deleted project looks the same as one that was moved and has not started since. Such output is therefore kept, within
+limits. Output is disposable, so no function here raises OSError. All of them block.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ ORPHAN_AGE_MAX_S = 30 * 24 * 3600.0
 
 
 def find_output(directory: Path) -> Path | None:
-    """Returns the output directory of this `.swarmtui/`, or None if it has none of its own."""
+    """Return the output directory of this `.swarmtui/`, or None if it has none of its own."""
     output = _read_path(Layout(directory).output_path)
     if output is None or (owner := _read_path(output / OWNER_NAME)) is None:
         return None
@@ -50,7 +50,7 @@ def find_output(directory: Path) -> Path | None:
 
 
 def claim_output(directory: Path) -> None:
-    """Gives a starting cluster its output directory, if the state directory is writable."""
+    """Give a starting cluster its output directory, if the state directory is writable."""
     with suppress(OSError):
         output = find_output(directory)
         if output is None:
@@ -65,7 +65,9 @@ def claim_output(directory: Path) -> None:
 
 
 def journal_directory(directory: Path, node_name: str = "") -> Path:
-    """Returns the directory for the journal of this node, or of the host. Moves a journal there that is still in the project."""
+    """Return the directory for this node's journal, or the host's. A journal that is still in the project is moved
+    there.
+    """
     inside = Layout(directory).node(node_name).directory if node_name else directory
     if (output := find_output(directory)) is None:
         return inside
@@ -81,13 +83,13 @@ def journal_directory(directory: Path, node_name: str = "") -> Path:
 
 
 def remove_output(directory: Path, node_name: str = "") -> None:
-    """Deletes the output of this cluster, or of one of its nodes."""
+    """Delete the output of this cluster, or of one of its nodes."""
     if (output := find_output(directory)) is not None:
         shutil.rmtree(output / node_name, ignore_errors=True)
 
 
 def prune_orphans(now: float) -> None:
-    """Deletes the output of clusters that are gone, except for the most recent that fits the limits."""
+    """Delete the output of clusters that are gone, keeping the most recent within the limits."""
     orphans: list[tuple[float, int, Path]] = []
     with suppress(OSError):
         for output in _root().iterdir():
@@ -107,7 +109,7 @@ def _root() -> Path:
 
 
 def _is_claimed(output: Path) -> bool:
-    """Whether its owner is still in place and still names it."""
+    """Whether the output directory's owner still exists and still refers to it."""
     owner = _read_path(output / OWNER_NAME)
     named = None if owner is None else _read_path(Layout(owner).output_path)
     return named is not None and is_same(named, output)

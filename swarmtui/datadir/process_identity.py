@@ -1,8 +1,7 @@
 """Identifies a process by pid, start time and boot, because the system reuses pids.
 
-A process is named by pid, boot and start, and nothing is believed of, or sent to, a process that does not agree in all
-three. The start is counted by what no clock moves: in ticks since the boot on Linux, and since the start of process 1
-on macOS.
+A process is trusted or signalled only if all three match. The start time does not depend on the wall clock: it counts
+ticks since the boot on Linux, and since the start of process 1 on macOS.
 """
 
 from __future__ import annotations
@@ -19,19 +18,22 @@ from swarmtui.platforms import processes
 from swarmtui.platforms.processes import start_ticks
 from swarmtui.platforms.psutil_errors import UNREADABLE
 
-START_TIME_TOLERANCE_S = 2.0  # where there are no ticks
+START_TIME_TOLERANCE_S = 2.0  # used if `start_ticks` is unknown
 
 
 @cache
 def boot_id() -> str:
-    """A text that is new after every boot of this machine, where the system has one."""
-    return processes.boot_id() or "this boot"  # the time of the boot would move with the clock; pid and start must do
+    """Return an ID that changes with every boot, or a constant if the system has none."""
+    return processes.boot_id() or "this boot"  # not the boot time, which moves with the clock
 
 
 @attrs.frozen
 class ProcessName:
-    """One process for all time. `start_ticks` since the boot, 0 where the system does not count them; `start_time` in seconds
-    since the epoch, as the clock was at that look: for people, and for where there are no ticks."""
+    """The unique identity of a process.
+
+    `start_ticks` counts from the boot, and is 0 if unknown. `start_time` is the wall-clock start, for display and as a
+    fallback.
+    """
 
     pid: int
     start_time: float
@@ -40,7 +42,7 @@ class ProcessName:
 
     @classmethod
     def of(cls, pid: int) -> ProcessName | None:
-        """The name of a process that lives now; None if none has this pid."""
+        """Return the identity of the process with this pid, or None if there is none."""
         try:
             return cls(pid, psutil.Process(pid).create_time(), boot_id(), start_ticks(pid))
         except UNREADABLE:
@@ -48,22 +50,24 @@ class ProcessName:
 
     @classmethod
     def read(cls, written: Mapping[str, Any], directory: Path) -> ProcessName:
-        """As it was written to a file of this `.swarmtui/`. Raises KeyError, TypeError, ValueError."""
+        """Parse an identity from a file in this `.swarmtui/`. Raises KeyError, TypeError or ValueError."""
         pid, boot = int(written["pid"]), str(written["boot_id"])
         name = cls(pid, float(written["start_time"]), boot, int(written.get("start_ticks", 0)))
         if name.start_ticks or boot != boot_id():
             return name
-        # Written by a version that went by the clock alone, which may have been set since.
+        # An older version recorded only the wall-clock time, and the clock may have been set since.
         now = cls.of(pid)
         return now if now is not None and now.start_ticks and _names(pid, directory) else name
 
     @property
     def began(self) -> float:
-        """Orders the processes of one boot: who has less was there first."""
+        """A key that orders the processes of one boot by their start."""
         return self.start_ticks or self.start_time
 
     def find(self) -> psutil.Process | None:
-        """The living process of this name (a zombie is not alive). What it returns checks itself before every signal."""
+        """Return this process unless it has exited or is a zombie. psutil checks its identity again before each
+        signal.
+        """
         if self.boot_id != boot_id() or self.pid <= 1:
             return None
         try:
@@ -81,7 +85,7 @@ class ProcessName:
 
 
 def _names(pid: int, directory: Path) -> bool:
-    """This process was started for this directory, or for one in it."""
+    """Whether the process's command line names this directory or a path inside it."""
     try:
         return any(word == str(directory) or word.startswith(f"{directory}/") for word in psutil.Process(pid).cmdline())
     except UNREADABLE:

@@ -9,6 +9,8 @@ from swarmtui.datadir.layout import DIRECTORY_NAME
 
 
 def scratch_directory(project: Path, purpose: str) -> TemporaryDirectory[str]:
-    """Prefers the project's `.swarmtui/`: Docker in a snap or a virtual machine has a /tmp of its own."""
+    """Create a temporary directory, in the project's `.swarmtui/` if possible: Docker in a snap or a VM has its own
+    /tmp.
+    """
     state = project.absolute() / DIRECTORY_NAME
     return TemporaryDirectory(prefix=f"swarmtui-{purpose}-", dir=state if state.is_dir() else None)

@@ -7,13 +7,15 @@ from pathlib import Path
 
 import platformdirs
 
-NOWHERE = Path(os.devnull) / "no-home-directory"  # nothing is found there, and nothing can be made
+NOWHERE = Path(os.devnull) / "no-home-directory"  # a path that cannot exist or be created
 
 
 def state_directory() -> Path:
-    """Holds notes of clusters, task output and the packaged default cluster. NOWHERE for a user without a home."""
+    """Return the directory for cluster notes, task output and the default cluster, or NOWHERE if the user has no
+    home.
+    """
     try:
         found = platformdirs.user_state_path("swarmtui")
-    except RuntimeError:  # older ones give a path that begins with ~
+    except RuntimeError:  # older platformdirs versions return a path that starts with ~ instead
         return NOWHERE
     return found if found.is_absolute() else NOWHERE

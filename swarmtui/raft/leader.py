@@ -202,7 +202,7 @@ class Leader:
         self.advance_commit()
 
     def advance_commit(self) -> None:
-        """Advance commitIndex to the highest index that is durable on a quorum, if its entry is from this term (Figure 8)."""
+        """Advance commitIndex to the highest index durable on a quorum, if its entry is from this term (Figure 8)."""
         core, log = self.core, self.core.log
         held = {peer: progress.match for peer, progress in self.progress.items()}
         held[core.node_id] = log.durable

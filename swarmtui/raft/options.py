@@ -46,7 +46,8 @@ class RaftOptions:
     def __attrs_post_init__(self) -> None:
         if not 0 < self.heartbeat_s * 2 <= self.election_timeout_s:
             raise InvalidOptions(
-                f"election_timeout {self.election_timeout_s:g} s must be at least twice heartbeat {self.heartbeat_s:g} s"
+                f"election_timeout {self.election_timeout_s:g} s must be at least "
+                f"twice heartbeat {self.heartbeat_s:g} s"
             )
         if self.inflight_messages_max < 1 or self.append_bytes_max < 1:
             raise InvalidOptions("the append window must hold at least one message of one byte")

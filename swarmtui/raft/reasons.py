@@ -64,7 +64,8 @@ REASONS: Mapping[str, str] = {
     "in-flight": "the change at index {index} is not committed",
     "in-flight/joint": "the joint configuration at index {index} is still in effect",
     "quorum": (
-        "{when} this change a majority is {needed} of {voters} voters ({names}), and {answer} of them answer: {answering}"
+        "{when} this change a majority is {needed} of {voters} voters ({names}), "
+        "and {answer} of them answer: {answering}"
     ),
     "leader-leaves": "{leader} is the leader and must first transfer leadership to {heir}; retry there",
     "leader-leaves/nobody": "{leader} is the leader, and no remaining voter is reachable to take over",

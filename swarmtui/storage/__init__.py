@@ -1,18 +1,19 @@
 """A node's durable state: the Raft log, snapshots and the directory's identity.
 
-The `log` is a sequence of segment files (`segments`), which are zero-filled on creation and never reused. A segment contains
-`frames`. Each frame holds the `records` of one `write_many` call (hard state, truncation and entries) under one checksum.
-Zeros are written again ahead of the frames, because syncing a block that is only allocated is slower.
+The `log` is a sequence of segment files (`segments`), which are zero-filled on creation and never reused. A segment
+contains `frames`. Each frame holds the `records` of one `write_many` call (hard state, truncation and entries) under
+one checksum.
 
 Guarantees:
 
-- When `write` returns, the data survives power loss. `DiskFailure` is fatal, because the kernel may drop dirty pages after a
-  failed fsync. Only `DiskRefuses` (no file descriptor, space or permission) may be retried.
-- Only the last frame can be unsynced. Recovery truncates it if it is *torn*, meaning that one of its 512-byte sectors is still
-  zero, which `frames` ensures is never true of a complete frame. Any other checksum mismatch raises `DamagedLog`, because a
-  manager with a damaged log must not vote.
+- When `write` returns, the data survives power loss. `DiskFailure` is fatal, because the kernel may drop dirty pages
+  after a failed fsync. Only `DiskRefuses` (no file descriptor, space or permission) may be retried.
+- Only the last frame can be unsynced. Recovery truncates it if it is *torn*, meaning that one of its 512-byte sectors
+  is still zero, which `frames` ensures is never true of a complete frame. Any other checksum mismatch raises
+  `DamagedLog`, because a manager with a damaged log must not vote.
 - Checksums are chained and seeded with the node ID and segment number, so misplaced frames are detected.
-- Recovery does not trust the page cache. It syncs a frame left there by a killed process, and ignores one whose sync failed.
+- Recovery does not trust the page cache. It syncs a frame left there by a killed process, and ignores one whose sync
+  failed.
 - Newer formats are refused with an error that names both versions.
 
 Other modules:
@@ -24,6 +25,7 @@ Other modules:
     secrets_key        the key that encrypts secrets
     deletion, errors   removal of obsolete files, and the exceptions
 
-This code is synchronous and runs on one thread at a time (`worker`), except that another thread may read and write snapshots.
-Everything that votes and acknowledgements depend on goes through `files`, so that `swarmtui.sim.simulated_files` can inject faults.
+This code is synchronous and runs on one thread at a time (`worker`), except that another thread may read and write
+snapshots. All I/O that votes and acknowledgements depend on goes through `files`, so that `sim.simulated_files` can
+inject faults.
 """

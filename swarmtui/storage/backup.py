@@ -1,13 +1,12 @@
 """Reads and writes backup files: a cluster's identity and its state at one index, under one checksum.
 
-    magic "SWARMBAK" | format u16 | zeros u16 | length of the head u32
-    head (`Head`, as `objects.codec` writes it)
-    pieces of the state, `length u32 | bytes`, and a length of 0 behind the last
-    SHA-256 of everything before
+    magic "SWARMBAK" | format u16 | zeros u16 | header length u32
+    header (`Head`, encoded by `objects.codec`)
+    chunks of the state, each `length u32 | bytes`, ended by a length of 0
+    SHA-256 of all the above
 
-The state is what a snapshot holds (`store.snapshot`), opaque here. A file is written under another name, made durable and
-then given its own; it is readable by its owner alone, for it holds keys and environments. Reading checks the whole before
-anything is made of it, so a cut or a flipped bit anywhere is refused with one line.
+The state is an opaque snapshot (`store.snapshot`). The file is written under a temporary name, synced and renamed. Only
+its owner can read it, because it contains keys and environments. It is verified in full before it is used.
 """
 
 from __future__ import annotations
@@ -40,14 +39,14 @@ _DIGEST_BYTES = hashlib.sha256().digest_size
 
 
 class BackupRefused(StorageError):
-    """The file cannot be written, or is no backup that can be used. One sentence."""
+    """A backup file cannot be written or used."""
 
     def __init__(self, path: Path, reason: str) -> None:
         super().__init__(f"{path} {reason}")
 
 
 class AlreadyThere(BackupRefused):
-    """Nothing is overwritten unasked."""
+    """The file exists and may not be replaced."""
 
     def __init__(self, path: Path) -> None:
         super().__init__(path, "already exists; choose another name, or replace it with --force")
@@ -55,34 +54,36 @@ class AlreadyThere(BackupRefused):
 
 @attrs.frozen(kw_only=True)
 class Head:
-    """Whose state this is. `manifest` names the nodes and settings that the cluster had, for users without a cluster file."""
+    """A backup's header. `manifest` has the cluster's nodes and settings, so that restoring needs no cluster file."""
 
-    cluster: str  # id
+    cluster: str  # the cluster's ID
     index: int
     term: int
     taken_at: float  # seconds since the epoch
-    saved_by: str  # the manager that it came from
+    saved_by: str  # the manager that provided the state
     manifest: Manifest
-    stale: bool = False  # no quorum was asked: what was acknowledged later may be missing
-    secrets_key: bytes = attrs.field(default=b"", repr=False)  # only if that was asked for
+    stale: bool = False  # not confirmed by a quorum, so acknowledged writes may be missing
+    secrets_key: bytes = attrs.field(default=b"", repr=False)  # included only on request
 
 
 @attrs.frozen
 class Saved:
-    """What was written."""
+    """The header and size of a finished backup."""
 
     head: Head
     size_bytes: int
 
 
 class BackupWriter:
-    """Writes one backup: `put` its pieces, `finish`, and `close` in any case, which leaves nothing behind that is not
-    whole. Every method raises BackupRefused."""
+    """Writes one backup: `put` each chunk, then `finish`. Always call `close`, which deletes an unfinished file.
+
+    Errors are raised as BackupRefused.
+    """
 
     def __init__(self, path: Path, head: Head, *, replace: bool = False) -> None:
         with _refusing(path):
             exists, is_file = path.exists(), path.is_file()
-        if exists and not is_file:  # a device, say, which the new file would take the place of
+        if exists and not is_file:  # the rename would replace a device, for example
             raise BackupRefused(path, "is not a regular file; choose another name")
         if exists and not replace:
             raise AlreadyThere(path)
@@ -103,13 +104,13 @@ class BackupWriter:
         self._size += len(data)
 
     def put(self, piece: bytes) -> None:
-        """The next piece of the state."""
-        if piece:  # an empty one would be taken for the end
+        """Append a chunk of the state."""
+        if piece:  # an empty chunk would mark the end
             with _refusing(self._path):
                 self._add(_LENGTH.pack(len(piece)) + piece)
 
     def finish(self) -> Saved:
-        """It is whole: durable under its name on return."""
+        """Write the checksum, sync the file and rename it into place."""
         with _refusing(self._path):
             self._add(_LENGTH.pack(0))
             self._file.write(self._sha.digest())
@@ -135,9 +136,9 @@ def _refusing(path: Path) -> Iterator[None]:
 
 
 def check_backup(path: Path) -> Head:
-    """Reads the whole file once and says whose it is. Raises BackupRefused."""
+    """Verify a backup's checksum and return its header. Raises BackupRefused."""
     with _opened(path) as (file, size):
-        head = _head(path, file)  # first, so that a newer format is told from damage
+        head = _head(path, file)  # first, so that a newer format is not reported as damage
         file.seek(0)
         sha, left = hashlib.sha256(), size - _DIGEST_BYTES
         while left > 0 and (data := file.read(min(READ_BYTES, left))):
@@ -149,7 +150,7 @@ def check_backup(path: Path) -> Head:
 
 
 def read_state(path: Path) -> Iterator[bytes]:
-    """The state in a file that `check_backup` has found whole. Raises BackupRefused."""
+    """Yield the chunks of a backup that `check_backup` has verified. Raises BackupRefused."""
     with _opened(path) as (file, size):
         _head(path, file)
         while True:

@@ -1,10 +1,8 @@
-"""Deletes obsolete files immediately and frees their space gradually.
+"""Unlinks obsolete files immediately and frees their space gradually.
 
-To delete 300 MB at once takes ext4 150 to 250 ms, whether they are one snapshot or forty segments of the log, and every
-sync meanwhile waits: every write of the cluster, if it is the leader's disk. A name costs next to nothing. So the thread
-that has the files in hand takes their names, and another, which rests in between, gives the bytes back.
-
-Never decides what is not needed.
+Freeing 300 MB at once takes ext4 150 to 250 ms, during which every sync waits, and on the leader so does every write of
+the cluster. Unlinking a file that is still open is cheap. So the files are kept open, and another thread truncates them
+in small steps.
 """
 
 from __future__ import annotations
@@ -16,28 +14,30 @@ from pathlib import Path
 
 from swarmtui.storage.files import File, FileOps
 
-FREED_BYTES_MAX = 4 * 1024 * 1024  # at once
-NAMELESS_MAX = 64  # files that are kept open to be freed: 512 MiB of log; beyond them the oldest go as a whole
+FREED_BYTES_MAX = 4 * 1024 * 1024  # per step
+NAMELESS_MAX = 64  # unlinked files kept open (512 MiB of log); beyond this the oldest are freed at once
 
 
 class Discarded:
-    """`take` and `free` may be called by two threads at once."""
+    """Unlinked files whose space is not yet freed. `take` and `free` may run concurrently in two threads."""
 
     def __init__(self, files: FileOps) -> None:
         self.files = files
         self._nameless: deque[tuple[File, int]] = deque()  # with their sizes
 
     def __len__(self) -> int:
-        """Files whose bytes are still taken."""
         return len(self._nameless)
 
     def take(self, directory: Path, names: Sequence[str]) -> None:
-        """Takes these names away, in this order; durable on return, and only then may the bytes go: a file that came back
-        after a loss of power, cut short, would be called damaged. Raises OSError."""
+        """Unlink the files in order, sync the directory, and queue their space for `free`. Raises OSError.
+
+        The sync must come before any truncation: a truncated file that reappeared after a power loss would look
+        damaged.
+        """
         nameless: list[tuple[File, int]] = []
         try:
             for path in [directory / name for name in names]:
-                with suppress(OSError):  # then it goes as a whole, with its name
+                with suppress(OSError):  # a file that cannot be opened is freed at once
                     nameless.append((self.files.open(path), self.files.size(path)))
                 self.files.unlink(path)
             self.files.sync_directory(directory)
@@ -50,7 +50,7 @@ class Discarded:
             self._close_one()
 
     def free(self) -> Iterator[None]:
-        """Gives the bytes back to the disk, some at each step. What goes wrong here harms nothing."""
+        """Free the queued files' space, yielding after each step. Errors are harmless and ignored."""
         while True:
             try:
                 file, size = self._nameless.popleft()
@@ -61,16 +61,16 @@ class Discarded:
                     file.truncate(left)
                     yield
             except OSError:
-                pass  # closed, it goes as a whole
+                pass  # closing it frees the rest
             finally:
                 file.close()
             yield
 
     def close(self) -> None:
-        """What is not freed yet goes as a whole."""
+        """Free all remaining space at once."""
         while self._nameless:
             self._close_one()
 
     def _close_one(self) -> None:
-        with suppress(IndexError, OSError):  # the other thread was faster; or the disk has lost what nobody needs
+        with suppress(IndexError, OSError):  # the other thread took the file first, or closing it failed harmlessly
             self._nameless.popleft()[0].close()

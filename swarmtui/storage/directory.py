@@ -19,16 +19,16 @@ from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, ForeignDir
 BIRTH_FILE = "node.json"
 LOCK_FILE = "node.lock"
 PUT_BACK = (
-    "restore the original file, or replace the node: swarmtui node rm --force {name} && swarmtui swarm join --role {role} "
-    "--name {name}"
+    "restore the original file, or replace the node: swarmtui node rm --force {name} && "
+    "swarmtui swarm join --role {role} --name {name}"
 )
 
 
 @attrs.define(eq=False)
 class NodeDirectory:
-    """A directory that is ours until it is closed, or the process ends, however it ends.
+    """A node's directory, locked until it is closed or the process ends.
 
-    The lock belongs to the open file and is inherited by a fork that does not exec: open it after such children are made.
+    A forked child inherits the lock unless it execs, so open the directory after forking.
     """
 
     path: Path
@@ -38,22 +38,22 @@ class NodeDirectory:
     @property
     def node(self) -> NodeEntry:
         found = self.birth.manifest.node(self.birth.node_id)
-        assert found is not None  # checked when it was opened
+        assert found is not None  # checked by `_read_birth`
         return found
 
     @property
     def raft(self) -> Path:
-        """The log and the snapshots of a manager, of the membership that it has now."""
+        """The directory of the log and snapshots for this node's current Raft membership."""
         return self.path / raft_directory(self.node.promotions)
 
     def forgotten(self) -> list[Path]:
-        """Logs and snapshots of memberships that are over for ever: of all but the one that this node has now."""
+        """Return the Raft directories of this node's former memberships."""
         kept = self.raft if self.node.role is NodeRole.MANAGER else None
         found = (path for path in self.path.glob("raft*") if path.is_dir() and path != kept)
         return sorted(path for path in found if path.name.partition("-")[0] == "raft")
 
     def read_again(self) -> None:
-        """The host has changed who this node is. Raises ForeignDirectory or NewerFormat."""
+        """Reload `node.json` after the host has changed it. Raises ForeignDirectory or NewerFormat."""
         self.birth = _read_birth(self.path / BIRTH_FILE)
 
     @property
@@ -75,7 +75,10 @@ class NodeDirectory:
 
 
 def open_node_directory(path: Path) -> NodeDirectory:
-    """Takes the lock and reads who this is. Raises DirectoryMissing, DirectoryInUse, ForeignDirectory or NewerFormat."""
+    """Lock a node's directory and read its identity.
+
+    Raises DirectoryMissing, DirectoryInUse, ForeignDirectory or NewerFormat.
+    """
     if not (path / BIRTH_FILE).is_file():
         raise DirectoryMissing(path)
     lock = _lock(path)
@@ -111,18 +114,18 @@ def _read_birth(path: Path) -> NodeBirth:
 
 
 def _put_back(node_directory: Path) -> str:
-    """Who cannot read its own name can still tell by its logs whether it was a manager."""
+    """Return the advice for an unusable `node.json`. The role is inferred from the presence of a Raft directory."""
     role = NodeRole.MANAGER if any(node_directory.glob(f"{raft_directory(0)}*")) else NodeRole.WORKER
     return PUT_BACK.format(name=node_directory.name, role=role)
 
 
 def _check_format(path: Path, text: bytes) -> None:
-    """Before anything else is read: a newer format may look like anything."""
+    """Raise NewerFormat for a newer file. This comes before decoding, which may fail on it for other reasons."""
     try:
         plain = json.loads(text)
         formats = [plain.get("format", 0), plain.get("manifest", {}).get("format", 0)]
         newest = max(number for number in formats if isinstance(number, int))
     except (ValueError, AttributeError):
-        return  # told by the decoder, with the place
+        return  # the decoder reports this, with the position
     if newest > MANIFEST_FORMAT:
         raise NewerFormat(path, "manifest", newest, MANIFEST_FORMAT)

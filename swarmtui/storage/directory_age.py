@@ -1,16 +1,15 @@
-"""Detects a manager directory that was restored from an older copy, using a marker file stored next to it.
+"""Detects a manager directory that was restored from an older copy, using marker files stored outside it.
 
-    nodes/n2/raft/seen.json      in the directory: goes back with it when a copy of it is restored
-    nodes/.n2.seen.json          beside it: does not
-    nodes/.n2.noted.json         beside it too: how far it came since that start
+Such a manager has forgotten votes and entries that others rely on, so it must not vote.
 
-The first two count the starts, durably; the third says which term and commit index the directory has reached, is written now
-and then without a sync, and may be lost in a power cut: so it is a file of its own, lest the count be lost with it. A voter
-whose disk was put back has forgotten votes and entries that others rely on; it must not vote. Terms and commit indexes never
-fall, and of two starts the later has the higher number, so whatever is below what lies beside it was put back. What was
-copied and put back between two notes is not noticed here, but by the leader that had its acknowledgement
-(`raft.replication`). A directory that was moved to where nothing lies beside it is believed, and so is everything if the
-outer files went back as well: then the whole machine was put back.
+    nodes/n2/raft/seen.json   the start count; inside the directory, so a restore rolls it back
+    nodes/.n2.seen.json       the same count, outside
+    nodes/.n2.noted.json      the latest term and commit index, outside; written periodically without a sync, and
+                              a separate file so that a power loss cannot take the start count with it
+
+These numbers never decrease, so a directory that is behind the outer files was restored. A copy taken since the last
+note is detected by the leader instead (`raft.replication`). A directory without outer files is trusted, and restoring
+the whole machine goes unnoticed.
 """
 
 from __future__ import annotations
@@ -40,7 +39,7 @@ class OlderDirectory(StorageError):
 
 @attrs.frozen(kw_only=True)
 class Seen:
-    """How far a manager had come. `member` is who it is in the consensus."""
+    """A manager's recorded progress. `member` is its Raft member ID."""
 
     member: str
     starts: int = 0
@@ -49,18 +48,20 @@ class Seen:
 
 
 def beside(node_directory: Path) -> Path:
-    """The file that does not go back with the directory."""
+    """Return the path of the outer start count."""
     return node_directory.with_name(f".{node_directory.name}.{SEEN_FILE}")
 
 
 def noted_beside(node_directory: Path) -> Path:
-    """What was noted since the last start."""
+    """Return the path of the progress noted since the last start."""
     return node_directory.with_name(f".{node_directory.name}.{NOTED_FILE}")
 
 
 def check_age(node_directory: Path, raft: Path, now: Seen, last: int, files: FileOps = REAL) -> int:
-    """How often this manager was started, its log being recovered up to `last`; `now` holds the term and commit index that were
-    recovered. Raises OlderDirectory if the directory is older than when it last ran, OSError."""
+    """Return the manager's start count, or raise OlderDirectory if its directory was restored. May raise OSError.
+
+    `now` has the recovered term and commit index, and `last` is the last index of the recovered log.
+    """
     inner, outer = _read(raft / SEEN_FILE, now.member, files), _read(beside(node_directory), now.member, files)
     noted = _read(noted_beside(node_directory), now.member, files)
     outer = attrs.evolve(outer, term=max(outer.term, noted.term), commit=max(outer.commit, noted.commit))
@@ -69,13 +70,15 @@ def check_age(node_directory: Path, raft: Path, now: Seen, last: int, files: Fil
 
 
 def accept_as_current(node_directory: Path) -> None:
-    """From now on what lies here is as new as it can be: its owner has decided to begin anew from it. Raises OSError."""
+    """Delete the outer markers, so that the directory is trusted as it is. Raises OSError."""
     for path in (beside(node_directory), noted_beside(node_directory)):
         path.unlink(missing_ok=True)
 
 
 def begin_start(node_directory: Path, raft: Path, now: Seen, last: int, files: FileOps = REAL) -> Seen:
-    """Called once at every start: counts it, durably, the outer count last. Otherwise as `check_age`."""
+    """Run `check_age`, then durably count this start. The outer count is written last, so a crash never leaves it
+    ahead.
+    """
     seen = attrs.evolve(now, starts=check_age(node_directory, raft, now, last, files) + 1)
     replace_file(raft / SEEN_FILE, encode_json(seen).encode(), files)
     replace_file(beside(node_directory), encode_json(seen).encode(), files)
@@ -95,13 +98,13 @@ def _refuse_older(node_directory: Path, inner: Seen, outer: Seen, now: Seen, las
 
 
 def note_seen(node_directory: Path, seen: Seen, files: FileOps = REAL) -> None:
-    """How far it has come meanwhile. Not synced: this is asked for after a copy was put back, not after a power cut."""
+    """Record the current progress. It is not synced, because losing it only weakens the check."""
     path = noted_beside(node_directory)
     replace_file(path, encode_json(seen).encode(), files, durable=False)
 
 
 def _read(path: Path, member: str, files: FileOps) -> Seen:
-    """Nothing seen where there is no such file, one of another member, or one that cannot be read."""
+    """Read a marker. One that is missing, malformed or another member's counts as no progress."""
     nothing = Seen(member=member)
     try:
         size = files.size(path)

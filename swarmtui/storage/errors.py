@@ -5,8 +5,8 @@ from __future__ import annotations
 import errno
 from pathlib import Path
 
-UNUSABLE_STATUS = 3  # the process of a node that cannot use its directory ends with this; its last line says why
-DISK_FAILED_STATUS = 5  # one whose disk failed while it ran: a new process may look what is there, and go on
+UNUSABLE_STATUS = 3  # exit status of a node that cannot use its directory; its last log line gives the reason
+DISK_FAILED_STATUS = 5  # exit status after a disk failure at run time; a restart may recover
 
 _ADVICE = {
     errno.EMFILE: "this node has too many files and connections open",
@@ -16,7 +16,7 @@ _ADVICE = {
     errno.EDQUOT: "free some space",
     errno.EACCES: "restore write permission, for example with chmod -R u+w",
     errno.EPERM: "restore write permission, for example with chmod -R u+w",
-}  # errors that say nothing against the disk: what could not be done now may be done later
+}  # errors that do not indicate a failing disk, so the operation may be retried
 
 REJOIN = (
     "a manager cannot vote with a damaged log: keep the other managers running, and replace this "
@@ -25,11 +25,11 @@ REJOIN = (
 
 
 class StorageError(Exception):
-    """Anything that keeps this package from doing its work."""
+    """The base of all storage errors."""
 
 
 class DiskFailure(StorageError):
-    """A write or a sync failed. Final for this process: nothing may be written or promised any more."""
+    """A write or sync failed. This process must not write or acknowledge anything more."""
 
     def __init__(self, what: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)
@@ -40,8 +40,9 @@ class DiskFailure(StorageError):
 
 
 class DiskRefuses(StorageError):
-    """The system does not do it now, and the disk is not to blame. Nothing was promised and nothing is lost: the very same
-    may be asked again, before anything else is."""
+    """An operation failed for lack of a resource or permission. No data is lost; retry the same operation before any
+    other.
+    """
 
     def __init__(self, what: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)
@@ -50,12 +51,12 @@ class DiskRefuses(StorageError):
 
 
 def blame(what: str, path: Path, error: OSError) -> DiskFailure | DiskRefuses:
-    """The disk, or another program that took what it needs."""
+    """Wrap an OSError in DiskRefuses if it may be retried, or else in DiskFailure."""
     return (DiskRefuses if error.errno in _ADVICE else DiskFailure)(what, path, error)
 
 
 class Damaged(StorageError):
-    """Bytes on the disk are not those that were written."""
+    """The bytes on disk differ from those that were written."""
 
     def __init__(self, file: Path, offset: int, reason: str) -> None:
         super().__init__(f"{file} is damaged at byte {offset}: {reason}; {REJOIN.format(name=file.parent.parent.name)}")
@@ -65,15 +66,15 @@ class Damaged(StorageError):
 
 
 class DamagedLog(Damaged):
-    """A segment of the log."""
+    """A log segment is damaged."""
 
 
 class DamagedSnapshot(Damaged):
-    """A snapshot file."""
+    """A snapshot file is damaged."""
 
 
 class NewerFormat(StorageError):
-    """Written by a newer version: nothing is guessed, nothing is changed."""
+    """A file was written by a newer version. It is left untouched."""
 
     def __init__(self, file: Path, what: str, found: int, known: int) -> None:
         super().__init__(f"{file} has {what} format {found}, this version reads {known}: use a newer swarmtui")
@@ -82,11 +83,11 @@ class NewerFormat(StorageError):
 
 
 class OutOfSequence(StorageError):
-    """A write that does not continue the log: a bug of the caller."""
+    """A write does not continue the log, which is a bug in the caller."""
 
 
 class DirectoryMissing(StorageError):
-    """There is no node here. A manager's directory is never made again: a voter that forgot its vote makes two leaders."""
+    """A node's directory is missing. A manager's is never recreated: forgetting a vote could elect two leaders."""
 
     def __init__(self, path: Path) -> None:
         name = path.parent.name if path.name.startswith("raft") else path.name
@@ -104,7 +105,7 @@ class DirectoryInUse(StorageError):
 
 
 class ForeignDirectory(StorageError):
-    """What lies here was not made for this node."""
+    """The directory's contents do not belong to this node."""
 
     def __init__(self, path: Path, reason: str) -> None:
         super().__init__(f"{path} is not a usable node directory: {reason}")

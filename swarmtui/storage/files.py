@@ -1,8 +1,7 @@
-"""The file operations that storage uses, as an interface that tests and the simulator can replace. `REAL` is the real disk;
-`replace_file` replaces a small file atomically.
+"""The file operations that storage uses, as an interface that tests and the simulator can replace.
 
-Nothing is durable until `sync` or `write_durably_at` (bytes of a file) or `sync_directory` (names in it) returns. Errors
-are OSErrors.
+`REAL` is the real disk. A file's contents are durable only after `sync` or `write_durably_at`, and its name only after
+`sync_directory`. All errors are OSErrors.
 """
 
 from __future__ import annotations
@@ -17,25 +16,28 @@ from swarmtui.platforms import files as system
 
 
 class File(Protocol):
-    """An open file. Offsets and lengths in bytes."""
+    """An open file."""
 
     def write_at(self, data: bytes, offset: int) -> None: ...
 
     def write_durably_at(self, data: bytes, offset: int) -> None:
-        """These bytes are durable when it returns; of what was written before, that is not said."""
+        """Write and sync these bytes. Earlier writes may remain unsynced."""
         ...
 
     def read_at(self, offset: int, length: int) -> bytes:
-        """Up to `length` bytes; fewer at the end of the file."""
+        """Read `length` bytes, or fewer at the end of the file."""
         ...
 
     def look_at_disk(self) -> None:
-        """What is read from here on is what the disk holds. Else it is what programs wrote: of what a failed sync was about the
-        kernel keeps its copy, calls it clean, and loses it with the power (Rebello et al., USENIX ATC 2020)."""
+        """Drop the file's cached pages, so that later reads return what is really on disk.
+
+        After a failed sync the kernel marks the unwritten pages clean and keeps serving them (Rebello et al., USENIX
+        ATC 2020).
+        """
         ...
 
     def truncate(self, size: int) -> None:
-        """It ends after `size` bytes: for what nobody can find any more, as this is never made durable."""
+        """Cut the file to `size` bytes. This is never synced, so use it only on unlinked files."""
         ...
 
     def sync(self) -> None: ...
@@ -45,7 +47,7 @@ class File(Protocol):
 
 class FileOps(Protocol):
     def make_directory(self, path: Path) -> None:
-        """Makes it and what is missing above; nothing if it exists."""
+        """Create a directory and its parents, unless it exists."""
         ...
 
     def names(self, directory: Path) -> list[str]: ...
@@ -53,7 +55,7 @@ class FileOps(Protocol):
     def size(self, path: Path) -> int: ...
 
     def create(self, path: Path, size: int) -> File:
-        """A new file of `size` zero bytes, in place of any that has this name."""
+        """Create a file of `size` zero bytes, replacing any file at this path."""
         ...
 
     def open(self, path: Path) -> File: ...
@@ -65,26 +67,26 @@ class FileOps(Protocol):
     def sync_directory(self, directory: Path) -> None: ...
 
     def free_bytes(self, directory: Path) -> int:
-        """What this user may still write there."""
+        """Return the space that is available to this user."""
         ...
 
     def may_change(self, directory: Path) -> bool:
-        """Whether this user may make and delete files there."""
+        """Whether this user may create and delete files in the directory."""
         ...
 
 
-SPARE_DESCRIPTORS = 2  # a file, and the directory that its name is in
+SPARE_DESCRIPTORS = 2  # one for a file and one for its directory
 _spare: list[int] = []
 
 
 def _open(path: Path, flags: int) -> int:
-    """A descriptor. Some are kept in reserve for this: a leak of connections must not stop the log."""
+    """Open a file, using a reserved descriptor if none is left, so that leaked connections cannot stop the log."""
     try:
         return _open_one(path, flags)
     except OSError as error:
         if error.errno != errno.EMFILE or not _spare:
             raise
-    with contextlib.suppress(IndexError):  # another thread needed it as well
+    with contextlib.suppress(IndexError):  # another thread took the last spare
         os.close(_spare.pop())
     return _open_one(path, flags)
 
@@ -118,7 +120,7 @@ class RealFile:
         return os.pread(self._descriptor, length, offset)
 
     def look_at_disk(self) -> None:
-        self.sync()  # only what is clean can be let go
+        self.sync()  # only clean pages can be dropped
         system.drop_cache(self._descriptor)
 
     def truncate(self, size: int) -> None:
@@ -179,8 +181,10 @@ REAL: FileOps = RealFiles()
 
 
 def replace_file(path: Path, data: bytes, files: FileOps = REAL, *, durable: bool = True) -> None:
-    """The file has its old content or this, never half of one, whatever dies meanwhile; only its owner may read it.
-    `durable`: this also survives a loss of power once it returns; without it, the old content, or none, may be found then."""
+    """Replace a small file atomically. Only its owner can read it.
+
+    Without `durable`, a power loss may leave the old content or none.
+    """
     beside = path.with_name(path.name + ".tmp")
     file = files.create(beside, 0)
     try:

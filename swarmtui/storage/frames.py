@@ -1,19 +1,17 @@
-"""The frame format within a segment, which distinguishes a torn write from corruption.
+"""The frame format within a segment, which distinguishes a torn write from corruption. This module does no I/O.
 
-    head, 32 bytes, aligned to 32 (never across two sectors):
-        magic "SWF" u24 | format u8 | length u32 | number u64 | previous u32 | checksum u32 | veil u32 | head checksum u32
+    header, 32 bytes, aligned to 32 so that it never spans two sectors:
+        magic "SWF" u24 | format u8 | length u32 | number u64
+        previous u32 | checksum u32 | mask u32 | header checksum u32
     body, `length` bytes | end byte 0xE5 | zeros up to the next multiple of 32
 
-`checksum` is the CRC-32 of body and end byte, beginning with `previous`; the head's checksum is that of the 28 bytes before
-it, beginning with the segment's seed (node id, segment number, last checksum of the segment before). `previous` is the
-head checksum of the frame before, so frames fit in one order only.
+`previous` is the previous frame's header checksum, which chains the frames in order. `checksum` is the CRC-32 of the
+body and end byte, seeded with `previous`. The header checksum covers the 28 bytes before it, and is seeded with the
+segment's seed (node ID, segment number and the previous segment's last checksum).
 
-A disk writes sectors of 512 bytes whole or not at all, in any order, and what was never written here reads as zeros. So a
-frame that was not written whole has a sector of zeros (or, cut within a sector, zeros in the place of its end byte), and a
-frame that was written must have none: its head and its end byte are not zero, and a body with a sector's length of zeros
-in a row is veiled, XORed with a stream of noise that `veil` numbers.
-
-Pure functions of bytes; nothing here touches a file.
+A disk writes 512-byte sectors atomically but in any order, and unwritten parts of a segment read as zeros. A torn frame
+therefore has a sector of zeros, or a zero end byte. A complete frame never does: its header and end byte are nonzero,
+and a body with 512 consecutive zeros is XORed with pseudo-random bytes generated from `mask`.
 """
 
 from __future__ import annotations
@@ -39,7 +37,7 @@ _ZEROS = bytes(SECTOR)
 
 @attrs.frozen
 class Frame:
-    """One that was read: where it is, what it holds, and the checksum that the next one is chained to."""
+    """A valid frame. `chain` is its header checksum, which is the next frame's `previous`."""
 
     offset: int
     body: bytes
@@ -49,7 +47,7 @@ class Frame:
 
 @attrs.frozen
 class End:
-    """There is no frame here: nothing but zeros (`torn` is None), or what is left of one that was never written whole."""
+    """The end of the log: only zeros follow, or the remains of a torn frame, which `torn` then describes."""
 
     offset: int
     torn: str | None = None
@@ -57,7 +55,7 @@ class End:
 
 @attrs.frozen
 class Bad:
-    """There was a frame here, or should be."""
+    """A corrupt or missing frame."""
 
     offset: int
     reason: str
@@ -72,12 +70,12 @@ class Newer:
 
 
 def space_of(body_length: int) -> int:
-    """The bytes of the file that a frame with this body takes."""
+    """Return the bytes that a frame with this body occupies, including padding."""
     return -(-(HEAD_BYTES + body_length + 1) // ALIGNMENT) * ALIGNMENT
 
 
 def encode_frame(parts: Sequence[bytes], number: int, previous: int, seed: int) -> tuple[bytes, int]:
-    """The frame's bytes, padding left out, and its head checksum."""
+    """Return the frame's bytes without padding, and its header checksum."""
     body = b"".join(parts)
     veil = 0
     while _ZEROS in body:
@@ -96,7 +94,7 @@ def _veiled(body: bytes, veil: int) -> bytes:
 
 
 def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) -> Frame | End | Bad | Newer:
-    """What is at `offset` of a segment, where frame `number` belongs."""
+    """Read and verify the frame at `offset` of a segment, which must be frame `number`."""
     if len(data) - offset < HEAD_BYTES:
         return End(offset)
     magic, version, length, found, before, checksum, veil, chain = _CHECKED_HEAD.unpack_from(data, offset)
@@ -121,7 +119,9 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
 
 
 def _nothing_or_torn(data: bytes, offset: int, number: int, seed: int) -> End | Bad:
-    """No head. Its sector was never written: then that is zero to its end, and no frame stands behind it."""
+    """Classify a header of zeros. It is the log's end only if the rest of its sector is zero and no later frame
+    exists.
+    """
     if _is_zero(data, offset):
         return End(offset)
     if any(data[offset : _next_sector(offset)]):
@@ -133,6 +133,7 @@ def _nothing_or_torn(data: bytes, offset: int, number: int, seed: int) -> End | 
 
 
 def _torn_or_bad(data: bytes, offset: int, stop: int, number: int, seed: int) -> End | Bad:
+    """Classify a checksum mismatch. The frame is torn only if it is the last one and part of it is still zero."""
     later = _later_head(data, stop, number, seed)
     if later is not None:
         return Bad(offset, f"frame checksum mismatch, and another frame follows at {later}")
@@ -148,7 +149,7 @@ def _torn_or_bad(data: bytes, offset: int, stop: int, number: int, seed: int) ->
 
 
 def _is_zero(data: bytes, start: int) -> bool:
-    """Nothing but zeros from here to the end of the segment."""
+    """Whether the segment is all zeros from `start` on."""
     return data.endswith(bytes(max(0, len(data) - start)))  # a memoryview would be compared byte by byte
 
 
@@ -157,8 +158,9 @@ def _next_sector(offset: int) -> int:
 
 
 def _later_head(data: bytes, start: int, number: int, seed: int) -> int | None:
-    """Where the head of a later frame stands. A head's checksum and a number that was not reached yet cannot come from
-    a value that somebody stored."""
+    """Return the offset of a later frame's header, if any. Checksum and number ensure that no stored value is taken for
+    one.
+    """
     position = data.find(_MAGIC, start)
     while position >= 0:
         if position % ALIGNMENT == 0 and len(data) - position >= HEAD_BYTES:

@@ -1,7 +1,7 @@
 """The journal: an on-disk record of the recent events of a node or the host.
 
-Two files take turns. When the newer one is ten minutes old or half of the limit large, it takes the place of the older one.
-Nothing is synced and no failure is raised: a journal is for people who look back, and never a reason to wait or to end.
+The current file replaces the older one when it is ten minutes old or reaches half the size limit. The journal is only
+for diagnosis, so it is never synced and write errors are ignored.
 """
 
 from __future__ import annotations
@@ -17,14 +17,14 @@ from swarmtui.objects.events import KEPT_S
 from swarmtui.objects.timed_lines import encode_line
 
 NEWER, OLDER = "journal.jsonl", "journal.old.jsonl"
-JOURNAL_BYTES_MAX = 16_000_000  # both files
+JOURNAL_BYTES_MAX = 16_000_000  # for both files together
 PIECE_BYTES = 64 * 1024
 
 Timed = tuple[float, object]
 
 
 class Journal:
-    """Writes the journal in this directory, while the disk has more than `reserve_bytes` left: those are for the log."""
+    """Writes the journal in a directory. It always leaves `reserve_bytes` of the disk free for the Raft log."""
 
     def __init__(self, directory: Path, reserve_bytes: int, bytes_max: int = JOURNAL_BYTES_MAX) -> None:
         self._directory = directory
@@ -35,15 +35,16 @@ class Journal:
         self._size = 0
 
     def write(self, now: float, news: Iterable[Timed], state: Callable[[], Iterable[Timed]]) -> None:
-        """Append the news. `state` gives what a reader needs who has missed all before: it follows them in a new file, and after
-        a failure."""
+        """Append events. In a new file or after a failure, also append `state()`, so that readers need no earlier
+        events.
+        """
         data = _encoded(news)
         try:
             if shutil.disk_usage(self._directory).free < self._reserve_bytes + len(data):
                 self.close()
                 return
             if self._file is None or self._is_over(now, data):
-                data = b"\n" + data + _encoded(state())  # the line before may be torn
+                data = b"\n" + data + _encoded(state())  # the previous line may be incomplete
                 self._open(now)
                 if self._is_over(now, data):
                     os.replace(self._directory / NEWER, self._directory / OLDER)
@@ -66,7 +67,7 @@ class Journal:
         return self._size > 0 and (self._size + len(data) > self._file_bytes_max or abs(now - self._began) > KEPT_S)
 
     def _open(self, now: float) -> None:
-        """Go on where the last process ended."""
+        """Open the current file for appending, and read its start time from its first line."""
         self.close()
         descriptor = os.open(self._directory / NEWER, os.O_RDWR | os.O_APPEND | os.O_CREAT, 0o600)
         self._file = os.fdopen(descriptor, "ab", buffering=0)
@@ -82,10 +83,10 @@ def _encoded(items: Iterable[Timed]) -> bytes:
 
 
 def read_journal(directory: Path) -> Iterator[list[bytes]]:
-    """Its lines with their ends, the oldest first and some at a time. What cannot be read is left out."""
+    """Yield the journal's complete lines in batches, oldest first. Unreadable parts are skipped."""
     with contextlib.ExitStack() as stack:
         files = []
-        for name in (OLDER, NEWER):  # both at once: they may take turns while they are read
+        for name in (OLDER, NEWER):  # open both first, in case they are rotated during the read
             with contextlib.suppress(OSError):
                 files.append(stack.enter_context(open(directory / name, "rb")))
         for file in files:

@@ -38,13 +38,13 @@ from swarmtui.storage.segments import (
 )
 from swarmtui.storage.snapshots import SnapshotFiles
 
-FILLED_AHEAD_BYTES = 256 * 1024  # of zeros, written behind a frame that enters blocks that were only allocated
+FILLED_AHEAD_BYTES = 256 * 1024  # see `_write_frame`
 GENESIS_TERM = 1
 
 
 @attrs.define
 class Tail:
-    """Where the next frame goes: the newest segment, open."""
+    """The open, newest segment and the position of its next frame."""
 
     file: File
     offset: int
@@ -52,14 +52,15 @@ class Tail:
     frames: int
     chain: int
     seed: int
-    filled: int = 0  # up to here its blocks have been written
+    filled: int = 0  # the offset up to which blocks have been written, not just allocated
 
 
 class RaftStorage:
-    """The log and the snapshots of one manager. `restored` is what the core begins with, `notes` what recovery had to do.
+    """One manager's log and snapshots. `restored` is Raft's initial state, and `notes` lists the repairs that recovery
+    made.
 
-    `failure` is None until a write or sync fails; from then on every call raises it. What only was refused (`DiskRefuses`) is
-    asked again, the very same, before anything else: half of it may lie there, and other bytes upon it would be damage.
+    After a DiskFailure, every write raises it again. After DiskRefuses, the caller must retry the same write before any
+    other: part of it may be on disk, and different bytes on top would look like corruption.
     """
 
     def __init__(self, path: Path, node_id: str, files: FileOps, segment_bytes: int) -> None:
@@ -80,7 +81,7 @@ class RaftStorage:
         self._introduction: Configuration | None = None
         self.restored: Restored
 
-    # ---- birth and recovery
+    # ---- creation and recovery
 
     @classmethod
     def create(
@@ -92,8 +93,11 @@ class RaftStorage:
         file_ops: FileOps = REAL,
         segment_bytes: int = SEGMENT_BYTES,
     ) -> None:
-        """The log of a manager of a new cluster: the configuration, committed, as entry 1 of term 1. Without one the log
-        of a manager that joins a cluster: empty, the leader fills it. Durable on return."""
+        """Durably create a manager's log.
+
+        In a new cluster, `configuration` becomes the committed entry 1 of term 1. A joining manager passes None and
+        gets an empty log for the leader to fill.
+        """
         storage = cls(path, node_id, file_ops, segment_bytes)
         try:
             file_ops.make_directory(path)
@@ -119,9 +123,11 @@ class RaftStorage:
         file_ops: FileOps = REAL,
         segment_bytes: int = SEGMENT_BYTES,
     ) -> RaftStorage:
-        """Recovers what is there. `introduction` names the members that a manager knows of whose log is still empty; this
-        one is not among them, so that it neither votes nor stands before the log makes it a member. Raises
-        DirectoryMissing, DamagedLog, DamagedSnapshot, NewerFormat or DiskFailure."""
+        """Open and recover a log. Raises DirectoryMissing, DamagedLog, DamagedSnapshot, NewerFormat or DiskFailure.
+
+        `introduction` is the configuration to use while the log is empty. It excludes this manager, which therefore
+        neither votes nor campaigns until the log makes it a member.
+        """
         storage = cls(path, node_id, file_ops, segment_bytes)
         storage._introduction = introduction
         try:
@@ -143,7 +149,7 @@ class RaftStorage:
         self.restored = self._restore(image)
 
     def _continue(self, read: ReadSegment) -> None:
-        """Opens the newest segment behind its last whole frame, and makes durable what was read."""
+        """Open the newest segment for appending, erase any torn frame, and sync what was recovered."""
         segment = self._segments[-1]
         file = self.files.open(segment.path)
         self._tail = Tail(file, read.end, segment.size, len(read.frames), read.chain, read.seed)
@@ -156,7 +162,7 @@ class RaftStorage:
         self.files.sync_directory(self.path)
 
     def _restore(self, image: Image) -> Restored:
-        """The core's beginning: the newest snapshot and the entries around and behind it."""
+        """Combine the newest snapshot and the recovered entries into Raft's initial state."""
         mark = self.snapshots.newest()
         entries = tuple(image.entries)
         path = self._segments[0].path
@@ -173,10 +179,10 @@ class RaftStorage:
         at = mark.index - image.base - 1
         agrees = at < len(entries) and (at < 0 or entries[at].term == mark.term)
         if not agrees:
-            # A received snapshot was whole, and the log not yet cut: what had begun is finished here.
+            # The process died after receiving a snapshot but before resetting the log, so finish that now.
             self._append([Record(reset=mark.index)])
             self._drop_segments_before_tail()
-            self.discarded.close()  # nobody else uses the disk yet
+            self.discarded.close()  # free the space at once: no write can be waiting yet
             self.notes.append(f"the log was reset to follow the received snapshot at index {mark.index}")
             entries = ()
         return Restored(image.hard_state, mark, mark.configuration, entries)
@@ -190,11 +196,11 @@ class RaftStorage:
     # ---- writing
 
     def write(self, write: Write) -> None:
-        """Makes one Write durable. Raises DiskFailure, DiskRefuses."""
+        """Make one Write durable. Raises DiskFailure or DiskRefuses."""
         self.write_many((write,))
 
     def write_many(self, writes: Sequence[Write]) -> None:
-        """Makes these durable together: one frame, one sync. Raises DiskFailure, DiskRefuses."""
+        """Make several Writes durable with one frame and one sync. Raises DiskFailure or DiskRefuses."""
         self._refuse_after_failure()
         records: list[Record] = []
         hard_state, last = self._hard_state, self._last
@@ -213,19 +219,20 @@ class RaftStorage:
         self._guarded("writing", lambda: self._append(records))
 
     def install(self, mark: SnapshotMark, kept: Sequence[Entry]) -> None:
-        """The log begins behind this snapshot, which is durable, with the entries `kept`. Raises DiskFailure,
-        DiskRefuses."""
+        """Reset the log to follow a durable snapshot, with the entries in `kept`. Raises DiskFailure or DiskRefuses."""
         self._refuse_after_failure()
         if kept and kept[0].index != mark.index + 1:
             raise OutOfSequence(f"entry {kept[0].index} cannot follow the snapshot of index {mark.index}")
         self.snapshots.stand_on(mark)
         self._guarded("writing", lambda: self._append([Record(reset=mark.index, entries=tuple(kept))]))
-        with suppress(DiskRefuses):  # then they go with the next ones
+        with suppress(DiskRefuses):  # the next compaction deletes them instead
             self._guarded("compaction", self._drop_segments_before_tail)
 
     def compact(self, index: int) -> None:
-        """Entries up to `index` are no longer needed: whole segments are discarded. Raises DiskFailure,
-        and DiskRefuses: then they go with the next ones."""
+        """Delete the segments that hold only entries up to `index`.
+
+        Raises DiskFailure or DiskRefuses. After a refusal, the next compaction deletes them.
+        """
         self._refuse_after_failure()
         self._head = max(self._head, min(index, self._last))
         gone = 0
@@ -235,24 +242,23 @@ class RaftStorage:
             self._guarded("compaction", lambda: self._drop_segments(gone))
 
     def free_bytes(self) -> int:
-        """What may still be written to this disk."""
         return self.files.free_bytes(self.path)
 
     def may_change(self) -> bool:
-        """Whether files may be made and deleted here."""
+        """Whether files can be created and deleted in the log's directory."""
         return self.files.may_change(self.path)
 
     def room_share(self) -> float:
-        """How much of the newest segment is free, from 0 to 1. Segments differ in size."""
+        """Return the fraction of the newest segment that is still free."""
         return 0 if self._tail is None else 1 - self._tail.offset / self._tail.size
 
     @property
     def size_bytes(self) -> int:
-        """What the segments take."""
+        """The total size of the segments."""
         return sum(segment.size for segment in self._segments)
 
     def close(self) -> None:
-        """Lets go of the newest segment, and of what was discarded. Nothing is written."""
+        """Close all files. Nothing is written."""
         self.discarded.close()
         if self._tail is not None:
             self._tail.file.close()
@@ -272,7 +278,7 @@ class RaftStorage:
             raise blamed from error
 
     def _append(self, records: Sequence[Record]) -> None:
-        """One frame with these records, in the newest segment or, if that is full, in a new one."""
+        """Write the records as one durable frame, in a new segment if they do not fit into the current one."""
         parts: list[bytes] = []
         head = self._head
         if head > self._head_written:
@@ -293,8 +299,11 @@ class RaftStorage:
 
     @staticmethod
     def _write_frame(tail: Tail, parts: Sequence[bytes], write: Callable[[bytes, int], None]) -> None:
-        """The first write to a block that was only allocated costs the file system an entry in its own journal, a third
-        of a durable write. So the zeros that follow, which are there already, are written now and then many at once."""
+        """Write a frame at the tail, followed by zeros if it reaches blocks that were never written.
+
+        The first write to an allocated block costs a file system journal entry, a third of the time of a durable write.
+        Writing zeros ahead pays that cost once for many frames.
+        """
         frame, chain = encode_frame(parts, tail.frames, tail.chain, tail.seed)
         end, filled = tail.offset + len(frame), tail.filled
         if end > filled:
@@ -307,7 +316,7 @@ class RaftStorage:
         tail.chain = chain
 
     def _note(self, record: Record) -> None:
-        """What is durable now."""
+        """Update the in-memory state for a record that is now durable."""
         if record.reset is not None:
             self._last = self._head = self._head_written = record.reset
         if record.truncate is not None:
@@ -319,7 +328,7 @@ class RaftStorage:
             self._segments[-1].highest = max(self._segments[-1].highest, self._last)
 
     def _open_segment(self, number: int, previous: int, space: int = 0) -> Tail:
-        """Makes the next segment under a temporary name, with its opening frame, and gives it its name when it is durable."""
+        """Create a segment with its opening frame under a temporary name, sync it and rename it into place."""
         path = self.path / segment_name(number)
         beside = path.with_name(path.name + TEMPORARY)
         opening = encode_record(Record(opening=self._last, head=self._head, hard_state=self._hard_state))
@@ -344,7 +353,8 @@ class RaftStorage:
         self._drop_segments(len(self._segments) - 1)
 
     def _drop_segments(self, count: int) -> None:
-        """The oldest first, so that a crash leaves a row without a gap. Under load they are dozens: their bytes are not freed
-        here, where every write would wait for it."""
+        """Unlink the `count` oldest segments, oldest first so that a crash leaves no gap. `deletion` frees the space
+        later.
+        """
         self.discarded.take(self.path, [segment.path.name for segment in self._segments[:count]])
         del self._segments[:count]

@@ -1,11 +1,11 @@
 """Encodes and decodes the log changes in a frame's body.
 
-flags u8 | length of entries u32 | what the flags name, in this order | entries (`raft.entries`)
+flags u8 | length of entries u32 | the field of each flag that is set, in this order | entries (`raft.entries`)
 
-OPENING     last index u64                   first of every segment: where the log stood when it was made
-RESET       base index u64                   everything so far is dropped: a snapshot up to here took its place
-HEAD        index u64                        entries up to here are compacted
-TRUNCATE    index u64                        entries behind this one are dropped
+OPENING     last index u64    starts every segment: the log's last index at that time
+RESET       base index u64    a snapshot at this index replaces the whole log
+HEAD        index u64         entries up to this index are compacted
+TRUNCATE    index u64         entries after this index are dropped
 HARD_STATE  term u64 | commit u64 | length of vote u8 | vote
 """
 
@@ -21,7 +21,7 @@ from swarmtui.raft.effects import HardState
 from swarmtui.raft.entries import ENTRY_FORMAT, Entry, decode_entries, encode_entries
 
 
-class Flag(enum.IntEnum):  # not IntFlag, whose every `|` makes an object: this runs at each write
+class Flag(enum.IntEnum):  # not IntFlag, which creates an object for every `|` on the write path
     OPENING = 1
     RESET = 2
     HEAD = 4
@@ -33,17 +33,17 @@ _START = struct.Struct(">BI")
 _INDEX = struct.Struct(">Q")
 _HARD_STATE = struct.Struct(">QQB")
 _KNOWN = sum(Flag)
-_INDEXED = (Flag.OPENING, Flag.RESET, Flag.HEAD, Flag.TRUNCATE)  # in this order
+_INDEXED = (Flag.OPENING, Flag.RESET, Flag.HEAD, Flag.TRUNCATE)  # in encoding order
 _ANY_INDEX = sum(_INDEXED)
 _HAS_HARD_STATE = int(Flag.HARD_STATE)
 
 
 class MalformedRecord(Exception):
-    """A body that agrees with its checksum and makes no sense."""
+    """A frame's checksum is valid, but its records are not."""
 
 
 class NewerRecord(Exception):
-    """Entries of a format that this version does not know: `found`."""
+    """A record has entries in the newer format `found`."""
 
     def __init__(self, found: int) -> None:
         super().__init__(f"entry format {found}, this version reads {ENTRY_FORMAT}")
@@ -52,7 +52,7 @@ class NewerRecord(Exception):
 
 @attrs.frozen(kw_only=True)
 class Record:
-    """One change. None: this record does not speak of it."""
+    """One change to the log. A field that is None changes nothing."""
 
     opening: int | None = None
     reset: int | None = None
@@ -63,7 +63,7 @@ class Record:
 
 
 def encode_record(record: Record) -> list[bytes]:
-    """The record's bytes in pieces, to be joined once with those of others."""
+    """Return the record's bytes in parts, so that a frame's records are joined in a single copy."""
     flags = 0
     fields: list[bytes] = []
     for flag, index in (
@@ -85,7 +85,7 @@ def encode_record(record: Record) -> list[bytes]:
 
 
 def decode_records(body: bytes) -> Iterator[Record]:
-    """The records of a body. Raises MalformedRecord or NewerRecord."""
+    """Yield the records in a frame's body. Raises MalformedRecord or NewerRecord."""
     position = 0
     while position < len(body):
         try:
@@ -101,7 +101,7 @@ def _decode_record(body: bytes, position: int) -> tuple[Record, int]:
     if flags & ~_KNOWN:
         raise MalformedRecord(f"unknown flags {flags:#x}")
     indexes: dict[Flag, int] = {}
-    if flags & _ANY_INDEX:  # seldom, and a log that was written entry by entry has a record for each
+    if flags & _ANY_INDEX:  # rarely true, so one test skips the loop for most records
         for flag in _INDEXED:
             if flags & flag:
                 indexes[flag] = _INDEX.unpack_from(body, position)[0]
@@ -137,7 +137,7 @@ def _entries(records: bytes) -> tuple[Entry, ...]:
 
 @attrs.define
 class Image:
-    """The log as the records so far have made it: entries (base, last] and the hard state."""
+    """The log as rebuilt from its records: the entries after index `base`, and the hard state."""
 
     base: int = 0
     entries: list[Entry] = attrs.field(factory=list)
@@ -149,7 +149,7 @@ class Image:
         return self.base + len(self.entries)
 
     def take(self, record: Record, begins: bool) -> None:
-        """Carries out a record; `begins`: it is the first of all that are left. Raises MalformedRecord."""
+        """Replay a record. `begins` marks the first record of the oldest segment. Raises MalformedRecord."""
         if record.opening is not None:
             if begins:
                 self.base = record.opening
@@ -174,11 +174,11 @@ class Image:
     def _truncate(self, after: int) -> None:
         if after >= self.base:
             del self.entries[after - self.base :]
-        else:  # what it speaks of was in segments that are compacted
+        else:  # the index is in a segment that has since been deleted
             self.entries, self.base = [], after
 
     def drop_head(self) -> None:
-        """Forgets what was compacted, once everything is read."""
+        """Drop the compacted entries. Call this after replaying all records."""
         gone = min(self.head, self.last) - self.base
         if gone > 0:
             del self.entries[:gone]

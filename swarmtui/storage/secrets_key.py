@@ -1,6 +1,6 @@
-"""The key that secrets are encrypted with before they enter the log: AES-256-GCM, each value bound to the id of its record.
+"""The key that encrypts secrets before they enter the log: AES-256-GCM, with each value bound to its record's ID.
 
-The file holds 32 random bytes and their SHA-256, so that a damaged key is never taken for another key.
+The file holds 32 random bytes and their SHA-256, so that a damaged key is not mistaken for a different one.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class SecretsKey:
 
     @classmethod
     def read(cls, directory: Path) -> SecretsKey | None:
-        """None if it is missing or damaged. Raises OSError if that cannot be told."""
+        """Read the key in a directory, or return None if it is missing or damaged. Raises OSError on other errors."""
         try:
             return cls.decode((directory / KEY_FILE).read_bytes())
         except (FileNotFoundError, NotADirectoryError):
@@ -44,14 +44,14 @@ class SecretsKey:
         return nonce + self._cipher().encrypt(nonce, value, id.encode())
 
     def decrypt(self, id: str, data: bytes) -> bytes | None:
-        """None if it was encrypted with another key, or for another record."""
+        """Decrypt a value, or return None if it was encrypted with another key or for another record."""
         try:
             return self._cipher().decrypt(data[:NONCE_BYTES], data[NONCE_BYTES:], id.encode())
         except (InvalidTag, ValueError):
             return None
 
     def fingerprint(self, name: str, value: bytes | bytearray) -> str:
-        """The same for the same value of one name. Without the key no guess can be checked against it."""
+        """Return a keyed hash of a secret's name and value. Without the key, guesses cannot be checked against it."""
         return hmac.digest(self._derived(f"fingerprint of {name.lower()}"), value, "sha256").hex()
 
     def _cipher(self) -> AESGCM:

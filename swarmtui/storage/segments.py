@@ -1,10 +1,10 @@
 """Names and reads the log's segment files.
 
-    file head, 32 bytes: magic "swarmlog" | format u16 | zeros u16 | number u64 | previous u32 | zeros u32 | checksum u32
+    header, 32 bytes: magic "swarmlog" | format u16 | zeros u16 | number u64 | previous u32 | zeros u32 | checksum u32
     frames, the first of which holds an OPENING record
     zeros
 
-`previous` is the chain of the segment before at its end, so a segment that is missing, or cut short, is noticed by the next.
+`previous` is the last header checksum in the previous segment, so a missing or truncated segment is detected.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from swarmtui.storage.records import Image, MalformedRecord, NewerRecord, decode
 SEGMENT_FORMAT = 1
 SEGMENT_BYTES = 8 * 1024 * 1024
 FILE_HEAD_BYTES = 32
-TEMPORARY = ".tmp"  # the end of a name until what it names is durable
+TEMPORARY = ".tmp"  # the suffix of a file until it is durable
 
 _HEAD = struct.Struct(">8sHHQII")
 _MAGIC = b"swarmlog"
@@ -37,13 +37,13 @@ def segment_name(number: int) -> str:
 
 
 def segment_number(name: str) -> int | None:
-    """The number of a segment's file name; None for any other file."""
+    """Return the number in a segment's file name, or None for any other file."""
     match = _NAME.fullmatch(name)
     return int(match[1]) if match else None
 
 
 def segment_seed(node_id: str, number: int, previous: int) -> int:
-    """What the frames of this segment are seeded with."""
+    """Return the seed for the checksums of a segment's frames."""
     return crc32(struct.pack(">QI", number, previous), crc32(node_id.encode()))
 
 
@@ -54,7 +54,7 @@ def encode_file_head(number: int, previous: int) -> bytes:
 
 @attrs.define
 class Segment:
-    """One file of the log. `highest` is the highest index of any entry in it, dead ones included."""
+    """One file of the log. `highest` is the highest index that was written to it, even if it was truncated later."""
 
     number: int
     path: Path
@@ -64,8 +64,10 @@ class Segment:
 
 @attrs.frozen
 class ReadSegment:
-    """`frames` are (offset, body); `end` is where the next one goes, `chain` and `seed` what it is made with. `dirty_end`
-    is the end of what a torn frame left behind, `torn` says what of it is missing."""
+    """A parsed segment. `frames` are (offset, body) pairs; the next frame goes at `end`, using `chain` and `seed`.
+
+    If the last frame was torn, `torn` describes it and its remains extend to `dirty_end`.
+    """
 
     number: int
     previous: int
@@ -78,7 +80,7 @@ class ReadSegment:
 
 
 def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegment:
-    """Everything in a segment. Raises DamagedLog or NewerFormat."""
+    """Parse and verify a segment. Raises DamagedLog or NewerFormat."""
     if len(data) < FILE_HEAD_BYTES:
         raise DamagedLog(path, 0, f"it has {len(data)} bytes and no header")
     magic, version, _, named, previous, _ = _HEAD.unpack_from(data)
@@ -110,8 +112,10 @@ def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegm
 
 
 def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list[Segment], ReadSegment]:
-    """What all segments say together, in which files, and the newest of them, where the log goes on. What was not given its
-    name yet is deleted. Raises DirectoryMissing, DamagedLog or NewerFormat."""
+    """Replay all segments, and return the resulting log, the list of segments and the parsed newest one.
+
+    Leftover temporary files are deleted. Raises DirectoryMissing, DamagedLog or NewerFormat.
+    """
     try:
         names = files.names(directory)
     except FileNotFoundError:
@@ -128,7 +132,7 @@ def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list
         path = directory / segment_name(number)
         if number != numbers[0] + position:
             raise DamagedLog(path, 0, f"the previous segment, {segment_name(numbers[0] + position)}, is missing")
-        # Of the newest alone something may have been written that never became durable: see the head of this package.
+        # Only the newest segment can have cached data that never reached the disk.
         data = _read_file(files, path, from_disk=number == numbers[-1])
         following = read_segment(path, data, node_id, number)
         if read is not None and (read.torn is not None or read.chain != following.previous):
@@ -153,7 +157,7 @@ def _read_file(files: FileOps, path: Path, *, from_disk: bool) -> bytes:
 
 
 def _take(image: Image, read: ReadSegment, path: Path, begins: bool) -> int:
-    """Folds a segment into the image; the highest index in it."""
+    """Replay a segment's records into the image, and return the highest index reached."""
     highest = 0
     for offset, body in read.frames:
         try:

@@ -4,10 +4,10 @@
     trailer: msgpack of [index, term, configuration, size, checksum]
     length of the trailer u32 | CRC-32 of the trailer u32 | magic "snap" | format u32
 
-It is written under a temporary name and renamed when it is durable. What arrives from a leader gathers in a `.part` file,
-named after the checksum of the whole, and goes on after a restart where it stopped.
+A snapshot is written under a temporary name and renamed once it is durable. One that arrives from the leader is
+collected in a `.part` file named after its checksum, so that the transfer can resume after a restart.
 
-Safe beside the log's thread: the two share a directory and no file.
+Snapshots share no file with the log, so the two may be used from different threads.
 """
 
 from __future__ import annotations
@@ -34,8 +34,8 @@ from swarmtui.storage.files import REAL, File, FileOps
 SNAPSHOT_FORMAT = 1
 READ_BYTES = 256 * 1024
 TRAILER_BYTES_MAX = 1024 * 1024
-SENDING_MAX = 2  # older snapshots that stay while they are sent: a transfer may take longer than the next snapshot
-UNSYNCED_BYTES_MAX = 4 * 1024 * 1024  # or one sync of a large snapshot holds up those of the log
+SENDING_MAX = 2  # older snapshots kept while they are being sent, since a transfer can outlast the next snapshot
+UNSYNCED_BYTES_MAX = 4 * 1024 * 1024  # one large sync would delay the log's syncs
 
 _END = struct.Struct(">II4sI")
 _MAGIC = b"snap"
@@ -45,7 +45,7 @@ _PART = re.compile(r"(\d{16,})-(\d+)-([0-9a-f]{64})\.part")
 
 @attrs.define
 class Receipt:
-    """The snapshot that is arriving."""
+    """A snapshot that is being received."""
 
     mark: SnapshotMark
     path: Path
@@ -56,10 +56,10 @@ class Receipt:
 
 
 class SnapshotFiles:
-    """The snapshots in one directory. `failure` is sticky, as the log's is.
+    """The snapshots in one directory. After a DiskFailure, later operations raise it again.
 
-    `standing_on` is the index of the one that log and state begin with. It need not be the newest: a newer one may have
-    arrived of a leader that then lost its place, and a later leader may send an older one, which is installed.
+    `standing_on` is the index of the snapshot that the log and the store are based on. It need not be the newest: a
+    deposed leader may have sent a newer one than the one that was installed.
     """
 
     def __init__(self, path: Path, *, files: FileOps = REAL) -> None:
@@ -69,27 +69,26 @@ class SnapshotFiles:
         self.standing_on = 0
         self.discarded = Discarded(files)
         self._receipt: Receipt | None = None
-        self._sending: list[int] = []  # indexes of those of which a piece was read, and not the last
+        self._sending: list[int] = []  # indexes of the snapshots that are being sent
 
-    # ---- our own
+    # ---- local snapshots
 
     def save(self, index: int, term: int, configuration: Configuration, chunks: Iterable[bytes]) -> SnapshotMark:
-        """Writes a snapshot; durable on return. Raises DiskFailure, and DiskRefuses: then nothing has changed, and the log
-        goes on and grows until it can be compacted."""
+        """Write a snapshot durably. Raises DiskFailure, or DiskRefuses, in which case nothing has changed."""
         beside = self.path / f"{index:016d}-{term}.snap.tmp"
         with _Guard(self, "writing", beside):
             try:
                 mark = self._write(beside, index, term, configuration, chunks)
                 self._name(beside, mark)
             except OSError:
-                with suppress(OSError):  # a start deletes it, too
+                with suppress(OSError):  # otherwise the next start deletes it
                     self.files.unlink(beside)
                 raise
         self.standing_on = max(self.standing_on, mark.index)
         return mark
 
     def stand_on(self, mark: SnapshotMark) -> None:
-        """Log and state begin with this one from now on."""
+        """Record that the log and the store are now based on this snapshot."""
         self.standing_on = mark.index
 
     def _write(
@@ -113,14 +112,14 @@ class SnapshotFiles:
         return mark
 
     def newest(self) -> SnapshotMark | None:
-        """The mark of the newest snapshot here. Its bytes are checked when they are read. Raises DamagedSnapshot or
-        NewerFormat."""
+        """Return the newest snapshot's mark, without verifying its contents. Raises DamagedSnapshot or NewerFormat."""
         names = self._snapshots()
         return self._read_mark(self.path / names[-1]) if names else None
 
     def open_chunks(self, mark: SnapshotMark) -> Iterator[bytes]:
-        """The bytes of a snapshot. Raises DamagedSnapshot at the end if they are not those that were written: what is
-        built of them must wait for the end."""
+        """Yield a snapshot's bytes. A checksum mismatch raises DamagedSnapshot only at the end, so use nothing before
+        then.
+        """
         path = self._path(mark)
         with _Guard(self, "reading", path):
             file = self.files.open(path)
@@ -140,7 +139,7 @@ class SnapshotFiles:
             file.close()
 
     def read(self, mark: SnapshotMark, offset: int, length: int) -> bytes | None:
-        """A piece to be sent; None if this snapshot is no longer here. Raises DiskFailure, DiskRefuses."""
+        """Read a chunk to send, or return None if the snapshot was deleted. Raises DiskFailure or DiskRefuses."""
         with _Guard(self, "reading", self.path):
             try:
                 file = self.files.open(self._path(mark))
@@ -155,9 +154,12 @@ class SnapshotFiles:
         return data
 
     def discard_older(self) -> None:
-        """Deletes every snapshot older than the one that log and state stand on, but for those that are being sent, and
-        what once arrived and is no newer. What is newer waits to be installed, though it need not be the newest. Their
-        bytes wait in `deletion`. Raises DiskFailure, and DiskRefuses: then they go with the next ones."""
+        """Unlink the snapshots older than `standing_on` that are not being sent, and abandoned transfers up to that
+        index.
+
+        Newer ones may still be installed, so they stay. Raises DiskFailure or DiskRefuses; after a refusal, the next
+        call deletes the files.
+        """
         arriving = self._receipt.path.name if self._receipt is not None else ""
         with _Guard(self, "deletion", self.path):
             parts = [name for name in self.files.names(self.path) if _PART.fullmatch(name) and name != arriving]
@@ -171,13 +173,15 @@ class SnapshotFiles:
     def _is_sent(self, name: str) -> bool:
         return _index_of(name) in self._sending
 
-    # ---- a leader's
+    # ---- receiving from the leader
 
     def receive(self, mark: SnapshotMark, offset: int, data: bytes) -> tuple[ChunkOutcome, int]:
-        """Stores a piece. The outcome and how many bytes are here, where the next piece belongs; a piece from elsewhere is
-        not stored. They are synced now and then only: a power cut costs some pieces, or at the worst, where it leaves
-        others than were written, the whole, whose checksum tells. DAMAGED: the whole does not agree with its checksum and
-        was thrown away. Raises DiskFailure, and DiskRefuses: then what of it is here is counted anew."""
+        """Store a chunk of a leader's snapshot. Return the outcome and the offset of the next chunk needed.
+
+        A chunk at any other offset is ignored. Chunks are synced only occasionally; if a power loss corrupts them, the
+        final checksum fails, the file is deleted and the outcome is DAMAGED. Raises DiskFailure or DiskRefuses; the
+        next call then rereads the partial file.
+        """
         with _Guard(self, "writing", self.path):
             if self._is_here(mark):
                 return ChunkOutcome.COMPLETE, mark.size_bytes
@@ -210,7 +214,9 @@ class SnapshotFiles:
         return ChunkOutcome.COMPLETE, mark.size_bytes
 
     def _is_here(self, mark: SnapshotMark) -> bool:
-        """Whole, and this very one: another leader's of the same index may have other bytes."""
+        """Whether exactly this snapshot is stored. Another leader's snapshot at the same index may have different
+        bytes.
+        """
         path = self._path(mark)
         try:
             return path.name in self._snapshots() and self._read_mark(path) == mark
@@ -218,14 +224,13 @@ class SnapshotFiles:
             return False
 
     def close(self) -> None:
-        """Lets go of what is arriving; it goes on from there when it is received again."""
+        """Close the partly received snapshot, if any. Its transfer can be resumed."""
         if self._receipt is not None:
             self._receipt.file.close()
             self._receipt = None
 
     def _receipt_of(self, mark: SnapshotMark) -> Receipt:
-        """What has arrived of this snapshot so far, also before a restart, as far as the disk has it; what arrived of others is
-        thrown away."""
+        """Start or resume receiving this snapshot, and delete any other partial ones."""
         if self._receipt is not None and self._receipt.mark == mark:
             return self._receipt
         self.close()
@@ -249,7 +254,7 @@ class SnapshotFiles:
         self._receipt = Receipt(mark, path, file, size, sha, synced=size)
         return self._receipt
 
-    # ---- the file
+    # ---- the file format
 
     def _finish(self, file: File, mark: SnapshotMark) -> None:
         trailer = msgspec.msgpack.encode(
@@ -266,7 +271,7 @@ class SnapshotFiles:
         return self.path / f"{mark.index:016d}-{mark.term}.snap"
 
     def _snapshots(self) -> list[str]:
-        """Their names, the newest last."""
+        """Return the snapshots' file names, oldest first."""
         return sorted((name for name in self.files.names(self.path) if _NAME.fullmatch(name)), key=_index_of)
 
     def _read_mark(self, path: Path) -> SnapshotMark:
@@ -304,7 +309,7 @@ def _index_of(name: str) -> int:
 
 
 class _Guard:
-    """Turns an OSError into DiskRefuses, or into the sticky DiskFailure of the files."""
+    """Converts an OSError into DiskRefuses or DiskFailure, and raises an earlier DiskFailure again on entry."""
 
     def __init__(self, owner: SnapshotFiles, what: str, path: Path) -> None:
         self._owner, self._what, self._path = owner, what, path

@@ -1,10 +1,8 @@
 """Runs a node's disk I/O on a dedicated thread, so that a slow fsync does not block the event loop.
 
-One thread, one queue: what is given first is done first, and the log is never touched by two at once. A round trip costs less
-than trio's own thread pool, and a pipe wakes the loop in fewer steps than trio's own entry queue: that matters where every
-acknowledged write waits for one. A good disk needs less time than it takes to put the loop to sleep and wake it up again, so a
-caller that has nothing to do without the outcome may wait for it in its own thread (`attempt`): for a moment, never for a disk
-that hangs.
+Jobs run one at a time, in submission order. Every acknowledged write waits for one, so this module has its own thread
+and wake-up pipe, which have less latency than trio's thread pool. A fast disk can even finish sooner than the event
+loop can sleep and wake, so an otherwise idle caller may block for the result briefly (`attempt`).
 """
 
 from __future__ import annotations
@@ -27,20 +25,22 @@ log = logging.getLogger("swarmtui.storage")
 
 T = TypeVar("T")
 
-THREAD_AGAIN_S = 0.5  # where the system has none to give
-JOBS_MAX = 1024  # waiting or at work
+THREAD_AGAIN_S = 0.5  # before retrying when no thread can be started
+JOBS_MAX = 1024  # queued or running
 
 
 class DiskOverloaded(Exception):
-    """More work waits for the disk than JOBS_MAX: it hangs, or somebody does not wait for it."""
+    """JOBS_MAX jobs are unfinished: the disk hangs, or a caller submits jobs without waiting for them."""
 
 
 Done = Callable[[outcome.Outcome[Any]], None]
 
 
 class Meeting:
-    """Where the loop waits for the thread. One of them comes too late, and both know which: to take the one token is one
-    step of the interpreter."""
+    """Passes a job's result from the thread to the blocked event loop, unless the loop times out first.
+
+    Whichever side pops the single token, which is atomic, decides the race.
+    """
 
     __slots__ = ("_came", "_result", "_token")
 
@@ -51,7 +51,7 @@ class Meeting:
         self._result: outcome.Outcome[Any] | None = None
 
     def bring(self, result: outcome.Outcome[Any]) -> bool:
-        """In the thread. False if nobody waits any more."""
+        """Deliver the result from the disk thread. Return False if the event loop has stopped waiting."""
         self._result = result
         if not self._take_token():
             return False
@@ -59,12 +59,12 @@ class Meeting:
         return True
 
     def wait(self, patience_s: float) -> outcome.Outcome[Any] | None:
-        """In the loop. None if the thread has not come by then; it will find that nobody waits."""
+        """Block until the result is delivered, or return None after the timeout."""
         if self._came.acquire(timeout=patience_s):
             return self._result
         if self._take_token():
             return None
-        self._came.acquire()  # it comes this very moment
+        self._came.acquire()  # the thread has taken the token and is about to release the lock
         return self._result
 
     def _take_token(self) -> bool:
@@ -79,18 +79,18 @@ class Meeting:
 class Job:
     work: Callable[..., Any]
     arguments: tuple[Any, ...]
-    done: Done | None = None  # None: the caller does not wait any more
-    meeting: Meeting | None = None  # where it waits first, if it does
+    done: Done | None = None  # None once the caller is cancelled
+    meeting: Meeting | None = None  # set if the caller blocks for the result first
 
 
 class DiskWorker:
-    """`async with DiskWorker() as disk: await disk.run(storage.write, write)`."""
+    """The disk thread. Usage: `async with DiskWorker() as disk: await disk.run(storage.write, write)`."""
 
     def __init__(self, name: str = "disk") -> None:
         self._jobs: SimpleQueue[Job | None] = SimpleQueue()
         self._waiting = 0
         self._finished: deque[tuple[Job, outcome.Outcome[Any]]] = deque()
-        self._woken, self._wake = -1, -1  # the two ends of the pipe: the loop's, and the thread's
+        self._woken, self._wake = -1, -1  # the event loop's and the thread's end of the pipe
         self._listening = trio.CancelScope()
         self._name = name
 
@@ -107,9 +107,9 @@ class DiskWorker:
         return self
 
     async def _begin(self) -> None:
-        """Nothing here can be done without the thread, so it is waited for."""
+        """Start the thread, retrying until the system allows it."""
         while True:
-            # A hung disk must not hold the process.
+            # It is a daemon thread, so that a hung disk cannot keep the process from exiting.
             self._thread = threading.Thread(target=self._work, name=self._name, daemon=True)
             try:
                 return self._thread.start()
@@ -125,12 +125,14 @@ class DiskWorker:
 
     @property
     def waiting(self) -> int:
-        """Jobs that are not done yet."""
+        """The number of unfinished jobs."""
         return self._waiting
 
     async def run(self, work: Callable[..., T], *arguments: Any) -> T:
-        """Does the work after everything that was given before, and answers or raises as it did. Cancelled, the work is
-        done nevertheless and its outcome dropped. Raises DiskOverloaded."""
+        """Run `work` on the thread after all earlier jobs, and return its result or raise its exception.
+
+        If the caller is cancelled, the job still runs and its result is dropped. Raises DiskOverloaded.
+        """
         await trio.lowlevel.checkpoint_if_cancelled()
         job = Job(work, arguments, partial(trio.lowlevel.reschedule, trio.lowlevel.current_task()))
         self._put(job)
@@ -143,15 +145,18 @@ class DiskWorker:
         return result
 
     def begin(self, done: Done, work: Callable[..., Any], *arguments: Any) -> None:
-        """The same without a task that waits: `done` is called in the event loop with the outcome, and must not raise.
-        Raises DiskOverloaded."""
+        """Submit a job. `done` is called with its outcome in the event loop, and must not raise. Raises
+        DiskOverloaded.
+        """
         self._put(Job(work, arguments, done))
 
     def attempt(
         self, done: Done, patience_s: float, work: Callable[..., Any], *arguments: Any
     ) -> outcome.Outcome[Any] | None:
-        """As `begin`, but waits here, for at most `patience_s` in which the event loop stands still: the outcome if there is
-        one by then, and `done` is not called. Behind other work, nothing is waited for. Raises DiskOverloaded."""
+        """Like `begin`, but if no other job is queued, block the event loop for up to `patience_s`.
+
+        Return the outcome if it arrives in time, in which case `done` is not called.
+        """
         if self._waiting:
             self.begin(done, work, *arguments)
             return None
@@ -169,7 +174,9 @@ class DiskWorker:
         self._jobs.put(job)
 
     def _work(self) -> None:
-        """The thread. The end of the pipe is its own: it may outlive the loop."""
+        """Run jobs until told to stop. The thread closes its own end of the pipe, because it may outlive the event
+        loop.
+        """
         try:
             while (job := self._jobs.get()) is not None:
                 result = outcome.capture(job.work, *job.arguments)
@@ -177,12 +184,12 @@ class DiskWorker:
                     self._finished.append((job, result))
                     os.write(self._wake, b"!")
         except BrokenPipeError:
-            pass  # nobody is left to tell
+            pass  # the event loop has stopped listening
         finally:
             os.close(self._wake)
 
     async def _listen(self) -> None:
-        """In the event loop: one wake-up tells all that is finished by then."""
+        """Run the callbacks of all finished jobs each time the thread writes to the pipe."""
         try:
             with self._listening:
                 while True:
@@ -194,7 +201,6 @@ class DiskWorker:
             os.close(self._woken)
 
     def _done(self, job: Job, result: outcome.Outcome[Any]) -> None:
-        """In the event loop."""
         self._waiting -= 1
         if job.done is not None:
             job.done(result)

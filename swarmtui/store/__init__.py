@@ -1,20 +1,23 @@
 """The replicated state machine. Managers that apply the same log have the same store.
 
-`Store` has one table per kind of object. Only `apply` changes it: it takes a log entry and returns one Result per transaction.
-`get`, `all`, `tasks`, `keys` and `watch` read it.
+`Store` has one table per kind of object. Only `apply` changes it: it takes a log entry and returns one Result per
+transaction. `get`, `all`, `tasks`, `keys` and `watch` read it.
 
 Invariants:
 
-- `apply` is deterministic. IDs, timestamps and random values come from the entry. Two stores that applied the same entries
-  have the same `digest`.
+- `apply` is deterministic. IDs, timestamps and random values come from the entry. Two stores that applied the same
+  entries have the same `digest`.
 - A malformed or refused transaction produces a Result and changes no object.
-- An object's `version` is the index of the entry that last wrote it. Two transactions in one entry therefore cannot write the
-  same object: `batching` separates them, and `apply` refuses the second.
+- An object's `version` is the index of the entry that last wrote it. Two transactions in one entry therefore cannot
+  write the same object: `batching` separates them, and `apply` refuses the second.
 - A request with a session and serial number is applied once, however often it appears in the log (`sessions`).
 - Objects are immutable, so readers, watchers and snapshots share them without copying.
-- Limits (`validation`) are checked when proposing, never when applying, so versions with different limits cannot diverge.
+- Limits (`validation`) are checked when proposing, never when applying, so that versions with different limits
+  cannot diverge.
 
-    tables                 records and indexes; keys use shards and ordered, which scale to a million
+Other modules:
+
+    tables                 records and indexes; `shards` and `ordered` let the key table scale to a million
     transaction_rules      the rules of each operation
     watch                  the change stream
     snapshot               serialization

@@ -1,7 +1,7 @@
 """Decides which transactions can share a log entry.
 
-An object's version is the index of the entry that wrote it, so two transactions of one entry never write the same object:
-the next one that does begins a new entry. `require` only reads, and two that read the same object may stand together.
+An object's version is the index of the entry that wrote it, so two transactions that write the same object need
+separate entries. `Require` only reads, so it never forces a new entry.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ ENTRY_TRANSACTIONS_MAX = 10_000
 
 
 def written(transaction: Transaction) -> list[tuple[str, str]]:
-    """The objects that it may write, as (table, id)."""
+    """Return the (table, ID) of each object that the transaction may write."""
     objects: list[tuple[str, str]] = []
     for operation in transaction.operations:
         if isinstance(operation, Put):
@@ -32,7 +32,7 @@ def written(transaction: Transaction) -> list[tuple[str, str]]:
 
 
 class Batcher:
-    """One entry that is being filled."""
+    """Tracks the size and written objects of the entry that is being filled."""
 
     def __init__(self, bytes_max: int) -> None:
         self._bytes_max = bytes_max
@@ -41,12 +41,13 @@ class Batcher:
         self._written: set[tuple[str, str]] = set()
 
     def add(self, encoded_bytes: int, objects: Collection[tuple[str, str]]) -> bool:
-        """Takes a transaction of so many bytes that writes these objects into this entry, or answers False: it must go
-        into the next. An empty entry takes any."""
+        """Add a transaction, or return False if it must go into the next entry. An empty entry accepts any
+        transaction.
+        """
         return self._take(1, encoded_bytes, objects, is_any=not self._count)
 
     def add_all(self, count: int, encoded_bytes: int, objects: Collection[tuple[str, str]]) -> bool:
-        """The same of several, none of which writes what another does: all of them or none, and no more than it may hold."""
+        """Add `count` transactions that write distinct objects, or return False unless they all fit."""
         return self._take(count, encoded_bytes, objects, is_any=False)
 
     def _take(self, count: int, encoded_bytes: int, objects: Collection[tuple[str, str]], *, is_any: bool) -> bool:
@@ -61,8 +62,7 @@ class Batcher:
 
 
 def split(transactions: Sequence[tuple[bytes, Transaction]], bytes_max: int) -> list[list[tuple[bytes, Transaction]]]:
-    """The transactions in their order, as the entries they may form: no object written twice in one, none above
-    `bytes_max` unless a single transaction is."""
+    """Split transactions into entries, in order. An entry exceeds `bytes_max` only if it holds a single transaction."""
     entries: list[list[tuple[bytes, Transaction]]] = []
     batcher: Batcher | None = None
     for encoded, transaction in transactions:

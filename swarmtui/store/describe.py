@@ -1,8 +1,7 @@
-"""One line of text for a transaction and for the data of an entry: `put color = green`, `task web.2 assigned to n3`.
+"""Describes a transaction or a log entry in one line, such as `put color = green` or `task web.2 assigned to n3`.
 
-For people only, so whatever it is given it answers a line and never raises. With a store it can name tasks and nodes;
-without one it falls back on ids. Beyond names the line depends on the entry alone, so that the same entry reads alike on
-every node, applied or not.
+The text is only for display, so these functions never raise. The store, if given, is used only to turn IDs into names,
+so an entry reads the same on every node whether or not it has been applied.
 """
 
 from __future__ import annotations
@@ -29,11 +28,11 @@ LINE_LENGTH_MAX = 200  # characters
 OPERATIONS_SHOWN = 3
 TRANSACTIONS_SHOWN = 3
 VALUE_LENGTH_MAX = 40  # characters
-ID_SHOWN = 12  # as docker shortens ids
+ID_SHOWN = 12  # characters, as in Docker's short IDs
 
 
 def describe_entry(data: bytes, store: Store | None = None) -> str:
-    """The line for the data of a TRANSACTIONS entry."""
+    """Describe the data of a TRANSACTIONS entry."""
     try:
         _, encoded = decode_transactions(data)
         lines = [describe_encoded(each, store) for each in encoded[:TRANSACTIONS_SHOWN]]
@@ -45,7 +44,7 @@ def describe_entry(data: bytes, store: Store | None = None) -> str:
 
 
 def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
-    """The line for one encoded transaction."""
+    """Describe one encoded transaction."""
     try:
         transaction, more = codec.decode_first_writes(encoded, OPERATIONS_SHOWN)
         return describe(transaction, store, more)
@@ -54,7 +53,9 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
 
 
 def describe(transaction: Transaction, store: Store | None = None, more: int = 0) -> str:
-    """The line for one transaction, of which `more` operations are not given. Guards (`require`) are left out where something is written."""
+    """Describe a transaction, of which `more` operations were not decoded. Guards are shown only if it writes
+    nothing.
+    """
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)
     try:
@@ -118,7 +119,7 @@ def _mode(service: Service) -> str:
 
 
 def _progress(service: Service) -> str:
-    """The state of the service's update, if it is unfinished or finishes with this write."""
+    """Describe the service's update if it is unfinished or finishes with this write."""
     status = service.update_status
     # A finished status stays in the record, whose `updated_at` is still the time of the previous write.
     if status is None or (current_update(service) is None and status.completed_at <= service.updated_at):
@@ -193,7 +194,7 @@ def _title(record: Record, store: Store | None = None) -> str:
 
 
 def _task_name(task: Task, store: Store | None) -> str:
-    """As everywhere, but short where the node is not known: a line of a log has no room for a whole id."""
+    """Return the task's display name. An unknown node is shown by its short ID."""
     return task.name_on(_node_name(task.node_id, store))
 
 
@@ -203,6 +204,6 @@ def _node_name(node_id: str, store: Store | None) -> str:
 
 
 def _clean(line: str) -> str:
-    """One line of printable characters, cut at LINE_LENGTH_MAX."""
+    """Replace unprintable characters with spaces, and cut the line at LINE_LENGTH_MAX."""
     printable = "".join(letter if letter.isprintable() else " " for letter in line[: LINE_LENGTH_MAX + 1])
     return printable if len(printable) <= LINE_LENGTH_MAX else printable[: LINE_LENGTH_MAX - 1] + "…"

@@ -13,12 +13,12 @@ from swarmtui.objects.records import Record, Service, fields_of
 STAMPED = frozenset({"version", "spec_version", "created_at", "updated_at"})
 """The fields that only the store writes."""
 
-DIFFERENCES_MAX = 4  # named in one line
+DIFFERENCES_MAX = 4  # listed in one line
 VALUE_LENGTH_MAX = 40  # characters
 
 
 def spec_of(record: Record) -> Any:
-    """What a user asked for: the spec, or of objects without one all but the stamped fields."""
+    """Return the part of a record that users set: its spec or, if it has none, all fields but the stamped ones."""
     spec = getattr(record, "spec", None)
     if spec is not None:
         return spec
@@ -26,7 +26,7 @@ def spec_of(record: Record) -> Any:
 
 
 def differences(before: Any, after: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:
-    """Where two values differ, as (path, before, after), down to the fields of attrs classes and the keys of mappings."""
+    """Yield (path, before, after) for each difference, descending into attrs classes and mappings."""
     if before == after:
         return
     if type(before) is type(after) and attrs.has(type(before)):
@@ -45,7 +45,7 @@ def _join(path: str, name: str) -> str:
 
 
 def differences_text(before: Any, after: Any) -> str:
-    """`mode.replicas 3 -> 5, labels.tier - -> front`."""
+    """Summarise the differences, such as `mode.replicas 3 -> 5, labels.tier - -> front`."""
     found = list(differences(before, after))
     shown = [f"{path} {_short(old)} -> {_short(new)}".strip() for path, old, new in found[:DIFFERENCES_MAX]]
     if len(found) > DIFFERENCES_MAX:
@@ -65,8 +65,11 @@ def _short(value: Any) -> str:
 
 
 def changed_since(stored: Record, expected: int, proposed: Record | None = None) -> str:
-    """What was changed in `stored` after version `expected`, as far as it can be told from the object itself.
-    `proposed` is the proposer's object, made from what it had read: what it did not mean to change differs as well."""
+    """Describe what changed in `stored` since version `expected`, as far as the record itself shows.
+
+    `proposed` is the rejected record. It was built from the older version, so comparing the two reveals the changed
+    fields.
+    """
     if expected > stored.version:
         return "that version is of another life of the cluster"
     if stored.spec_version <= expected:

@@ -1,11 +1,10 @@
 """A sorted set of strings with efficient prefix lookup.
 
-The texts lie in blocks of at most BLOCK_MAX, each in order, each before the next. One that comes or goes makes its own
-block anew and no other, so nothing here takes longer than some microseconds, however many there are. Freezing hands out
-the blocks themselves; a later change copies it first.
+The strings are stored in consecutive sorted blocks of at most BLOCK_MAX. Adding or removing one rebuilds only its
+block, which takes microseconds. A frozen copy shares the blocks, which are copied on write.
 
-A block is a dictionary without values, for the garbage collector passes over a dictionary of texts, where it would look
-through lists or new tuples of a million of them for a tenth of a second.
+A block is a dict without values, because the garbage collector does not track dicts of strings. Scanning lists of a
+million strings would take it a tenth of a second.
 """
 
 from __future__ import annotations
@@ -15,21 +14,21 @@ from collections.abc import Iterator, Sequence
 
 import attrs
 
-BLOCK_MAX = 85  # as many as a dictionary of 128 places holds
+BLOCK_MAX = 85  # the capacity of a dict with 128 slots
 
 Block = dict[str, None]
 
 
 @attrs.frozen
 class FrozenTexts:
-    """Texts in order, one block after the other, that never change; `last[i]` is the last text of `blocks[i]`."""
+    """An immutable copy of the blocks. `last[i]` is the last string of `blocks[i]`."""
 
     blocks: list[Block] = attrs.Factory(list)
     last: list[str] = attrs.Factory(list)
 
 
 class OrderedTexts:
-    """Knows each text once. `_last[i]` is the last text of `_blocks[i]`; no block is empty."""
+    """A sorted set of strings. No block is empty, and `_last[i]` is the last string of `_blocks[i]`."""
 
     def __init__(self, frozen: FrozenTexts = FrozenTexts()) -> None:
         self._blocks = frozen.blocks.copy()
@@ -37,7 +36,7 @@ class OrderedTexts:
         self._shared = bytearray(b"\x01" * len(self._blocks))
 
     def add(self, text: str) -> None:
-        """A text that is not here yet. Cheapest for one that comes after all the others."""
+        """Add a string that is not in the set yet. This is fastest if it sorts last."""
         if self.comes_last(text):
             self._append(text)
             return
@@ -52,7 +51,7 @@ class OrderedTexts:
             self._insert(at, texts[:half])
 
     def _append(self, text: str) -> None:
-        """What comes in order fills whole blocks."""
+        """Add a string that sorts last. Unlike splitting, this leaves full blocks behind."""
         if self._blocks and len(self._blocks[-1]) < BLOCK_MAX:
             self._own_last()[text] = None
             self._last[-1] = text
@@ -60,11 +59,11 @@ class OrderedTexts:
             self._insert(len(self._blocks), (text,))
 
     def comes_last(self, text: str) -> bool:
-        """Whether it comes after all that are here."""
+        """Whether the string sorts after all those in the set."""
         return not self._last or text > self._last[-1]
 
     def extend(self, texts: Sequence[str]) -> None:
-        """Texts in order, each once, that come after all the others: they fill whole blocks."""
+        """Add sorted, distinct strings that all sort after the existing ones."""
         taken = 0
         if self._blocks and len(self._blocks[-1]) < BLOCK_MAX:
             taken = min(BLOCK_MAX - len(self._blocks[-1]), len(texts))
@@ -74,7 +73,7 @@ class OrderedTexts:
             self._insert(len(self._blocks), texts[start : start + BLOCK_MAX])
 
     def remove(self, text: str) -> None:
-        """A text that is here."""
+        """Remove a string, which must be in the set."""
         at = bisect_left(self._last, text)
         texts = list(self._blocks[at])
         del texts[bisect_left(texts, text)]
@@ -100,12 +99,12 @@ class OrderedTexts:
         return self._blocks[-1]
 
     def freeze(self) -> FrozenTexts:
-        """The texts as they are now."""
+        """Return an immutable copy that shares the blocks."""
         self._shared = bytearray(b"\x01" * len(self._blocks))
         return FrozenTexts(self._blocks.copy(), self._last.copy())
 
     def beginning_with(self, prefix: str) -> Iterator[str]:
-        """In order, as far as nobody adds or removes one meanwhile."""
+        """Yield the strings with this prefix, in order. The set must not change during the iteration."""
         for block in self._blocks[bisect_left(self._last, prefix) :]:
             for text in block:
                 if text.startswith(prefix):

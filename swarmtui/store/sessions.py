@@ -1,21 +1,18 @@
-"""Client sessions: a write that its client sends again is applied once.
+"""Client sessions, which ensure that a retried write is applied only once.
 
-A client draws a number for its session and counts its requests. Of every request of a session the result is kept until
-the client says that it has it (`lowest`), and a repeat is answered with the result that was kept. This holds across
-changes of the leader, snapshots and restarts, for the table of sessions is a part of the store: it is changed by entries
-only, is in every snapshot, and is the same on every replica at the same index.
+A client picks a random session ID and gives each request a serial number. The store keeps each request's result until
+the client acknowledges it (`lowest`), and answers a duplicate with that result. Sessions are replicated state: only log
+entries change them and snapshots include them, so they survive leader changes and restarts.
 
-**Opening costs nothing.** The first request that arrives opens its session, whatever its serial: requests are in flight
-in any number and in any order. But a request of a session that was forgotten must not open it anew, or it would be
-applied twice. So each session names a log index that its client had seen when it drew the number (`since`), and the
-table keeps one number of all that it forgot: the highest `since` among them (`floor`). A session is opened only by a
-`since` above the floor: whatever was forgotten can never come back, with no list of the dead. A client that is refused
-so and had sent its request once knows that it was not applied, and begins a new session.
+**Opening.** The first request to arrive opens its session, whatever its serial. But a request of an expired session
+must not reopen it, or it could be applied twice. So every request carries `since`, a log index that the client had seen
+when it created the session, and the table keeps `floor`, the highest `since` of any expired session. Only a `since`
+above the floor opens a session. A client that is refused after sending a request only once knows that it was not
+applied, and starts a new session.
 
-**Forgetting is a function of the log.** The clock here is the highest time that an entry carried, as its leader stamped
-it; nobody looks at a clock while applying. A session that was not used for SESSION_IDLE_S of that clock is forgotten,
-and beyond SESSIONS_MAX sessions or RESULTS_MAX results those that were not used for longest. A session that holds more
-results, or longer texts, than one may have loses its older half, as if its client had said that it has them.
+**Expiry** depends only on the log: the clock is the highest timestamp in any entry so far. A session expires after
+SESSION_IDLE_S without use, and the least recently used expire early beyond SESSIONS_MAX or RESULTS_MAX. A session that
+exceeds its own limits loses the older half of its results, as if the client had acknowledged them.
 """
 
 from __future__ import annotations
@@ -30,31 +27,31 @@ import attrs
 from swarmtui.objects.operations import SESSION_RESULTS_MAX, Result, Verdict
 
 SESSIONS_MAX = 4096
-SESSION_IDLE_S = 3600.0  # of the entries' clock
-SESSION_TEXT_MAX = 64 * 1024  # characters of reasons, a session
-RESULTS_MAX = 262_144  # of all sessions
+SESSION_IDLE_S = 3600.0  # by the entries' timestamps
+SESSION_TEXT_MAX = 64 * 1024  # characters of result text per session
+RESULTS_MAX = 262_144  # in all sessions together
 
 Kept = int | Result
-"""A result that is kept: the index alone where there is nothing else to say."""
+"""A stored result. A plain success is stored as just its index."""
 
 Row = tuple[int, int, float, int, list[tuple[int, Any]]]
-"""A session in a snapshot: number, since, used, lowest, and its results as (serial, index or the fields of a Result)."""
+"""A session in a snapshot: ID, since, used, lowest, and (serial, encoded result) pairs."""
 
 
 @attrs.define(eq=False)
 class ClientSession:
-    """`results` by serial, none below `lowest`. `used` is the clock at its last request."""
+    """One client's session. `results` is keyed by serial, from `lowest` up. `used` is the time of its last request."""
 
     id: int
     since: int
     used: float
     lowest: int = 1
     results: dict[int, Kept] = attrs.field(factory=dict)
-    text: int = 0  # characters of reasons in the results
+    text: int = 0  # total length of the results' texts
 
 
 class Sessions:
-    """The table. Its order is that of use, the one that was not used for longest first."""
+    """All client sessions, least recently used first."""
 
     def __init__(self) -> None:
         self.clock = 0.0
@@ -66,15 +63,18 @@ class Sessions:
         return len(self._by_id)
 
     def advance(self, time: float) -> None:
-        """An entry of this time begins."""
+        """Advance the clock to an entry's timestamp, and expire idle sessions."""
         if time > self.clock:
             self.clock = time
             while self._by_id and self._oldest().used + SESSION_IDLE_S < time:
                 self._forget(self._oldest())
 
     def enter(self, id: int, serial: int, lowest: int, since: int, index: int) -> ClientSession | Result:
-        """The session in which this request is to be carried out now, and its result to be kept (`keep`); or the Result
-        that it has already: of the first time, or that it cannot be carried out any more."""
+        """Look up or open a request's session.
+
+        Return the session if the request should be applied; the caller then passes the result to `keep`. Otherwise
+        return the Result to send: the stored one for a duplicate, or EXPIRED.
+        """
         session = self._by_id.get(id)
         if session is None:
             if not self.floor < since <= index:
@@ -97,8 +97,7 @@ class Sessions:
     def enter_all(
         self, id: int, serials: Sequence[int], lowest: int, since: int, index: int
     ) -> ClientSession | Result | None:
-        """`enter` of requests that one call brought, for all of them at once: what it answers of one alone. Of several None
-        where not all may just be carried out, or their results would not fit: then each is to be entered by itself."""
+        """Like `enter`, for several requests of one session. Return None if they must be entered one at a time."""
         session = self.enter(id, serials[0], lowest, since, index)
         if len(serials) == 1:
             return session
@@ -110,7 +109,7 @@ class Sessions:
         return session if is_plain and fits else None
 
     def keep_all(self, session: ClientSession, serials: Sequence[int], results: Sequence[Result]) -> None:
-        """This came of the requests that were let in together."""
+        """Store the results of requests that `enter_all` admitted."""
         first = results[0]
         if _is_plain(first) and results.count(first) == len(results) > 1:
             session.results.update(dict.fromkeys(serials, first.index))
@@ -120,7 +119,7 @@ class Sessions:
             self.keep(session, serial, result)
 
     def keep(self, session: ClientSession, serial: int, result: Result) -> None:
-        """This came of the request that was let in."""
+        """Store a request's result, and enforce the size limits."""
         results = session.results
         if _is_plain(result):
             results[serial] = result.index
@@ -149,7 +148,7 @@ class Sessions:
         self.floor = max(self.floor, session.since)
 
     def _discard(self, session: ClientSession, lowest: int) -> None:
-        """No result of a serial below `lowest` is wanted any more. The way is short as long as serials are dense."""
+        """Discard the results with serials below `lowest`."""
         results = session.results
         few = lowest - session.lowest <= len(results)
         for serial in range(session.lowest, lowest) if few else [known for known in results if known < lowest]:
@@ -160,7 +159,7 @@ class Sessions:
                     session.text -= len(gone.text)  # type: ignore[union-attr]
         session.lowest = lowest
 
-    # ---- the whole
+    # ---- snapshots
 
     def freeze(self) -> FrozenSessions:
         return FrozenSessions(
@@ -170,7 +169,7 @@ class Sessions:
         )
 
     def load(self, frozen: FrozenSessions) -> None:
-        """Fills an empty table with what was frozen or read."""
+        """Fill this empty table from a frozen copy."""
         self.clock, self.floor = frozen.clock, frozen.floor
         for id, since, used, lowest, results in frozen.sessions:
             text = sum([len(kept.text) for kept in results.values() if isinstance(kept, Result)])
@@ -180,20 +179,20 @@ class Sessions:
 
 @attrs.frozen
 class FrozenSessions:
-    """The table as it was: (number, since, used, lowest, results by serial) each, in the order of use."""
+    """A copy of the table: (ID, since, used, lowest, results) for each session, least recently used first."""
 
     clock: float = 0.0
     floor: int = 0
     sessions: tuple[tuple[int, int, float, int, dict[int, Kept]], ...] = ()
 
     def rows(self) -> Iterable[Row]:
-        """Each session as plain values."""
+        """Yield each session as plain values, for serialization."""
         for id, since, used, lowest, results in self.sessions:
             yield id, since, used, lowest, [(serial, _plain(kept)) for serial, kept in results.items()]
 
 
 def session_of_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]:
-    """What `FrozenSessions.rows` wrote. Raises TypeError, ValueError."""
+    """Decode one row from `FrozenSessions.rows`. Raises TypeError or ValueError."""
     id, since, used, lowest, results = row
     if not all(type(number) is int for number in (id, since, lowest)):
         raise TypeError(f"session {id!r} has fields of the wrong type")
@@ -201,7 +200,7 @@ def session_of_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]:
 
 
 def _is_plain(result: Result) -> bool:
-    """There is nothing to say but its index."""
+    """Whether the result is a success that its index describes completely."""
     return result.verdict is Verdict.DONE and not result.skipped
 
 

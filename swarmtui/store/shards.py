@@ -1,15 +1,11 @@
-"""A sharded map with cheap immutable snapshots that any thread can read.
+"""A sharded map of the `kv` rows, with cheap immutable views that any thread can read.
 
-A view reads the very dictionaries that are written. Each row says at which index it was written (`version`), so a view
-knows the rows that are newer than itself; and a change puts the old row aside first, for the views that it
-belongs to. That is all that a snapshot of a million keys costs the writes beside it: to copy what is frozen, however
-cleverly part by part, touches each row in memory once for the copy and once for its end.
+A view shares the live dictionaries instead of copying a million rows. Before a write replaces or removes a row, it
+saves the old row in each view that includes it. A view uses its saved row wherever the live one is missing or has a
+newer `version`.
 
-The rows lie in some hundred dictionaries by the hash of their key, and so do those put aside, for a single one would at
-times make room for a million more in one long step, and end in one.
-
-Beside the rows lies the order of their keys, so that a listing by prefix costs what it lists, and a snapshot is written in
-that order and read without sorting.
+Rows are spread over PARTS dictionaries by hash, because resizing or freeing a single huge dictionary would cause a long
+pause. A sorted index of the keys serves prefix listings, and lets snapshots be written and read without sorting.
 """
 
 from __future__ import annotations
@@ -22,9 +18,9 @@ from weakref import ref
 from swarmtui.objects.records import KeyValue
 from swarmtui.store.ordered import FrozenTexts, OrderedTexts
 
-PARTS = 256  # a power of two: of a million keys one part holds 4000, which end in a millisecond
-ROWS_AT_ONCE = 2_048  # let go, at least
-BLOCKS_AT_ONCE = 32  # of keys
+PARTS = 256  # a power of two; with a million keys, each holds 4000 and is freed in a millisecond
+ROWS_AT_ONCE = 2_048  # the minimum to release per step
+BLOCKS_AT_ONCE = 32  # blocks of keys to release per step
 
 _MASK = PARTS - 1
 
@@ -36,7 +32,7 @@ def _empty_parts() -> list[Part]:
 
 
 class FrozenShards(Mapping[str, KeyValue]):
-    """The rows as they were at `index`, and the order of their keys. `aside` are those that were replaced since."""
+    """A view of the rows at `index`. `aside` holds the rows that have been replaced or removed since."""
 
     def __init__(self, parts: list[Part], index: int, length: int, order: FrozenTexts) -> None:
         self.parts = parts
@@ -45,7 +41,7 @@ class FrozenShards(Mapping[str, KeyValue]):
         self.order = order
         self.aside = _empty_parts()
         self.is_over = False
-        self.spare: Shards | None = None  # what this is a view of, if nobody writes to it
+        self.spare: Shards | None = None  # the viewed map, if it has no writer and `thaw` may take it over
 
     def __getitem__(self, key: str) -> KeyValue:
         number = hash(key) & _MASK
@@ -59,12 +55,12 @@ class FrozenShards(Mapping[str, KeyValue]):
         return self.length
 
     def rows(self) -> Iterator[list[KeyValue]]:
-        """The rows in the order of their keys, some hundred at a time."""
+        """Yield the rows in key order, one block at a time."""
         for block in self.order.blocks:
             yield [self[key] for key in block]
 
     def in_place_of(self, keys: Sequence[str], rows: Sequence[KeyValue]) -> list[KeyValue]:
-        """The rows of these keys, and for each that is here just the same the one that is here."""
+        """Return `rows`, replacing each one with this view's equal row, if it has one, to share memory."""
         parts = self.parts
         return [
             known if (known := parts[hash(key) & _MASK].get(key)) == row else row
@@ -72,7 +68,7 @@ class FrozenShards(Mapping[str, KeyValue]):
         ]
 
     def thaw(self) -> Shards:
-        """These rows, for somebody who will change them: the very ones if nobody does yet, else as many more."""
+        """Return a mutable map of these rows: the viewed map itself if it has no writer, or else a copy."""
         spare, self.spare = self.spare, None
         if spare is None:
             spare = Shards()
@@ -81,9 +77,11 @@ class FrozenShards(Mapping[str, KeyValue]):
         return spare
 
     def let_go(self) -> Iterator[None]:
-        """Forget everything, a little at each step. For a thread beside the event loop that rests between the steps: of a
-        million rows that nobody else holds any more, the end of them all at once would stop every thread for a third of a
-        second. Every part keeps its place, for a write under way may still put rows aside."""
+        """Release the view's memory in small steps, yielding after each.
+
+        Freeing a million rows at once would hold the GIL for a third of a second. Each dictionary is replaced rather
+        than removed, because a concurrent write may still save a row in it.
+        """
         self.is_over = True
         self.spare = None
         for parts in (self.aside, self.parts):
@@ -100,7 +98,7 @@ class FrozenShards(Mapping[str, KeyValue]):
 
 
 class Shards:
-    """Rows that change. `length` counts them."""
+    """The mutable map. `length` is the number of rows."""
 
     def __init__(self) -> None:
         self._parts = _empty_parts()
@@ -115,7 +113,7 @@ class Shards:
         return self._parts[hash(key) & _MASK].get(key)
 
     def put(self, key: str, row: KeyValue) -> KeyValue | None:
-        """Writes the row and answers the one that was there, or None."""
+        """Write a row and return the one that it replaces, if any."""
         part = self.part_of(key)
         before = part.get(key)
         if before is not None and self.is_viewed:
@@ -126,31 +124,35 @@ class Shards:
         return before
 
     def part_of(self, key: str) -> Part:
-        """The dictionary that this key lies in, for a caller that looks and then writes. If the key was not in it,
-        `added` follows; if it was, and `is_viewed`, `put_aside` comes before."""
+        """Return the dictionary for a key, so that the caller can read and write it with one lookup.
+
+        The caller must call `added` after inserting a key, and `put_aside` before replacing a row while `is_viewed`.
+        """
         return self._parts[hash(key) & _MASK]
 
     def added(self, key: str) -> None:
-        """A new key was written into its part."""
+        """Count and index a key that was inserted into its dictionary."""
         self.length += 1
         self._order.add(key)
 
     @property
     def is_viewed(self) -> bool:
-        """Whether anybody might still read what is frozen."""
+        """Whether any view is still in use."""
         if self._views:
             self._views = [view for view in self._views if (frozen := view()) is not None and not frozen.is_over]
         return bool(self._views)
 
     def put_aside(self, row: KeyValue) -> None:
-        """This row is about to be replaced: who reads what is frozen finds it in its place or here, at every moment."""
+        """Save a row in the views that include it. Call this before replacing the row, so that readers never miss
+        it.
+        """
         for view in self._views:
             frozen = view()
             if frozen is not None and row.version <= frozen.index:
                 frozen.aside[hash(row.id) & _MASK][row.id] = row
 
     def extend(self, keys: Sequence[str], rows: Sequence[KeyValue]) -> None:
-        """Many rows of keys that are not here yet. Cheap for keys in order that come after all the others."""
+        """Add rows with new keys. This is fast if the keys are sorted and follow all existing ones."""
         if not keys or not self._order.comes_last(keys[0]) or any(map(ge, keys, keys[1:])):
             for key, row in zip(keys, rows, strict=True):
                 self.put(key, row)
@@ -170,20 +172,22 @@ class Shards:
         self._order.remove(key)
 
     def beginning_with(self, prefix: str) -> list[str]:
-        """The keys that begin so, in order."""
+        """Return the keys with this prefix, in order."""
         return list(self._order.beginning_with(prefix))
 
     def __iter__(self) -> Iterator[str]:
         return chain.from_iterable(self._parts)
 
     def freeze(self, index: int) -> FrozenShards:
-        """A view of these rows as they are now. All of them were written at or before `index`, and all that follow after it."""
+        """Return a view of the current rows. Their versions must be at most `index`, and those of later writes above
+        it.
+        """
         frozen = FrozenShards(self._parts.copy(), index, self.length, self._order.freeze())
         self._views.append(ref(frozen))
         return frozen
 
     def finish(self, index: int) -> FrozenShards:
-        """The same for a caller that has filled it and writes no more: another may, see `thaw`."""
+        """Like `freeze`, but the caller gives up this map, so that `thaw` can reuse it without copying."""
         frozen = self.freeze(index)
         frozen.spare = self
         return frozen

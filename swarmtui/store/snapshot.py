@@ -1,14 +1,12 @@
 """Serializes and restores the whole store.
 
-A snapshot is a sequence of blocks, `length u32 | msgpack [section, body]`: first the head (format, index, term, feature
-level, clock and floor of the client sessions), then blocks of the client sessions and of each table, last the end with
-the count of all of them, so that a snapshot that was cut off is never taken for a whole one. Chunks of the stream may be
-cut anywhere: the reader does not rely on them.
+A snapshot is a sequence of blocks, each `length u32 | msgpack [section, body]`. First comes the header (format, index,
+term, feature level, and the client sessions' clock and floor), then the client sessions and each table. The last block
+holds the number of objects, so that truncation is detected. The stream may be split into chunks anywhere.
 
-Rows of `kv` are arrays [key, version, created_at, updated_at, value, lease], in the order of their keys, so that a million of
-them need not be sorted when they are read (any other order is read as well, slower); those of client sessions are as `store.sessions`
-makes them, other records maps as `objects.codec` writes them. Format 1 had no client sessions and no leases: it is read, never
-written.
+Rows of `kv` are arrays [key, version, created_at, updated_at, value, lease], sorted by key so that they load quickly;
+any other order is accepted too. `sessions` encodes the client sessions, and `objects.codec` all other records. Format
+1, without client sessions and leases, is read but never written.
 """
 
 from __future__ import annotations
@@ -29,29 +27,31 @@ from swarmtui.store.shards import FrozenShards, Shards
 from swarmtui.store.tables import KV
 
 SNAPSHOT_FORMAT = 2
-OLDEST_FORMAT = 1  # that is still read
+OLDEST_FORMAT = 1  # the oldest that can be read
 SESSIONS = "sessions"
-BLOCK_BYTES = 256 * 1024  # aimed at
-BLOCK_BYTES_MAX = 16 * 1024 * 1024  # believed
+BLOCK_BYTES = 256 * 1024  # target size
+BLOCK_BYTES_MAX = 16 * 1024 * 1024  # a longer block is treated as malformed
 RECORDS_A_BLOCK = 64
-SESSIONS_A_BLOCK = 8  # each at most some 100 KiB, almost always a few bytes
+SESSIONS_A_BLOCK = 8  # each is usually a few bytes, and at most about 100 KiB
 ROW_OVERHEAD_BYTES = 48
 
 _LENGTH = struct.Struct(">I")
 _pack = msgspec.msgpack.Encoder().encode
 _unpack = msgspec.msgpack.Decoder().decode
 _unpack_section = msgspec.msgpack.Decoder(tuple[str, msgspec.Raw]).decode
-_unpack_keys = msgspec.msgpack.Decoder(list[KeyValue]).decode  # of either format; checks the types of every row
+_unpack_keys = msgspec.msgpack.Decoder(list[KeyValue]).decode  # reads both formats, and checks each row's types
 _VERSION: Callable[[KeyValue], int] = attrgetter("version")
 
 
 class MalformedSnapshot(Exception):
-    """No snapshot of a store, or one of a newer version."""
+    """The data is not a valid snapshot, or has a newer format."""
 
 
 @attrs.frozen
 class Frozen:
-    """The store as it was at `index`. Never changes until it is let go, so any thread may read it. `tables` are rows by table and id."""
+    """An immutable view of the store at `index`, which any thread may read. `tables` is keyed by table name, then
+    ID.
+    """
 
     index: int
     term: int
@@ -61,7 +61,7 @@ class Frozen:
     leased: tuple[str, ...] = ()  # the keys that belong to leases
 
     def chunks(self) -> Iterator[bytes]:
-        """The snapshot, a few hundred KiB at a time."""
+        """Yield the serialized snapshot in chunks of a few hundred KiB."""
         head = {
             "format": SNAPSHOT_FORMAT,
             "index": self.index,
@@ -80,7 +80,7 @@ class Frozen:
         yield _block("end", count)
 
     def without_leases(self) -> Frozen:
-        """The same without leases and the keys that belong to them: nobody who held one can renew it."""
+        """Return a copy without leases and their keys, for a restored cluster in which no holder could renew them."""
         rows = self.tables[KV]
         if self.leased:
             assert isinstance(rows, FrozenShards)
@@ -91,7 +91,7 @@ class Frozen:
         return attrs.evolve(self, tables={**self.tables, Lease.TABLE: {}, KV: rows}, leased=())
 
     def let_go(self) -> Iterator[None]:
-        """Nobody will read it any more: forget it step by step, see FrozenShards."""
+        """Release the view's memory in small steps. It must not be read afterwards."""
         keys = self.tables.get(KV)
         if isinstance(keys, FrozenShards):
             yield from keys.let_go()
@@ -129,10 +129,11 @@ def _key_blocks(rows: Mapping[str, KeyValue]) -> Iterator[list[KeyValue]]:
 
 
 def read_snapshot(chunks: Iterable[bytes], beside: Frozen | None = None) -> Frozen:
-    """What `Frozen.chunks` wrote. Pure: may run in any thread. Raises MalformedSnapshot.
+    """Parse the output of `Frozen.chunks`, in any thread. Raises MalformedSnapshot.
 
-    Rows of `kv` that `beside` has just the same are taken from there: a follower that was away holds most of its leader's
-    million keys already, and would hold each twice until it lets go of its own."""
+    Rows of `kv` that are equal in `beside` are shared with it. A lagging follower already has most of the leader's
+    keys, and would otherwise hold each of them twice.
+    """
     blocks = _blocks(chunks)
     head = _head(next(blocks, None))
     tables: dict[str, Any] = {name: {} for name in TABLES}
@@ -166,7 +167,7 @@ def read_snapshot(chunks: Iterable[bytes], beside: Frozen | None = None) -> Froz
 
 
 def _head(block: tuple[str, msgspec.Raw] | None) -> Frozen:
-    """A store that is still empty."""
+    """Parse the header block into a Frozen without tables."""
     if block is None or block[0] != "head":
         raise MalformedSnapshot("the first block is not a header")
     try:

@@ -1,7 +1,7 @@
 """The store's tables: records by ID, with secondary indexes.
 
-A table changes in one way: `write(before, after)`, where None means absent. That is its own undo, `write(after, before)`,
-which is all that a refused transaction needs to leave nothing behind.
+Every change is a call to `write(before, after)`, where None means absent. `write(after, before)` undoes it, which is
+how a refused transaction is rolled back.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ KV = KeyValue.TABLE
 
 
 class Table(Generic[R]):
-    """Records by id."""
+    """Records keyed by ID."""
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -37,28 +37,28 @@ class Table(Generic[R]):
         return list(self.rows.values())
 
     def write(self, before: R | None, after: R | None) -> None:
-        """Puts `after` in the place of `before`, which must be what is here."""
+        """Replace `before`, which must be the stored record, with `after`."""
         if after is not None:
             self.rows[after.id] = after
         elif before is not None:
             del self.rows[before.id]
 
     def clash(self, record: R) -> str | None:
-        """A sentence if `record` cannot stand beside the others here, such as a name that is taken."""
+        """Return an error message if `record` violates a uniqueness rule, such as a name that is taken."""
         return None
 
     def freeze(self, index: int) -> Mapping[str, Any]:
-        """The rows as they are now, at `index`; they never change again."""
+        """Return an immutable copy of the rows. `index` is the store's current index."""
         return self.rows.copy()
 
     def load(self, rows: Mapping[str, Any]) -> None:
-        """Fills an empty table with what was frozen or read."""
+        """Fill this empty table from a frozen copy."""
         for record in rows.values():
             self.write(None, record)
 
 
 class NamedTable(Table[R]):
-    """Names are unique here, whatever the case of their letters."""
+    """A table whose records have unique, case-insensitive names."""
 
     def __init__(self, name: str) -> None:
         super().__init__(name)
@@ -87,7 +87,7 @@ def _name(record: Record) -> str:
 
 
 class ValueTable(Table[V]):
-    """Secrets or configs: a name has one record of each generation."""
+    """Secrets or configs. Each name has one record per generation."""
 
     def _named(self, name: str) -> Iterator[V]:
         return (one for one in self.rows.values() if one.name.lower() == name.lower())
@@ -103,12 +103,15 @@ class ValueTable(Table[V]):
 
 
 class ServiceTable(NamedTable[Service]):
-    """Services publish ports, and a port is published by one service only. Docker accepts the second service and then
-    never starts it; here the second is refused, as EXISTS, in the words of Docker's allocator."""
+    """Services, indexed by published port.
+
+    Docker accepts a second service on the same port and never starts it. Here it is refused, with Docker's error
+    message.
+    """
 
     def __init__(self, name: str) -> None:
         super().__init__(name)
-        self._publishers: dict[tuple[int, str], str] = {}  # (published port, protocol) -> service id
+        self._publishers: dict[tuple[int, str], str] = {}  # (published port, protocol) -> service ID
 
     def write(self, before: Service | None, after: Service | None) -> None:
         super().write(before, after)
@@ -118,7 +121,7 @@ class ServiceTable(NamedTable[Service]):
             self.occupy(after)
 
     def release_ports_of(self, service: Service) -> None:
-        """Its ports are free, those that another one has taken meanwhile excepted."""
+        """Free the service's ports, except those that another service has taken since."""
         for port in service.spec.endpoint_spec.ports:
             if self._publishers.get((port.published_port, port.protocol)) == service.id:
                 del self._publishers[port.published_port, port.protocol]
@@ -139,7 +142,7 @@ class ServiceTable(NamedTable[Service]):
 
 
 class Index(Generic[R]):
-    """Records grouped by something of theirs."""
+    """A secondary index: records grouped by a key."""
 
     def __init__(self) -> None:
         self._groups: dict[Hashable, dict[str, R]] = {}
@@ -158,7 +161,7 @@ class Index(Generic[R]):
 
 
 class TaskTable(Table[Task]):
-    """Tasks, also by service, slot, node, observed and desired state."""
+    """Tasks, indexed by service, slot, node, observed state and desired state."""
 
     def __init__(self, name: str) -> None:
         super().__init__(name)
@@ -192,7 +195,9 @@ class TaskTable(Table[Task]):
         observed: TaskState | None = None,
         desired: TaskState | None = None,
     ) -> list[Task]:
-        """The tasks that agree with everything that is not None, found through the smallest index."""
+        """Return the tasks that match every argument that is not None, by scanning the smallest matching index
+        group.
+        """
         candidates: list[dict[str, Task]] = []
         if service_id is not None:
             by_slot = slot is not None
@@ -217,12 +222,12 @@ class TaskTable(Table[Task]):
 
 
 class KeyTable(Table[KeyValue]):
-    """Keys of applications: there may be a million."""
+    """The `kv` table, which may hold a million keys."""
 
     def __init__(self, name: str) -> None:
         super().__init__(name)
         self.shards = Shards()
-        self._leased: dict[str, set[str]] = {}  # keys by their lease
+        self._leased: dict[str, set[str]] = {}  # lease ID -> its keys
 
     def __len__(self) -> int:
         return self.shards.length
@@ -247,7 +252,7 @@ class KeyTable(Table[KeyValue]):
             self.shards.remove(before.id)
 
     def of_lease(self, lease: str) -> list[str]:
-        """The keys that vanish with it, sorted."""
+        """Return the lease's keys, sorted."""
         return sorted(self._leased.get(lease, ()))
 
     def leased(self) -> tuple[str, ...]:
@@ -255,7 +260,7 @@ class KeyTable(Table[KeyValue]):
         return tuple(chain.from_iterable(self._leased.values()))
 
     def index_leases(self, keys: Iterable[str]) -> None:
-        """These of the rows that were loaded belong to leases."""
+        """Add these loaded keys to the index of leases."""
         for key in keys:
             self._leased.setdefault(self.shards[key].lease, set()).add(key)
 
@@ -274,7 +279,7 @@ class KeyTable(Table[KeyValue]):
 
 
 class Tables:
-    """Every table of the store, by name."""
+    """All tables of the store."""
 
     def __init__(self) -> None:
         self.node: Table[Node] = Table(Node.TABLE)
@@ -298,7 +303,7 @@ class Tables:
         self.by_name: dict[str, Table[Any]] = {table.name: table for table in every}
 
     def load(self, frozen: Mapping[str, Mapping[str, Any]], leased: Iterable[str]) -> None:
-        """Fills empty tables with what was frozen or read; `leased` are the keys that belong to leases."""
+        """Fill the empty tables from a frozen copy. `leased` are the keys that belong to leases."""
         for name, rows in frozen.items():
             self.by_name[name].load(rows)
         self.kv.index_leases(leased)

@@ -1,12 +1,10 @@
 """Checks and applies one transaction's operations when its log entry is applied.
 
-A transaction happens whole or not at all. Its operations are carried out in order, each seeing what those before it did;
-the first that is refused ends it, and what was written is taken back. Published ports alone are free as soon as it begins: of
-several services that it updates, each may take what another one gives up, whichever comes first. `Ledger` is that bookkeeping,
-the functions under it are the rules, one an operation, and `transaction_rules` is the whole.
+Operations run in order, and each sees the effects of the earlier ones. If one is refused, all are rolled back. The
+published ports of all updated services are freed first, so that services can swap ports in one transaction.
 
-Client sessions store the text of a refusal, so the messages here and those from `tables` and `differences` are replicated
-state. Rewording one changes the state that an existing log replays to.
+Client sessions store the text of a refusal, so the messages here and those from `tables` and `differences` are
+replicated state. Rewording one changes the state that an existing log replays to.
 """
 
 from __future__ import annotations
@@ -36,7 +34,7 @@ from swarmtui.store.watch import KeysPut, RawChanges
 
 
 class Refusal(Exception):
-    """Ends a transaction. Becomes its Result."""
+    """Aborts a transaction, and becomes its Result."""
 
     def __init__(self, verdict: Verdict, text: str, expected: int | None = None, found: int | None = None) -> None:
         super().__init__(text)
@@ -47,7 +45,7 @@ class Refusal(Exception):
 
 
 class Ledger:
-    """What one transaction has written so far, and how to take it back."""
+    """A transaction in progress: checks each write, and records it so that it can be rolled back."""
 
     def __init__(self, tables: Tables, index: int, time: float) -> None:
         self.tables = tables
@@ -81,8 +79,10 @@ class Ledger:
         self._written.append((table, before, after))
 
     def _check_references(self, before: Record | None, after: Service) -> None:
-        """Secrets and configs must exist when a service begins to use them. The managers' own rollback, which leaves no previous
-        spec, is never refused: nobody is there to be told."""
+        """Refuse a service that starts using a secret or config that does not exist.
+
+        An automatic rollback, which leaves no previous spec, is exempt, because no user would see the error.
+        """
         known = set()
         if isinstance(before, Service):
             specs = (before.spec, before.previous_spec if after.previous_spec is None else None)
@@ -92,7 +92,7 @@ class Ledger:
                 raise Refusal(Verdict.ABSENT, f"service {after.name} needs {kind} {reference.name}, which was removed")
 
     def _check_lease(self, after: Record) -> None:
-        """What is to vanish with a lease needs one that is there, and has room."""
+        """Refuse a key whose lease does not exist or is full."""
         if not isinstance(after, KeyValue) or not after.lease:
             return
         if self.tables.lease.get(after.lease) is None:
@@ -103,7 +103,9 @@ class Ledger:
             raise Refusal(Verdict.INVALID, f"a lease holds at most {LEASE_KEYS_MAX} keys")
 
     def release_ports(self, transaction: Transaction) -> None:
-        """Of all services that are updated: each update takes its own."""
+        """Free the ports of every service that the transaction updates. Each update then claims the ports that it
+        needs.
+        """
         updated = [one.record for one in transaction.operations if isinstance(one, Update)]
         stored = [self.tables.service.get(record.id) for record in updated if isinstance(record, Service)]
         self._vacated = [service for service in stored if service is not None]
@@ -124,7 +126,7 @@ class Ledger:
 
 
 def judge(tables: Tables, transaction: Transaction, index: int, time: float) -> tuple[Result, list[RawChanges]]:
-    """Carries the transaction out, or leaves the tables as they were. The Result and what changed."""
+    """Apply a transaction atomically, and return its Result and its changes."""
     ledger = Ledger(tables, index, time)
     try:
         if len(transaction.operations) > 1:
@@ -179,7 +181,7 @@ def _update(ledger: Ledger, operation: Update) -> None:
 
 
 def _spec_only(stored: Any, record: Any) -> Any:
-    """The stored object with the spec of `record`: what the system wrote meanwhile stays."""
+    """Return the stored record with the spec of `record`, keeping the fields that the system has written meanwhile."""
     if isinstance(record, Service):
         return attrs.evolve(
             stored,
@@ -191,7 +193,7 @@ def _spec_only(stored: Any, record: Any) -> Any:
         )
     if hasattr(record, "spec"):
         return attrs.evolve(stored, spec=record.spec)
-    return record  # all of it is spec
+    return record  # a record without a spec is replaced whole
 
 
 def _check_rising(stored: Task, record: Task) -> None:
@@ -240,7 +242,9 @@ def _require(ledger: Ledger, operation: Require) -> None:
 
 
 def _advance(ledger: Ledger, operation: Advance) -> None:
-    """Never refused: what is behind, for another node, or for a task that is gone, is skipped and counted."""
+    """Advance a task's state. An operation that is stale, or names a missing task or the wrong node, is skipped, not
+    refused.
+    """
     task = ledger.tables.task.get(operation.task_id)
     if task is None:
         ledger.skipped += 1
@@ -256,7 +260,7 @@ def _advance(ledger: Ledger, operation: Advance) -> None:
 def _advanced(task: Task, operation: Advance) -> Task:
     status, desired, node_id = operation.status, operation.desired_state, operation.node_id
     if node_id is not None and task.node_id and task.node_id != node_id:
-        return task  # another node has it
+        return task  # it is already assigned to another node
     advanced = task
     if status is not None:
         old = task.status
@@ -277,7 +281,7 @@ def _put(ledger: Ledger, operation: Put) -> None:
             raise Refusal(Verdict.CONFLICT, text, operation.expected, found)
     created_at = ledger.time if stored is None else stored.created_at
     after = KeyValue(
-        id=operation.key if stored is None else stored.id,  # one text of a key, not two
+        id=operation.key if stored is None else stored.id,  # reuse the stored string to save memory
         version=ledger.index,
         created_at=created_at,
         updated_at=ledger.time,
@@ -311,7 +315,7 @@ _RULES: dict[type, Callable[[Ledger, Any], None]] = {
 def _check_versions(
     stored: Record, version: int | None, spec_version: int | None, proposed: Record | None = None
 ) -> None:
-    """The stored object is at `version`, or where that is None at `spec_version`, or else: update out of sequence."""
+    """Refuse with CONFLICT unless the record is at `version` or, if that is None, at `spec_version`."""
     if version is not None:
         what, expected, found = "version", version, stored.version
     elif spec_version is not None:
@@ -324,7 +328,7 @@ def _check_versions(
 
 
 def _title(record: Record) -> str:
-    """`service web`, `key color`: how people call it."""
+    """Return the record's name for messages, such as `service web` or `key color`."""
     if isinstance(record, KeyValue):
         return f"key {record.id}"
     return f"{record.TABLE} {getattr(record, 'name', '') or record.id}"

@@ -1,6 +1,6 @@
 """Validates transactions against the limits before they are proposed.
 
-Checked once, before a transaction enters the log. What is in the log is obeyed whatever these limits are (`store`).
+A transaction that is already in the log is applied regardless of these limits.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ Faults = Iterator[str]
 
 
 def check(transaction: Transaction, encoded_bytes: int | None = None) -> str | None:
-    """Why this transaction may not be proposed, or None. `encoded_bytes` is its encoded length, where it is known."""
+    """Return why the transaction may not be proposed, or None. Passing `encoded_bytes` avoids encoding it again."""
     count = len(transaction.operations)
     if not 1 <= count <= OPERATIONS_MAX:
         return f"a transaction must have 1 to {OPERATIONS_MAX} operations, not {count}"
@@ -75,10 +75,12 @@ def check(transaction: Transaction, encoded_bytes: int | None = None) -> str | N
 
 
 def examine(encoded: bytes) -> tuple[str | None, Collection[tuple[str, str]]]:
-    """Of an encoded transaction: why it may not be proposed, or None; and the objects that it may write, as (table, id)."""
+    """Validate an encoded transaction. Return the error or None, and the (table, ID) of each object that it may
+    write.
+    """
     one = decode_one_put(encoded)
     if one is not None and len(encoded) <= VALUE_BYTES_MAX and _is_fine(one):
-        return None, ((KV, one.key),)  # as `check` would find: most are so
+        return None, ((KV, one.key),)  # fast path for the most common transaction
     try:
         transaction = codec.decode(encoded, Transaction)
     except codec.MalformedObject as error:
@@ -87,8 +89,10 @@ def examine(encoded: bytes) -> tuple[str | None, Collection[tuple[str, str]]]:
 
 
 def examine_all(bundle: Bundle) -> Collection[tuple[str, str]] | None:
-    """The objects that these transactions may write, if all may be proposed and none writes what another does, as most
-    calls are; None where `examine` must look at each."""
+    """Return the objects that a bundle writes if it holds only valid Puts of distinct keys.
+
+    Otherwise return None, and the caller must `examine` each transaction.
+    """
     if len(bundle.array) > VALUE_BYTES_MAX:
         return None
     puts = bundle.puts()
@@ -99,7 +103,7 @@ def examine_all(bundle: Bundle) -> Collection[tuple[str, str]] | None:
 
 
 def _is_fine(one: OnePut) -> bool:
-    """Whether a transaction of one Put, no longer than a value may be, keeps all limits; False for one to look at closely."""
+    """Whether a single Put with a small value is certainly valid. False means that it needs the full check."""
     is_known_short = 0 < len(one.key) * 4 <= KEY_BYTES_MAX
     return is_known_short and (one.expected is None or one.expected >= 0) and (one.serial > 0 or not one.session)
 

@@ -1,9 +1,10 @@
 """Streams store changes from any retained index, and tells a watcher when it has missed some.
 
-Changes are published when their whole entry is applied, so a watcher that is woken sees a store that agrees with them. The last
-ones are remembered (`History`), so that a watcher can begin at the index of what it read. A watcher that cannot follow,
-or begins too far back, or sees a snapshot replace the store, takes a `Resync` once instead of changes: read everything
-again, in the same step, and go on taking.
+Changes are published once their whole entry is applied, so a watcher always sees a store that includes them. `History`
+retains recent changes, so that a watch can start at the index of an earlier read.
+
+A watcher that falls behind or starts too far back, or whose store is replaced by a snapshot, gets one `Resync` instead
+of changes. It must then reread the store before any further entry is applied, and can continue with `take`.
 """
 
 from __future__ import annotations
@@ -17,16 +18,19 @@ import attrs
 from swarmtui.objects.records import KeyValue, Record
 from swarmtui.store.tables import KV
 
-WATCH_CHANGES_MAX = 10_000  # waiting in one watch
-WATCH_BYTES_MAX = 64 * 1024 * 1024  # of the entries whose changes wait in one watch
+WATCH_CHANGES_MAX = 10_000  # queued in one watch
+WATCH_BYTES_MAX = 64 * 1024 * 1024  # total size of the entries whose changes are queued in one watch
 HISTORY_CHANGES_MAX = 8_192
-HISTORY_BYTES_MAX = 8 * 1024 * 1024  # of the entries whose changes are remembered
+HISTORY_BYTES_MAX = 8 * 1024 * 1024  # total size of the entries whose changes are retained
 
 
 @attrs.define
 class Change:
-    """One object was written by the entry at `index`: created (`before` is None), replaced, or removed (`after` is None). A
-    key that was put says nothing of before, see KeysPut."""
+    """A write of one object by the entry at `index`.
+
+    `before` is None for a creation, and `after` for a removal. For a key that was put, `before` is always None (see
+    KeysPut).
+    """
 
     index: int
     table: str
@@ -41,7 +45,7 @@ class Change:
 
 @attrs.frozen
 class Resync:
-    """Changes up to `index` were missed: `reason` says why. Read the store again."""
+    """Tells a watcher that it missed changes up to `index` and must read the store again."""
 
     index: int
     reason: str
@@ -52,16 +56,18 @@ RecordChange = tuple[str, Record | None, Record | None]
 
 
 class KeysPut(NamedTuple):
-    """Keys that were put one after another: under load an entry holds hundreds, and an object for each would cost much of
-    what applying it does. The rows in whose place they came are not remembered: nobody asks for them, and they end cheaper at
-    once, while a processor has them at hand, than thousands of changes later."""
+    """The new rows of consecutive Puts.
+
+    Under load an entry holds hundreds, and one Change object for each would be a large part of the cost of applying it.
+    The replaced rows are not kept: no watcher needs them, and they are cheapest to free while still in the CPU cache.
+    """
 
     table: str
     rows: list[KeyValue]
 
 
 RawChanges = RecordChange | KeysPut
-"""As apply notes it: one or several. Becomes Changes only when somebody takes it."""
+"""Changes as `apply` records them. They become Change objects only when a watcher takes them."""
 
 
 def _count(raw: RawChanges) -> int:
@@ -77,7 +83,7 @@ def _changes(index: int, raw: RawChanges) -> Iterator[Change]:
 
 
 class Watch:
-    """One reader's queue."""
+    """One watcher's queue of changes."""
 
     def __init__(
         self, close: Callable[[Watch], None], tables: Collection[str] | None, limit: int = WATCH_CHANGES_MAX
@@ -87,18 +93,19 @@ class Watch:
         self._tables = None if tables is None else frozenset(tables)
         self._limit = limit
         self._waiting: list[tuple[int, RawChanges]] = []
-        self._count = 0  # of changes that wait
-        self._bytes = 0  # of their entries
+        self._count = 0  # queued changes
+        self._bytes = 0  # total size of their entries
         self._resync: Resync | None = None
         self._notified = False  # `wake` was called since the last `take`
 
     def __len__(self) -> int:
-        """Changes waiting."""
         return self._count
 
     @property
     def wake(self) -> Callable[[], None]:
-        """Called when the queue becomes non-empty, once until the next `take`; at once when set on one that is not empty."""
+        """The callback for new changes. It fires once until the next `take`, and at once if set while changes are
+        queued.
+        """
         return self._wake
 
     @wake.setter
@@ -108,7 +115,7 @@ class Watch:
             wake()
 
     def take(self) -> list[Change] | Resync:
-        """What has changed since the last time, in order; an empty list if nothing has."""
+        """Return and clear the queued changes, oldest first, or return a Resync if some were missed."""
         self._notified = False
         if self._resync is not None:
             missed, self._resync = self._resync, None
@@ -117,12 +124,14 @@ class Watch:
         return [change for index, raw in waiting for change in _changes(index, raw)]
 
     def close(self) -> None:
-        """Nothing more is queued here."""
+        """Stop receiving changes."""
         self._close(self)
         self._waiting, self._count = [], 0
 
     def offer(self, index: int, changes: Sequence[RawChanges], touched: Collection[str], size: int = 0) -> None:
-        """What the entry at `index` changed; `touched` are the tables of it, and `size` is that of the entry."""
+        """Queue an entry's changes to the watched tables. `touched` names the tables that it changed, and `size` is its
+        size.
+        """
         if self._resync is not None:
             self._resync = Resync(index, self._resync.reason)
             return
@@ -142,7 +151,7 @@ class Watch:
             self._notify()
 
     def miss(self, index: int, reason: str) -> None:
-        """From here on only a Resync helps."""
+        """Replace the queued changes with a Resync."""
         self._waiting, self._count, self._bytes = [], 0, 0
         self._resync = Resync(index, reason)
         self._notify()
@@ -154,20 +163,22 @@ class Watch:
 
 
 def _ignore() -> None:
-    """The wake of a watch whose owner only ever polls."""
+    """Do nothing: the default callback, for watchers that poll."""
 
 
 class History:
-    """The last changes, so that a watch can begin in the past."""
+    """The most recent changes, so that a watch can start in the past."""
 
     def __init__(self) -> None:
         self._entries: deque[tuple[int, Sequence[RawChanges], int]] = deque()
         self._changes = 0
         self._bytes = 0
-        self.begins_after = 0  # every change of a later index is remembered
+        self.begins_after = 0  # all changes after this index are retained
 
     def add(self, index: int, changes: Sequence[RawChanges], size: int) -> None:
-        """`size` is that of the entry that made these changes: what of it they keep alive is less."""
+        """Retain an entry's changes, and evict the oldest beyond the limits. The entry's `size` bounds their memory
+        use.
+        """
         self._entries.append((index, changes, size))
         self._changes += sum(map(_count, changes))
         self._bytes += size
@@ -177,7 +188,7 @@ class History:
             self._bytes -= size
 
     def since(self, after: int) -> list[tuple[int, Sequence[RawChanges]]] | None:
-        """The changes of every index above `after`; None if some are forgotten."""
+        """Return the changes after index `after`, or None if some are no longer retained."""
         if after < self.begins_after:
             return None
         return [(index, changes) for index, changes, _ in self._entries if index > after]

@@ -1,1 +1,6 @@
-"""Small general-purpose helpers that know nothing about clusters."""
+"""Small general-purpose helpers that know nothing about clusters.
+
+descriptors, threads, exception_groups   file descriptor limits, worker threads and trio's exception groups
+local_sockets, loopback                  Unix and TCP sockets on this machine
+durations, natural_order, screen_text    formatting, sorting and sanitising text for display
+"""

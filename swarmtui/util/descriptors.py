@@ -1,9 +1,8 @@
 """Manages this process's limit on open file descriptors.
 
-Systems start every program with a low limit (1,024, macOS 256), because some still use select(2), and let programs that need
-more raise it up to a hard one. Host, nodes and launchers do, each for itself and first thing. What they start is to find
-the limit that the user had: either it was started before (`raise_limit` comes after the fork server and the launcher), or its
-command goes through `as_given`. The launcher gives it back to each task.
+The default soft limit is low (1,024, or 256 on macOS) because of select(2), so the host, nodes and launchers each raise
+their own. Their children should get the user's original limit: they are started either before `raise_limit` or through
+`as_given`. The launcher restores the limit for each task.
 """
 
 from __future__ import annotations
@@ -13,12 +12,12 @@ import resource
 import sys
 from collections.abc import Sequence
 
-WANTED = 65_536  # more is of no use here, and some programs walk through all that there may be
-WANTED_AT_LEAST = 10_240  # what macOS allows where its hard limit says "unlimited"
-SPARE = 256  # for files, pipes and what the libraries open: never given to connections
-SPARE_SHARE = 4  # or a fourth of the limit, where that is less
+WANTED = 65_536  # no more is needed, and some programs iterate over all possible descriptors
+WANTED_AT_LEAST = 10_240  # what macOS allows if its hard limit is "unlimited"
+SPARE = 256  # reserved for files, pipes and libraries, and never used for connections
+SPARE_SHARE = 4  # at most a quarter of the limit is reserved
 
-# No shell: dash drops variables whose names it does not like (`spring.datasource.url`).
+# This is not a shell script, because dash drops variables with names such as `spring.datasource.url`.
 _LOWERED = """\
 import os, resource, signal, sys
 for ignored in (signal.SIGPIPE, signal.SIGXFSZ):  # by this interpreter
@@ -31,7 +30,7 @@ _given: int | None = None
 
 
 def raise_limit() -> None:
-    """As far as it goes without being root. Does nothing where the limit is high enough."""
+    """Raise the soft limit to WANTED, or as far as an unprivileged process may."""
     global _given
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if _given is None:
@@ -45,16 +44,16 @@ def raise_limit() -> None:
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
             return
         except (OSError, ValueError):
-            continue  # the system has a lower one that it does not tell
+            continue  # the system has a hidden, lower limit
 
 
 def given() -> int:
-    """The limit that this process was started with."""
+    """Return the limit that this process started with."""
     return resource.getrlimit(resource.RLIMIT_NOFILE)[0] if _given is None else _given
 
 
 def as_given(command: Sequence[str]) -> list[str]:
-    """The command that runs this one, in the same process, with the limit that we were started with."""
+    """Wrap a command so that it runs with the original limit. The wrapper execs it, so the pid stays the same."""
     now = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     if now == given():
         return [*command]
@@ -62,7 +61,7 @@ def as_given(command: Sequence[str]) -> list[str]:
 
 
 def for_connections() -> int:
-    """How many descriptors connections may take, all together."""
+    """Return how many descriptors all connections together may use."""
     soft = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     if soft == resource.RLIM_INFINITY:
         soft = WANTED
@@ -70,7 +69,7 @@ def for_connections() -> int:
 
 
 def nonblocking_pipe() -> tuple[int, int]:
-    """Opens a pipe for `signal.set_wakeup_fd`."""
+    """Open a pipe for `signal.set_wakeup_fd`."""
     read, write = os.pipe()
     os.set_blocking(read, False)
     os.set_blocking(write, False)

@@ -6,7 +6,7 @@ import time
 
 
 def measured(seconds: float) -> str:
-    """A measured figure: `83 ms`, `0.6 s`, `12 s`, `3m05s`."""
+    """Format a measured duration: `83 ms`, `0.6 s`, `12 s`, `3m05s`."""
     seconds = max(0.0, seconds)
     if seconds < 0.2:
         return f"{max(1, round(seconds * 1000))} ms"
@@ -18,7 +18,7 @@ def measured(seconds: float) -> str:
 
 
 def elapsed(seconds: float) -> str:
-    """How long something has been so: `4s`, `2m14s`, `3h12m`, `5d03h`; at most six characters up to 99 days."""
+    """Format an age in at most six characters, up to 99 days: `4s`, `2m14s`, `3h12m`, `5d03h`."""
     whole = max(0, int(seconds))
     if whole < 60:
         return f"{whole}s"
@@ -30,7 +30,7 @@ def elapsed(seconds: float) -> str:
 
 
 def clock_text(moment: float, *, milliseconds: bool = False, utc: bool = False) -> str:
-    """The time of day of seconds since the epoch: `12:01:07` or `12:01:07.412`."""
+    """Format a timestamp as a time of day: `12:01:07` or `12:01:07.412`."""
     parts = time.gmtime(moment) if utc else time.localtime(moment)
     text = time.strftime("%H:%M:%S", parts)
     if not milliseconds:

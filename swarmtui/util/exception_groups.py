@@ -25,7 +25,7 @@ async def open_unwrapping_nursery() -> AsyncIterator[trio.Nursery]:
         async with trio.open_nursery() as nursery:
             try:
                 yield nursery
-            except Exception as error:  # kept from the nursery, which would replace a group with a copy
+            except Exception as error:  # caught here, because the nursery would replace a group with a copy
                 errors.append(error)
                 nursery.cancel_scope.cancel()
     except BaseExceptionGroup as group:

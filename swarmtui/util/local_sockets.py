@@ -1,13 +1,13 @@
 """The Unix sockets of this user's clusters, in one private directory:
 
-    CLUSTER-HASH-PID    a warm process (`cli/warm`), with the pid of its host
-    CLUSTER-HASH        a node or a host (`wire/admin_socket`)
+    CLUSTER-HASH-PID    a warm process, which runs commands without starting Python again; PID is its host's
+    CLUSTER-HASH        the admin socket of a node or a host
 
-Two processes can stand in for each other if interpreter, package, user and namespaces are the same: that is the hash in a warm
-socket's name, so that others do not even find it. Whether the files are still those that were imported, whoever asks
-compares (`fingerprint`): nobody runs old code.
+A warm process can run a command only if it has the same interpreter, package, user and namespaces. Its socket's name
+contains a hash of these, so other commands do not find it. `fingerprint` detects that its code has since changed on
+disk.
 
-Imports next to nothing: every command begins here.
+Every command imports this module first, so it imports almost nothing.
 """
 
 from __future__ import annotations
@@ -19,27 +19,29 @@ import sys
 
 from swarmtui.platforms.linux_calls import peer_of
 
-TYPE_CHECKING = False  # type checkers take it for true
+TYPE_CHECKING = False  # avoids importing typing; type checkers treat it as true
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from typing import Any
 
 PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))  # `swarmtui.paths` would import pathlib
 NAMESPACES = ("mnt", "net", "pid", "user")
-LOADED = ("PYTHONPATH", "LD_PRELOAD")  # name other modules and libraries
+LOADED = ("PYTHONPATH", "LD_PRELOAD")  # variables that change which code is loaded
 PRIVATE_DIRECTORY = 0o700
 BACKLOG = 128
-STARTING = b"."  # said to a command for which a warm process has to be made first
-HASH_BYTES = 8  # a socket's path holds 107
+STARTING = b"."  # tells a command that a warm process is being started for it
+HASH_BYTES = 8  # short, because a socket's path is limited to 107 bytes
 
 
 def runs_commands() -> bool:
-    """False if every command is to be a process of its own."""
+    """Whether commands may run in a warm process."""
     return os.environ.get("SWARMTUI_WARM") != "0"
 
 
 def socket_directory() -> str:
-    """It need not be there. `sudo -E` keeps the runtime directory of another user: that one is not ours to write to."""
+    """Return the socket directory, which may not exist. Another user's XDG_RUNTIME_DIR, as left by `sudo -E`, is
+    ignored.
+    """
     runtime = os.environ.get("XDG_RUNTIME_DIR", "")
     if runtime.startswith("/") and os.path.isdir(runtime) and os.stat(runtime).st_uid == os.geteuid():
         return f"{runtime}/swarmtui"
@@ -48,7 +50,7 @@ def socket_directory() -> str:
 
 
 def is_private(directory: str) -> bool:
-    """It is a directory of this user's that nobody else may look into."""
+    """Whether this is a directory that only this user can access."""
     try:
         status = os.lstat(directory)
     except OSError:
@@ -57,12 +59,12 @@ def is_private(directory: str) -> bool:
 
 
 def is_own_user(connection: Any) -> bool:
-    """The other end of this Unix socket."""
+    """Whether the peer of a Unix socket runs as this user."""
     return peer_of(connection)[1] == os.geteuid()
 
 
 def listen_at(path: str) -> int:
-    """The descriptor of a new listener, in place of what was left there. Raises OSError."""
+    """Listen at `path`, replacing any stale socket, and return the descriptor. Raises OSError."""
     directory = os.path.dirname(path)
     try:
         os.mkdir(directory, PRIVATE_DIRECTORY)
@@ -88,7 +90,7 @@ def remove(path: str) -> None:
 
 
 def socket_paths() -> list[str]:
-    """All that there are, and can be trusted."""
+    """Return the paths of all sockets, or none if the directory is not private."""
     try:
         directory = socket_directory()
         return [f"{directory}/{name}" for name in os.listdir(directory)] if is_private(directory) else []
@@ -97,9 +99,9 @@ def socket_paths() -> list[str]:
 
 
 def remove_abandoned() -> None:
-    """The sockets of processes that were killed."""
+    """Remove the sockets that killed processes left behind."""
     try:
-        probe = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)  # of the wrong type, which wakes no listener
+        probe = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)  # the wrong type, so that no listener is woken
     except OSError:
         return
     for path in socket_paths():
@@ -109,17 +111,17 @@ def remove_abandoned() -> None:
 
 
 def admin_socket_path(cluster_id: str, node_id: str, address: str) -> str:
-    """One for each TCP address: containers that share the directory have ports of their own. Raises OSError."""
+    """Return the admin socket's path for a TCP address in this network namespace. Raises OSError."""
     return f"{socket_directory()}/{cluster_id}-{_hash([node_id, address, os.readlink('/proc/self/ns/net')])}"
 
 
 def warm_socket_path(cluster_id: str, host_pid: int) -> str:
-    """Raises OSError."""
+    """Return the path of the warm process's socket. Raises OSError."""
     return f"{socket_directory()}/{cluster_id}-{interpreter_hash()}-{host_pid}"
 
 
 def interpreter_hash() -> str:
-    """In the names of those sockets at which this process could have its commands run."""
+    """Return a hash of everything that a warm process must share with this one to run its commands."""
     root = os.stat("/")
     return _hash(
         [
@@ -133,7 +135,7 @@ def interpreter_hash() -> str:
 
 
 def fingerprint() -> str:
-    """Of the files of this package, by size and time, and of which other packages are installed."""
+    """Return a hash that changes when this package's files or the set of installed packages change."""
     return _hash([*_installed(), *_files(PACKAGE)])
 
 
@@ -148,18 +150,18 @@ def _hash(parts: Iterable[str]) -> str:
 
 def _installed() -> Iterator[str]:
     for path in sorted({path for path in sys.path if path.endswith("-packages") and os.path.isdir(path)}):
-        yield f"{path} {os.stat(path).st_mtime_ns}"  # what is installed, renewed or removed there changes it
+        yield f"{path} {os.stat(path).st_mtime_ns}"  # changes when a package is installed, upgraded or removed
 
 
 def _files(root: str) -> Iterator[str]:
-    """In the order of the file system."""
+    """Yield the name, size and modification time of each file below `root`, in directory order."""
     directories = [root]
     for directory in directories:
         yield directory
-        opened = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)  # so that no long path is walked for each file
+        opened = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)  # avoids resolving the full path for each file
         try:
             for entry in list(os.scandir(opened)):
-                if entry.is_file():  # an editor's lock is a link to nowhere
+                if entry.is_file():  # skips dangling links, such as an editor's lock
                     status = entry.stat()
                     yield f"{entry.name} {status.st_size} {status.st_mtime_ns}"
                 elif entry.is_dir() and entry.name != "__pycache__":

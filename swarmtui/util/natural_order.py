@@ -4,7 +4,7 @@ import re
 
 
 def natural(text: str) -> list[tuple[int, int, str]]:
-    """A key by which web.2 sorts before web.10."""
+    """Return a sort key that puts web.2 before web.10."""
     return [
         (0, int(part), "") if part.isdecimal() else (1, 0, part.lower()) for part in re.split(r"(\d+)", text) if part
     ]

@@ -1,10 +1,9 @@
 """Makes program output safe to display in a terminal by handling its escape sequences.
 
-A program may colour what it says. It may not move the cursor, clear the screen, name the window or write over what
-stands in front of its line: on a screen that shows many programs at once that would be another's.
-What goes into a pipe or a file is not touched, for its reader may want every byte.
+A program may colour its output. It may not move the cursor, clear the screen, set the window title or overwrite its
+line's prefix, because it shares the screen with other programs. Output to a pipe or a file is left unchanged.
 
-Standard library only: the launcher of a node imports this file.
+The launcher imports this module, so it uses only the standard library.
 """
 
 from __future__ import annotations
@@ -13,11 +12,11 @@ import re
 
 _COLOUR = r"\x1b\[[0-9;:]*m"
 _SEQUENCE = (
-    r"(?:\x1b[\]PX^_]|[\x90\x98\x9d-\x9f])[^\x07\x1b\x9c\n]*(?:\x07|\x1b\\|\x9c)?"  # a text for the terminal, as its title
+    r"(?:\x1b[\]PX^_]|[\x90\x98\x9d-\x9f])[^\x07\x1b\x9c\n]*(?:\x07|\x1b\\|\x9c)?"  # strings such as the window title
     r"|(?:\x1b\[|\x9b)[0-?]*[ -/]*[@-~]?"  # cursor, screen, modes, colours
     r"|\x1b[ -/]*[0-~]?"
 )
-_OTHER = r"[\x00-\x08\x0b-\x1f\x7f-\x9f]"  # control characters but tab and the end of a line
+_OTHER = r"[\x00-\x08\x0b-\x1f\x7f-\x9f]"  # control characters other than tab and newline
 _COLOURS = re.compile(_COLOUR)
 _UNFIT = re.compile(rf"({_COLOUR})|{_SEQUENCE}|{_OTHER}")
 _SEQUENCES = re.compile(_SEQUENCE)
@@ -26,14 +25,15 @@ _RESETS = frozenset({"\x1b[m", "\x1b[0m"})
 
 
 def for_terminal(text: str) -> str:
-    """These lines with nothing in them that reaches beyond each: colours end with their line, every other escape sequence
-    and control character is left out. Of a line that a program wrote over (a progress bar) its last state is left."""
+    """Remove all escape sequences and control characters except colours, which are reset at the end of each line.
+
+    A line that was overwritten, such as a progress bar, keeps only its last state.
+    """
     return text if text.isprintable() else "\n".join(map(_line_for_terminal, text.split("\n")))
 
 
 def one_line(text: str) -> str:
-    """The words alone, for a cell of a table, a sentence, a search: no escape sequences, and a blank for whatever else
-    is no character to be read, an end of a line too."""
+    """Return plain text on one line: escape sequences are removed, and other unprintable characters become spaces."""
     if text.isprintable():
         return text
     return "".join(letter if letter.isprintable() else " " for letter in _SEQUENCES.sub("", text))

@@ -1,7 +1,7 @@
 """Runs blocking work in a thread, with a fallback when no thread can be started.
 
-At `pids.max`, `TasksMax` or `ulimit -u` it has none, and any program on this machine may have taken the last. What is
-short enough to be done in place is then done in place: a loop that stands still for a moment is no reason to end anything.
+Any program on the machine can exhaust `pids.max`, `TasksMax` or `ulimit -u`. Blocking the event loop briefly is then
+better than failing.
 """
 
 from __future__ import annotations
@@ -16,7 +16,9 @@ Arguments = TypeVarTuple("Arguments")
 
 
 async def run_in_thread(function: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
-    """As `trio.to_thread.run_sync`; in place where no thread can be had. Not for what may wait for ever."""
+    """Like `trio.to_thread.run_sync`, but run inline if no thread can be started. `function` must not block
+    indefinitely.
+    """
     began = False
 
     def work() -> T:

@@ -401,8 +401,8 @@ MUTATIONS = (
         name="sessions-expire-by-the-local-clock",
         rule="apply is a function of the store and the entry",
         file="swarmtui/store/sessions.py",
-        old='        """An entry of this time begins."""\n',
-        new='        """An entry of this time begins."""\n        import time as clock\n\n        time = clock.time()\n',
+        old="        if time > self.clock:\n",
+        new="        import time as clock\n\n        time = clock.time()\n        if time > self.clock:\n",
         tests=SESSIONS,
     ),
     Mutation(
