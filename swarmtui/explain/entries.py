@@ -105,11 +105,9 @@ def _committed(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[s
             return f"It was committed when the leader knew it to be {majority}", [rules.COMMIT]
         if copy.counted_term:
             return (
-                f"{name} became leader without having seen it committed, "
-                "and a leader does not count copies of an entry "
-                f"from an earlier term. {name} committed it indirectly, "
-                f"with entry {copy.counted_index} of its own term "
-                f"{copy.counted_term}, when entry {copy.counted_index} was {majority}"
+                f"{name} became leader without having seen it committed, and a leader does not count copies of an "
+                f"entry from an earlier term. {name} committed it indirectly, with entry {copy.counted_index} of its "
+                f"own term {copy.counted_term}, when entry {copy.counted_index} was {majority}"
             ), [rules.OWN_TERM]
     cited = [rules.COMMIT, rules.OWN_TERM] if entry.term < facts.term else [rules.COMMIT]
     return "It is committed. The details are no longer known: a leader keeps them only in memory.", cited

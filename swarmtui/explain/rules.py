@@ -18,9 +18,8 @@ class Rule:
 
 
 ELECTION = Rule(
-    "A follower that hears from no leader before its timer runs out becomes a candidate in a new term, "
-    "sends RequestVote, and "
-    "wins if a majority votes for it. Timeouts are randomized to make split votes rare.",
+    "A follower that hears from no leader before its timer runs out becomes a candidate in a new term, sends "
+    "RequestVote, and wins if a majority votes for it. Timeouts are randomized to make split votes rare.",
     "Raft paper, section 5.2",
 )
 ONE_VOTE = Rule(
@@ -29,53 +28,46 @@ ONE_VOTE = Rule(
     "Raft paper, section 5.2",
 )
 UP_TO_DATE = Rule(
-    "A manager never votes for a candidate whose log is behind its own: the term of the last entry decides, "
-    "then the length. So the "
-    "winner has every committed entry.",
+    "A manager never votes for a candidate whose log is behind its own: the term of the last entry decides, then the "
+    "length. So the winner has every committed entry.",
     "Raft paper, section 5.4.1",
 )
 TERMS = Rule(
-    "Terms are Raft's clock. A manager that sees a higher term adopts it and becomes a follower; "
-    "a request from an older "
-    "term is refused.",
+    "Terms are Raft's clock. A manager that sees a higher term adopts it and becomes a follower; a request from an "
+    "older term is refused.",
     "Raft paper, section 5.1",
 )
 PRE_VOTE = Rule(
-    "Before an election, a manager asks whether it would win. This pre-vote changes no term and is not binding, "
-    "so a manager "
-    "that cannot win does not disrupt the cluster.",
+    "Before an election, a manager asks whether it would win. This pre-vote changes no term and is not binding, so a "
+    "manager that cannot win does not disrupt the cluster.",
     "Raft dissertation, section 9.6",
 )
 EARLY = Rule(
-    "When the leader's port refuses connections its process is gone, "
-    "so a manager asks for votes without waiting for its "
-    "timer. A majority must still vote. This shortcut is swarmtui's own: the Raft paper always waits for the timer."
+    "When the leader's port refuses connections its process is gone, so a manager asks for votes without waiting for "
+    "its timer. A majority must still vote. This shortcut is swarmtui's own: the Raft paper always waits for the "
+    "timer."
 )
 FIRST = Rule(
-    "The first manager of a new cluster, and a manager that is the only voter, start an election at once. "
-    "This shortcut "
-    "is swarmtui's own: the Raft paper always waits for a timer."
+    "The first manager of a new cluster, and a manager that is the only voter, start an election at once. This "
+    "shortcut is swarmtui's own: the Raft paper always waits for a timer."
 )
 RIVAL = Rule(
     "A manager that has just voted refuses the pre-votes of others for a moment, so that the election under way can "
     "finish. This rule is swarmtui's own."
 )
 LIVING_LEADER = Rule(
-    "A manager that has heard from a leader within the last election timeout refuses to vote. "
-    "So one with a bad connection "
-    "cannot depose a healthy leader.",
+    "A manager that has heard from a leader within the last election timeout refuses to vote. So one with a bad "
+    "connection cannot depose a healthy leader.",
     "Raft paper, section 6",
 )
 HEARTBEAT = Rule(
-    "The leader sends heartbeats (empty AppendEntries). "
-    "A manager that receives one from its own term or a higher one follows "
-    "the sender and resets its election timer.",
+    "The leader sends heartbeats (empty AppendEntries). A manager that receives one from its own term or a higher "
+    "one follows the sender and resets its election timer.",
     "Raft paper, section 5.2",
 )
 STEP_DOWN = Rule(
-    "A leader that cannot reach a majority for an election timeout steps down: it cannot commit, "
-    "and its clients should look "
-    "for another.",
+    "A leader that cannot reach a majority for an election timeout steps down: it cannot commit, and its clients "
+    "should look for another.",
     "Raft dissertation, section 6.2",
 )
 TRANSFER = Rule(
@@ -94,9 +86,8 @@ COMMIT = Rule(
     "Raft paper, section 5.3",
 )
 OWN_TERM = Rule(
-    "A leader counts copies only of entries of its own term: "
-    "an older entry can be overwritten even when a majority has it "
-    "(Figure 8). Committing an entry commits all before it, so a leader begins its term with an empty entry.",
+    "A leader counts copies only of entries of its own term: an older entry can be overwritten even when a majority "
+    "has it (Figure 8). Committing an entry commits all before it, so a leader begins its term with an empty entry.",
     "Raft paper, sections 5.4.2 and 8",
 )
 REPAIR = Rule(
@@ -121,9 +112,8 @@ READS = Rule(
     "Raft paper, section 8",
 )
 MEMBERS = Rule(
-    "The set of voters is stored in the log. It changes one step at a time, "
-    "so that old and new majorities overlap, and a "
-    "new manager copies the log before it may vote.",
+    "The set of voters is stored in the log. It changes one step at a time, so that old and new majorities overlap, "
+    "and a new manager copies the log before it may vote.",
     "Raft paper, section 6; dissertation, chapter 4",
 )
 SNAPSHOT = Rule(
@@ -141,34 +131,30 @@ ADMISSION = Rule(
     "and ignores assignments older than the ones it has."
 )
 PLACEMENT = Rule(
-    "A task needs a node that is ready and active, has room for its reservations, "
-    "meets its constraints and is below its "
-    "maximum per node. Of those, the one with the fewest tasks of the service is chosen, "
-    "then the one with the fewest in total."
+    "A task needs a node that is ready and active, has room for its reservations, meets its constraints and is below "
+    "its maximum per node. Of those, the one with the fewest tasks of the service is chosen, then the one with the "
+    "fewest in total."
 )
 DESIRED_STATE = Rule(
-    "A service says what should run. The leader compares that with what does run, and starts or stops tasks. "
-    "A task never "
-    "moves or restarts: a new one takes its slot, as the restart policy says. `restarts` counts these replacements."
+    "A service says what should run. The leader compares that with what does run, and starts or stops tasks. A task "
+    "never moves or restarts: a new one takes its slot, as the restart policy says. `restarts` counts these "
+    "replacements."
 )
 UPDATE = Rule(
     "An update replaces tasks a few at a time and monitors each new one. If they fail, its failure action decides: "
-    "pause (the "
-    "default), roll back or continue."
+    "pause (the default), roll back or continue."
 )
 TASK_REPORTS = Rule(
     "A node reports each change of a task to the leader. "
     "It becomes part of the cluster's state when its log entry is committed."
 )
 NODE_DOWN = Rule(
-    "The leader cannot tell a silent node from a slow one, "
-    "so it replaces a node's tasks only after the node timeout (twice "
-    "that after an election), or, in the fast profile, once the node's port refuses connections."
+    "The leader cannot tell a silent node from a slow one, so it replaces a node's tasks only after the node timeout "
+    "(twice that after an election), or, in the fast profile, once the node's port refuses connections."
 )
 DRAIN = Rule(
-    "A drained node gets no tasks, and those it has are replaced elsewhere; tasks of global services just stop. "
-    "A drained "
-    "manager still votes. Tasks do not come back by themselves."
+    "A drained node gets no tasks, and those it has are replaced elsewhere; tasks of global services just stop. A "
+    "drained manager still votes. Tasks do not come back by themselves."
 )
 LEASE = Rule(
     "A lock is held as long as its holder renews its lease. The leader expires a lease that was not renewed in time."
@@ -179,9 +165,8 @@ GAP = Rule(
     "rather than slowing the cluster."
 )
 HOST = Rule(
-    "The host is the nodes' power supply and network: it starts them, publishes ports and injects faults. "
-    "It does not tell "
-    "the managers who has failed; they have to find out."
+    "The host is the nodes' power supply and network: it starts them, publishes ports and injects faults. It does "
+    "not tell the managers who has failed; they have to find out."
 )
 
 _REASONS = {

@@ -137,7 +137,7 @@ class ProjectReader:
         tables |= {key: root.get(key) for key in ("include", *_SECTIONS)}
         return root.with_value({key: item for key, item in tables.items() if item is not None})
 
-    # -------------------------------------------------------------------------------------------------------- variables
+    # ---- variables ----
 
     def _filled(self, one: Written, path: tuple[str, ...]) -> Written:
         if one.merge is Merge.REMOVE or (path[:1] == ("services",) and ".".join(path[2:]) in _OF_COMMANDS):
@@ -172,7 +172,7 @@ class ProjectReader:
     def refuse(self, one: Written, key: str, message: str, valid: str = "") -> None:
         self._problems.found.append(refusal_at(one, key, message, valid))
 
-    # ------------------------------------------------------------------------------------------------ extends and include
+    # ---- extends and include ----
 
     def _with_bases(self, root: Written, document: Written, earlier: Written | None) -> Written:
         """Resolve `extends` in `root`, which is `document` plus its includes. A base may also be in an `earlier`
