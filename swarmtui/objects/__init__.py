@@ -1,12 +1,12 @@
-"""The cluster's data model: frozen attrs classes, and the rules that several packages share.
+"""The cluster's data model: frozen attrs classes, and the rules that managers, commands and the console share.
 
-    records, specs, states      what the replicated store holds
-    operations, transactions    changes to the store
-    dispatch, events, manifest  agent messages, events, and a cluster's initial settings
-    codec                       encoding for the network, the log and files
-    matching, dependencies, health, jobs, updates, crashing
-                                rules that managers, commands and the console must agree on
-    spec_changes, spec_merging  comparing and merging specs
+    records, specs, states                      what the replicated store holds
+    operations, transactions, one_put, codec    changes to the store, and the encoding of all objects
+    dispatch, events, manifest                  agent messages, events, and a cluster's initial settings
+    matching, updates, jobs, dependencies       when tasks are outdated, replaced, run or held back
+    health, crashing, counting                  how a service is doing
+    spec_changes, spec_merging                  comparing and merging specs
+    notations, quantities, templates            parsing names, durations, sizes and templates
 
-Class and field names are stored and sent, so they must not be renamed. Project files are parsed in `swarmtui.project`.
+The other modules each cover one feature. Class and field names are stored and sent, so they must not be renamed.
 """

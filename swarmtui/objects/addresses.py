@@ -12,7 +12,7 @@ LOOPBACK = "127.0.0.1"
 
 
 def addresses_of(services: Iterable[ServiceSpec]) -> Mapping[str, str]:
-    """Of each that publishes a port: "web" to "127.0.0.1:8080"."""
+    """Map each service that publishes a port to its address: "web" to "127.0.0.1:8080"."""
     return {
         service.name: f"{LOOPBACK}:{service.endpoint_spec.ports[0].published_port}"
         for service in services
@@ -21,7 +21,7 @@ def addresses_of(services: Iterable[ServiceSpec]) -> Mapping[str, str]:
 
 
 def published_address(spec: ServiceSpec, number: int | None, protocol: str = "tcp") -> str:
-    """Where the port that the service listens on is reached from this machine; None means its first. "" if nowhere."""
+    """Return the local address that reaches the service's port `number` (None: its first port), or ""."""
     for port in spec.endpoint_spec.ports:
         if port.protocol == protocol and number in (None, port.target_port or port.published_port):
             host = f"[{port.address}]" if ":" in port.address else port.address or LOOPBACK
@@ -31,7 +31,7 @@ def published_address(spec: ServiceSpec, number: int | None, protocol: str = "tc
 
 
 def slot_port(spec: TaskSpec, slot: int) -> int:
-    """The `PORT` that a process gets from its slot, as a Procfile's do; 0 if it gets none that way."""
+    """Return the `PORT` that a process derives from its slot, as in a Procfile, or 0 if it has none."""
     text = next((entry[len("PORT=") :] for entry in spec.container_spec.env if entry.startswith("PORT=")), "")
     if spec.is_container or ".Task.Slot" not in text:
         return 0
@@ -40,7 +40,7 @@ def slot_port(spec: TaskSpec, slot: int) -> int:
 
 
 def slot_ports(spec: ServiceSpec) -> list[int]:
-    """`slot_port` of each replica."""
+    """Return the `slot_port` of each replica."""
     replicas = replicas_of(spec.mode)
     if not slot_port(spec.task_template, 1):
         return []
@@ -48,6 +48,6 @@ def slot_ports(spec: ServiceSpec) -> list[int]:
 
 
 def process_ports(task: Task) -> list[int]:
-    """The ports of this machine that a process is expected to listen on, its `PORT` first."""
+    """Return the local ports on which a process task is expected to listen, its `PORT` first."""
     ports = (slot_port(task.spec, task.slot), task.status.port, *(port.target_port for port in task.ports))
     return list(dict.fromkeys(filter(None, ports)))

@@ -1,12 +1,11 @@
 """Encodes and decodes objects with cattrs: as msgpack, or as JSON for files that people read.
 
-An object is a map of its fields by name; fields at their default are left out (so a default is part of the format, and
-never changes), unknown keys are ignored (a newer minor field). An object whose class belongs to a union also carries its
-class's name under `is`, a key that no Python field can have; the union is read by that name. One kind of transaction has
-a shorter form besides (`OnePut`). Readers are strict: a number where a text belongs is refused and never converted, for two
-replicas must read the same thing.
+An object is a map of its fields. Fields at their default are omitted, so defaults are part of the format and must never
+change. Unknown keys are ignored, so newer versions can add fields. A member of a union also stores its class name under
+the key `is`, which cannot be a field name. A transaction of a single Put has a shorter form (`OnePut`).
 
-`decode` is fast and, when it refuses, decodes once more slowly so that its one sentence can name the path of the fault.
+Decoding is strict and never coerces types, because all replicas must read the same values. After a failure, the data is
+decoded again with a slower converter that reports the path of the error.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ SHARED_SPEC_BYTES_MAX = 16 * 1024
 
 
 class MalformedObject(ValueError):
-    """Bytes that are no such object, or an object that no bytes can hold: the fault of their sender."""
+    """The data is not a valid encoding of the expected class, or the object cannot be encoded."""
 
 
 # ------------------------------------------------------------------------------------------------------- the converter
@@ -62,7 +61,7 @@ def _float(value: Any, _: Any) -> float:
 def _bytes(value: Any, _: Any) -> bytes:
     if type(value) is bytes:
         return value
-    if type(value) is str:  # as JSON carries them
+    if type(value) is str:  # JSON carries bytes as base64.
         return base64.b64decode(value, validate=True)
     raise TypeError(f"bytes expected, not {type(value).__name__}")
 
@@ -72,7 +71,7 @@ def _enum(value: Any, cls: Any) -> Any:
 
 
 def _sequence(cls: Any) -> Callable[[Any, Any], Any]:
-    """Tuples of one kind: from a list and from nothing else (a text is a sequence as well, of letters)."""
+    """Build the hook for `tuple[X, ...]`. It accepts only lists and tuples; cattrs would also split a string."""
     member = get_args(cls)[0]
     hook = converter.get_structure_hook(member)
 
@@ -89,7 +88,7 @@ def _is_optional(cls: Any) -> bool:
 
 
 def _optional(cls: Any) -> Callable[[Any, Any], Any]:
-    """Made with the hook of the class that has the field. cattrs would make it at the first value: in every copy of a process anew."""
+    """Build the hook for `X | None` eagerly. cattrs would build it at first use, again in every forked process."""
     member = get_args(cls)[0]
     hook = converter.get_structure_hook(member)
     return lambda value, _: None if value is None else hook(value, member)
@@ -102,11 +101,11 @@ _KEY_DEFAULTS = {
     "value": b"",
     "lease": "",
 }
-"""Left out where a key is written by itself, as the defaults of every other object."""
+"""The fields of a KeyValue that are omitted from its map form when they have these values."""
 
 
 def _fields_of_key(key: KeyValue) -> dict[str, Any]:
-    """By name, as of every other object: it is a row only where many are together."""
+    """Encode a single KeyValue as a map, like other objects. The array form is only for bulk data."""
     said = {name: value for name, default in _KEY_DEFAULTS.items() if (value := getattr(key, name)) != default}
     return {"id": key.id, **said}
 
@@ -126,7 +125,9 @@ def _once(generate: Callable[[Any], T], cls: Any) -> T:
 
 
 class _Converter(cattrs.Converter):
-    """Generates the hooks of a class once. cattrs does for every field that has the class, and again whenever it meets a new mapping."""
+    """A converter that generates each class's hooks only once. cattrs would repeat that for every field of the
+    class.
+    """
 
     def gen_structure_attrs_fromdict(self, cl: Any) -> Any:
         return _once(super().gen_structure_attrs_fromdict, cl)
@@ -142,24 +143,24 @@ def _make_converter(detailed_validation: bool) -> cattrs.Converter:
     made.register_structure_hook(bool, _exactly(bool))
     made.register_structure_hook(float, _float)
     made.register_structure_hook(bytes, _bytes)
-    made.register_structure_hook(enum.IntEnum, _enum)  # or the hook of `int` would take them
+    made.register_structure_hook(enum.IntEnum, _enum)  # Otherwise the hook for `int` would match.
     made.register_structure_hook(enum.StrEnum, _enum)
     made.register_structure_hook(KeyValue, _key_of_fields)
     return made
 
 
 converter = _make_converter(detailed_validation=False)
-"""For the wire to register more classes on. Its unstructured form is plain: dicts, lists, texts, numbers and bytes."""
+"""The shared converter, on which `wire` registers more classes."""
 
 converter.register_structure_hook_factory(lambda cls: get_args(cls)[1:] == (...,), _sequence)
 converter.register_structure_hook_factory(_is_optional, _optional)
-# As cattrs would find after trying some twenty abstract classes, each of which remembers every class that it was asked about.
+# Register these directly. cattrs would first try some twenty ABCs, each of which caches every class that it sees.
 converter.register_structure_hook_factory(attrs.has, converter.gen_structure_attrs_fromdict)
 converter.register_unstructure_hook_factory(attrs.has, converter.gen_unstructure_attrs_fromdict)
 
 _unions: list[Any] = []
 _encoders: dict[type, Callable[[Any], Any]] = {}
-_unmade: list[Callable[[], Any]] = []  # hooks that are made at the first use of a union's member, if not by `prepare`
+_unmade: list[Callable[[], Any]] = []  # builders of the hooks that are created at first use, or by `prepare`
 _decoders: dict[Any, Callable[[Any, Any], Any]] = {}
 _pack = msgspec.msgpack.Encoder().encode
 _unpack = msgspec.msgpack.Decoder().decode
@@ -176,7 +177,7 @@ def _spec_of(packed: bytes) -> Any:
 
 
 def _shared_spec(fields: Any, _: Any) -> Any:
-    """All tasks of a service get the same object: their spec is half of the time to read them, and most of their memory."""
+    """Decode a TaskSpec through a cache: the spec is half of a task's decoding time and most of its memory."""
     packed = _pack(fields)
     return _spec_of(packed) if len(packed) <= SHARED_SPEC_BYTES_MAX else _spec_hook()(fields, TaskSpec)
 
@@ -186,7 +187,7 @@ _unmade.append(_spec_hook)
 
 
 def register_union(union: Any) -> None:
-    """Lets a union of attrs classes be read back: its members carry their class's name from now on."""
+    """Make a union of attrs classes decodable, by tagging each encoded member with its class name."""
     _register_union(converter, union)
     _unions.append(union)
     _explaining.cache_clear()
@@ -214,7 +215,7 @@ def _explaining() -> cattrs.Converter:
 def _tagging(some: cattrs.Converter, member: type) -> Callable[[Any], dict[str, Any]]:
     name = member.__name__
 
-    @cache  # made at the first use, when every union is registered
+    @cache  # Build the hook at first use, when all unions are registered.
     def fields() -> Callable[[Any], dict[str, Any]]:
         return _fields_of_key if member is KeyValue else some.gen_unstructure_attrs_fromdict(member)
 
@@ -253,7 +254,7 @@ def _by_tag(some: cattrs.Converter, members: dict[str, type]) -> Callable[[Any, 
         hook, cls = hooks.get(name) or make(name)
         return hook(value, cls)
 
-    if some is converter:  # its own cache is emptied whenever something is registered
+    if some is converter:  # Only the fast converter's hooks are built ahead of time.
         _unmade.extend(partial(make, name) for name in members)
     return structure
 
@@ -263,7 +264,7 @@ for _union in (AnyRecord, Operation, ServiceMode, DispatchMessage):
 
 
 def prepare() -> None:
-    """Make the hooks of all unions now; each costs milliseconds where the first object of its class is waited for."""
+    """Build the hooks of all unions now. Otherwise each delays the first object of its class by milliseconds."""
     for make in _unmade:
         make()
 
@@ -272,7 +273,7 @@ def prepare() -> None:
 
 
 def plain(value: object) -> Any:
-    """The object as dicts, lists, texts, numbers and bytes."""
+    """Convert an object to dicts, lists, strings, numbers and bytes."""
     cls = value.__class__
     hook = _encoders.get(cls)
     if hook is None:
@@ -281,7 +282,7 @@ def plain(value: object) -> Any:
 
 
 def from_plain(data: Any, cls: Any) -> Any:
-    """The object of this class or union. Raises MalformedObject."""
+    """Convert the result of `plain` back to an object of the class or union `cls`. Raises MalformedObject."""
     try:
         hook = _decoders.get(cls)
         if hook is None:
@@ -292,7 +293,7 @@ def from_plain(data: Any, cls: Any) -> Any:
 
 
 def encode(value: object) -> bytes:
-    """The object as msgpack. Raises MalformedObject for what bytes cannot hold: a lone surrogate, an integer of 65 bits."""
+    """Encode an object as msgpack. Raises MalformedObject for a lone surrogate or an integer beyond 64 bits."""
     try:
         if type(value) is Transaction and (one := as_one_put(value)) is not None:
             return _pack(one)
@@ -302,7 +303,7 @@ def encode(value: object) -> bytes:
 
 
 def encode_request(asked: Transaction | OnePut, session: int, serial: int, lowest: int, since: int) -> bytes:
-    """The transaction, of no session so far, as this request of a session. Raises MalformedObject."""
+    """Encode a transaction with these session fields filled in. Raises MalformedObject."""
     if isinstance(asked, Transaction):
         return encode(attrs.evolve(asked, session=session, serial=serial, lowest=lowest, since=since))
     try:
@@ -312,7 +313,7 @@ def encode_request(asked: Transaction | OnePut, session: int, serial: int, lowes
 
 
 def decode(data: bytes, cls: type[T]) -> T:
-    """The object of this class or union that `encode` wrote. Raises MalformedObject."""
+    """Decode the result of `encode` as the class or union `cls`. Raises MalformedObject."""
     if cls is Transaction:
         one = decode_one_put(data)
         if one is not None:
@@ -325,24 +326,26 @@ def decode(data: bytes, cls: type[T]) -> T:
 
 
 def decode_first_writes(data: bytes, count: int) -> tuple[Transaction, int]:
-    """A transaction cut down to its first operations that are no guards, and how many of those were left out: making objects of
-    two hundred costs ten times as much. Raises MalformedObject."""
+    """Decode only a transaction's first `count` writes, to save time. Raises MalformedObject.
+
+    Return the shortened transaction and the number of omitted writes.
+    """
     try:
         writes = [operation for operation in _unpack(data)["operations"] if operation[TAG] != "Require"]
     except (msgspec.DecodeError, TypeError, KeyError):
-        writes = []  # a single put, or nonsense
+        writes = []  # a single Put, or malformed data
     if len(writes) <= count:
         return decode(data, Transaction), 0
     return from_plain({"operations": writes[:count]}, Transaction), len(writes) - count
 
 
 def encode_json(value: object) -> str:
-    """The object as indented JSON, for files that people read; bytes are base64."""
+    """Encode an object as indented JSON, with bytes as base64."""
     return msgspec.json.format(msgspec.json.encode(plain(value)), indent=2).decode() + "\n"
 
 
 def decode_json(text: str | bytes, cls: type[T]) -> T:
-    """The object that `encode_json` wrote. Raises MalformedObject."""
+    """Decode the result of `encode_json`. Raises MalformedObject."""
     try:
         body = msgspec.json.decode(text)
     except Exception as error:
@@ -355,7 +358,7 @@ def _name(cls: Any) -> str:
 
 
 def _explain(data: Any, cls: Any, fast: Exception) -> str:
-    """The first fault with its path, as `float expected, not str (at $.status.timestamp)`."""
+    """Describe the first error with its path, as in `float expected, not str (at $.status.timestamp)`."""
     try:
         _explaining().structure(data, cls)
     except cattrs.BaseValidationError as group:

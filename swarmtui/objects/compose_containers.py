@@ -1,4 +1,4 @@
-"""Marks the containers that follow Compose's rules instead of Swarm's: those of a Compose file that is not deployed as a stack.
+"""Identifies containers that follow Compose's rules: those of a Compose file that is not deployed as a stack.
 
 Such a container is reused by a restart, keeps running while it is unhealthy, and is logged by the engine too.
 """
@@ -17,5 +17,5 @@ def follows_compose(spec: TaskSpec) -> bool:
 
 
 def keeps_container(task: Task) -> bool:
-    """True if the slot's next task may reuse its container. Each run of a job gets a new one."""
+    """Whether the slot's next task may reuse this task's container. Each run of a job gets a new one."""
     return follows_compose(task.spec) and not task.job_iteration

@@ -1,8 +1,8 @@
-"""Placement constraints: `node.labels.zone != c`, all of which a node must meet (swarmkit manager/constraint).
+"""Evaluates placement constraints such as `node.labels.zone != c` (swarmkit manager/constraint).
 
-Keys: node.id, node.hostname, node.ip (an address or a network), node.role, node.platform.os, node.platform.arch,
-node.labels.NAME and engine.labels.NAME. Values compare without regard to case. A key that is unknown, or a text that is
-no constraint, matches no node under `==` nor `!=`, as in Docker.
+The keys are node.id, node.hostname, node.ip (an address or a network), node.role, node.platform.os, node.platform.arch,
+node.labels.NAME and engine.labels.NAME. Values are compared case-insensitively. As in Docker, a malformed constraint or
+an unknown key matches no node, even with `!=`.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class Constraint:
 
 @lru_cache(maxsize=1024)
 def parse_constraint(text: str) -> Constraint | None:
-    """None when the text is no constraint."""
+    """Parse a constraint. Return None if it is malformed."""
     match = _CONSTRAINT.fullmatch(text)
     if match is None:
         return None
@@ -39,7 +39,7 @@ def parse_constraint(text: str) -> Constraint | None:
 
 
 def satisfies(node: Node, placement: Placement) -> bool:
-    """True when the node meets every constraint of the placement."""
+    """Whether the node meets every constraint of the placement."""
     return all(_meets(node, parse_constraint(text)) for text in placement.constraints)
 
 
@@ -55,7 +55,7 @@ def _meets(node: Node, constraint: Constraint | None) -> bool:
 
 
 def value_of(node: Node, key: str) -> str | None:
-    """What a node has under a key; a label that it lacks is an empty text; None for a key that no node has."""
+    """Return the node's value for a constraint key: "" for a missing label, and None for an unknown key."""
     lowered = key.lower()
     if lowered.startswith(NODE_LABELS):
         return node.spec.labels.get(key[len(NODE_LABELS) :], "")
@@ -77,7 +77,7 @@ def value_of(node: Node, key: str) -> str | None:
 
 def _address_matches(node: Node, constraint: Constraint) -> bool:
     text = node.status.address
-    has_port = text.count(":") == 1 or "]:" in text  # Docker reports the address alone
+    has_port = text.count(":") == 1 or "]:" in text  # Docker reports the address without a port.
     try:
         address = ipaddress.ip_address(text.rpartition(":")[0].strip("[]") if has_port else text)
         network = ipaddress.ip_network(constraint.wanted, strict=False)

@@ -1,7 +1,7 @@
 """Counts the running tasks of a service and of the whole cluster.
 
-A task runs if it says so, is wanted to, and its node is not down: what a node that went down last said of its tasks stays in
-the store, and Docker does not count it either.
+As in Docker, a task counts as running if both its state and its desired state are RUNNING and its node is not down. The
+store keeps the last reported states of a down node's tasks.
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedJobMode, ReplicatedMode
 from swarmtui.objects.states import NodeState, RestartCondition, TaskState
 
-LOST = "lost"  # it ran, or was about to, on a node that is down
-STOPPING = "stopping"  # it is not wanted any more, and has not ended
+LOST = "lost"  # a live task on a node that is down
+STOPPING = "stopping"  # a running task that should stop
 
 
 def down_nodes(nodes: Iterable[Node]) -> frozenset[str]:
-    """The ids of those on which nothing runs, whatever was last said."""
+    """Return the IDs of the nodes that are down."""
     return frozenset(node.id for node in nodes if node.status.state is NodeState.DOWN)
 
 
 def replica_counts(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> tuple[int, int]:
-    """How many tasks run, and how many are wanted (of a global service: the tasks that are to run)."""
+    """Return the numbers of running and desired tasks. `own` are the service's tasks."""
     own = list(own)
     wanted_tasks = [task for task in own if task.desired_state <= TaskState.RUNNING and task.node_id not in down]
     running = sum(
@@ -40,7 +40,7 @@ def replica_counts(service: Service, own: Iterable[Task], down: Collection[str] 
 
 
 def listed_counts(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> tuple[int, int]:
-    """As Docker lists them: a replicated job wants as many tasks as may run at once, also when it has finished."""
+    """Return `replica_counts` as Docker lists them: a replicated job shows its concurrency, even when finished."""
     running, wanted = replica_counts(service, own, down)
     if isinstance(service.mode, ReplicatedJobMode) and not service.schedule and not service.stopped:
         return running, service.mode.max_concurrent or service.mode.replicas
@@ -48,9 +48,10 @@ def listed_counts(service: Service, own: Iterable[Task], down: Collection[str] =
 
 
 def without_removed_slots(service: Service, own: Iterable[Task]) -> list[Task]:
-    """Docker keeps the ended tasks of a slot after a scale down has removed it, and nothing marks them.
+    """Return the tasks without the finished ones of slots that a scale-down removed, which Docker keeps unmarked.
 
-    So the slots without a wanted task count only as far as the replicas leave room for them."""
+    Slots without a live task are kept only up to the number of replicas.
+    """
     own = list(own)
     if not isinstance(service.mode, ReplicatedMode) or service.stopped:
         return own
@@ -63,7 +64,7 @@ def without_removed_slots(service: Service, own: Iterable[Task]) -> list[Task]:
 
 
 def may_be_final(task: Task, service: Service) -> bool:
-    """Whether the restart policy may leave this ended task as the last one of its slot."""
+    """Whether the restart policy may leave this finished task as the last one of its slot."""
     policy = service.spec.task_template.restart_policy
     if policy.condition is RestartCondition.NONE or policy.max_attempts:
         return True
@@ -71,7 +72,7 @@ def may_be_final(task: Task, service: Service) -> bool:
 
 
 def completed_count(own: Iterable[Task]) -> int:
-    """In how many slots of a service the work is done: the last task ended well, and no other is to come."""
+    """Count the slots whose last task completed successfully and will not be replaced."""
     newest: dict[tuple[int, str], Task] = {}
     for task in own:
         slot = (task.slot, "" if task.slot else task.node_id)
@@ -83,7 +84,7 @@ def completed_count(own: Iterable[Task]) -> int:
 
 
 def task_counts(tasks: Iterable[Task], down: Collection[str] = ()) -> dict[str, int]:
-    """How many there are of each state, by its word in lower case; of those that have not ended, `lost` and `stopping`."""
+    """Count tasks by lowercase state name, with the additional states `lost` and `stopping`."""
     return dict(sorted(Counter(_word(task, down) for task in tasks).items()))
 
 

@@ -1,9 +1,9 @@
 """Detects crash loops from the way a service's tasks exited.
 
-A service that crashes, is started again and crashes runs most of the time, so how many of its tasks run says nothing. It is
-`crashing` from its third end, if between the first and the third it was healthy for no more than WINDOW_S, and until nothing has
-ended for QUIET_S. How long it waited between two attempts does not count. Programs that end well and are started again all the same
-make a loop too, and so do tasks whose program never runs, as for an image that cannot be pulled: both are told in other words.
+A crashing service is running most of the time, so task counts do not reveal it. It counts as `crashing` from its third
+exit, if it was healthy for at most WINDOW_S between the first and the third, until there has been no exit for QUIET_S.
+Restart delays do not count. Programs that keep exiting with 0, and tasks that never start, also form loops, with
+different messages.
 """
 
 from __future__ import annotations
@@ -20,16 +20,18 @@ from swarmtui.objects.records import NODE_WAS_RESTARTED, NOT_STARTED, Service, T
 from swarmtui.objects.states import RestartCondition, TaskState
 
 WINDOW_S = 30.0
-QUIET_S = 60.0  # the longest delay of a restart, and as long as it takes to be trusted
+QUIET_S = 60.0  # at least the longest restart delay
 ENDS_MIN = 3
 
-_EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)(?:: )?")  # as the agent words it
+_EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)(?:: )?")  # the format of the agent's `Exit.error`
 
 
 @attrs.frozen
 class End:
-    """A task that ended by itself. `at` in seconds since the epoch; `why` as its status says, mostly "" where it ended well.
-    `restarted`: another one takes its place. `healthy_s`: for how long it had been healthy. `ran`: its program was started."""
+    """An unrequested exit of a task, at `at` seconds since the epoch, with the error `why`.
+
+    `restarted` is whether the task gets replaced, and `ran` whether its program was started at all.
+    """
 
     task_id: str
     at: float
@@ -42,7 +44,7 @@ class End:
 
 @attrs.frozen
 class CrashLoop:
-    """How often the service ended since when, and why the last time."""
+    """A crash loop: its number of restarts, its start time and its latest error."""
 
     restarts: int
     since: float
@@ -51,7 +53,7 @@ class CrashLoop:
     ran: bool = True
 
     def text(self, now: float) -> str:
-        """`crashing: 9 restarts in 40 s: KeyError: 'database'`."""
+        """Describe the loop, as in `crashing: 9 restarts in 40 s: KeyError: 'database'`."""
         seconds = max(1, round(now - self.since))
         span = f"{seconds} s" if seconds < 120 else f"{seconds // 60} min"
         if not self.ran:
@@ -61,8 +63,7 @@ class CrashLoop:
 
 
 def end_of(task: Task) -> End | None:
-    """How this task ended by itself, None if it did not: it lives, was told to stop, was lost with its node, or has done
-    what it was there for."""
+    """Return the task's exit, or None if it is alive, was stopped, was lost with its node, or completed as intended."""
     status = task.status
     if status.state is TaskState.COMPLETE and task.job_iteration:
         return None
@@ -77,20 +78,23 @@ def end_of(task: Task) -> End | None:
 
 
 def _ran(status: TaskStatus) -> bool:
-    """An engine finds some faults only when it starts the container: that task has failed, and without an exit."""
+    """Whether the task's program was started. A container can fail to start even after it was prepared."""
     return status.state is not TaskState.REJECTED and status.message != NOT_STARTED
 
 
 def where_to_look(service: Service, tasks: Iterable[Task]) -> str:
-    """The command that tells more of its last failure: a program that never ran has no logs."""
+    """Return a hint with the command that shows the last failure. A program that never ran has no logs."""
     last = max(ends_of(service, tasks), key=lambda end: end.at, default=None)
     command = "logs" if last is None or last.ran else "service ps --no-trunc"
     return f"see: swarmtui {command} {service.name}"
 
 
 def ends_of(service: Service, tasks: Iterable[Task]) -> list[End]:
-    """How tasks of what the service is now have ended: what an earlier version did is over. Of a job only slots count that
-    are still tried, and have failed often enough to be a loop: among many slots some fail once."""
+    """Return the exits of the tasks of the service's current spec.
+
+    For a job, only slots that are still being retried after repeated failures count, because among many slots some fail
+    once.
+    """
     if service.is_job:
         tasks = list(tasks)
         run = run_of(service, tasks)
@@ -103,14 +107,13 @@ def ends_of(service: Service, tasks: Iterable[Task]) -> list[End]:
 
 
 def _predates_update(task: Task, service: Service) -> bool:
-    """Comparing specs is not enough: an observer or a recording cannot see that the value of a variable has changed."""
+    """Whether the task predates the current update. Specs cannot be compared where variables are redacted."""
     update = service.update_status
     return update is not None and task.service_spec_version != service.spec_version and task.version < update.since
 
 
 def crash_loop(ends: Iterable[End], now: float) -> CrashLoop | None:
-    """The crash loop that these ends make, None where they make none. Ends that lie far ahead are of before the clock was put
-    back."""
+    """Return the crash loop that these exits form, or None. Exits in the future, after a clock change, are ignored."""
     row = sorted((end for end in ends if end.restarted and end.at - now <= WINDOW_S), key=lambda end: end.at)
     if len(row) < ENDS_MIN or now - row[-1].at > QUIET_S:
         return None
@@ -125,6 +128,6 @@ def crash_loop(ends: Iterable[End], now: float) -> CrashLoop | None:
 
 
 def reason_of(why: str) -> str:
-    """What says most of an error: the last words of the program, else how it ended."""
+    """Shorten a task's error to the program's last output, or else to its exit code."""
     said = _EXIT.sub("", why, count=1)
     return said or _EXIT.sub(r"exit \1", why)

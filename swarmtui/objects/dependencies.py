@@ -1,11 +1,11 @@
 """Decides whether a task's `depends_on` conditions are met. The managers and the status displays share these rules.
 
-    service_started                   a task of it has been started
-    service_healthy                   a task of it runs and is healthy
-    service_completed_successfully    all its tasks have ended well
+    service_started                   one task of the dependency has been started
+    service_healthy                   one of its tasks is running and healthy
+    service_completed_successfully    all of its tasks have completed
 
-Only tasks of what the service is *now* count: while it is updated its dependents wait for the new ones. A service that is not
-there, wants no tasks, or runs on a schedule, is nothing to wait for.
+Only tasks of the current spec count, so during an update dependents wait for the new tasks. A dependency that does not
+exist, wants no tasks or runs on a schedule counts as met.
 """
 
 from __future__ import annotations
@@ -33,8 +33,7 @@ WORDS: Mapping[Condition, str] = {
 
 @attrs.frozen
 class Known:
-    """What there is, as a store has it or an answer of one: services by name, tasks by their service's id, nodes by id, and
-    the time of day."""
+    """Lookups of services by name, tasks by service ID and nodes by ID, and the current wall-clock time."""
 
     service: Callable[[str], Service | None]
     tasks: Callable[[str], Iterable[Task]]
@@ -43,7 +42,7 @@ class Known:
 
 
 def wait_s(dependency: Dependency, known: Known) -> float:
-    """0: it is there. Else after how many seconds it will be if nothing changes, infinite where something has to."""
+    """Return the seconds until the dependency is met: 0 if it is met now, infinity if time alone will not meet it."""
     service = known.service(dependency.service)
     if service is None or service.wants_none or service.schedule:
         return 0.0
@@ -61,10 +60,13 @@ def wait_s(dependency: Dependency, known: Known) -> float:
 
 
 def unmet(depends_on: Iterable[Dependency], known: Known) -> tuple[Dependency, ...]:
-    """What is not there yet. A service that has completed passes on what it needed itself: yesterday's migration does not tell that
-    the database is up today."""
+    """Return the dependencies that are not met yet.
+
+    The dependencies of a completed service are checked too: yesterday's migration does not show that the database is up
+    today.
+    """
     needed, missing = list(depends_on), []
-    for dependency in needed:  # which grows
+    for dependency in needed:  # The list grows during the loop.
         if wait_s(dependency, known) > 0:
             missing.append(dependency)
         elif dependency.condition is Condition.COMPLETED and dependency.required:
@@ -76,18 +78,18 @@ def unmet(depends_on: Iterable[Dependency], known: Known) -> tuple[Dependency, .
 
 
 def waits_for(dependencies: Iterable[Dependency]) -> str:
-    """`waits for db to be healthy and migrate to complete`."""
+    """Describe dependencies, as in `waits for db to be healthy and migrate to complete`."""
     return "waits for " + " and ".join(f"{one.service} {WORDS[one.condition]}" for one in dependencies)
 
 
 def known_from(services: Iterable[Service], tasks: Collection[Task], nodes: Iterable[Node], wall: float) -> Known:
-    """What these tables say."""
+    """Build the lookups from lists of records."""
     by_name = {service.name: service for service in services}
     by_id = {node.id: node for node in nodes}
     by_service: dict[str, list[Task]] = {}
 
     def of_service(service_id: str) -> Iterable[Task]:
-        if not by_service:  # most ask for none
+        if not by_service:  # Index lazily, because most callers need no tasks.
             for task in tasks:
                 by_service.setdefault(task.service_id, []).append(task)
         return by_service.get(service_id, ())
@@ -96,8 +98,7 @@ def known_from(services: Iterable[Service], tasks: Collection[Task], nodes: Iter
 
 
 def why_not_running(task: Task, known: Known) -> str:
-    """What a task that is wanted waits for, in words: `waits for db to be healthy`, `not healthy yet: nothing listens on port 80`;
-    "" if for nothing that could be told."""
+    """Return what a task is waiting for, such as `waits for db to be healthy`, or "" if there is nothing to report."""
     if task.desired_state is TaskState.READY and task.status.state <= TaskState.READY:
         service = known.service(task.service_name)
         missing = unmet(service.spec.depends_on, known) if service is not None else ()
@@ -105,12 +106,12 @@ def why_not_running(task: Task, known: Known) -> str:
     if waits_for_volume(task):
         return task.status.error
     is_watched = task.status.state is TaskState.STARTING and check_of(task.spec.container_spec) is not None
-    is_watched |= task.status.state is TaskState.PREPARING and task.spec.is_container  # its image is pulled
+    is_watched |= task.status.state is TaskState.PREPARING and task.spec.is_container  # an image pull
     return task.status.message if is_watched and task.desired_state is TaskState.RUNNING else ""
 
 
 def waits_for_volume(task: Task) -> bool:
-    """True while its node holds it back because an old task still uses its data. Its error says which."""
+    """Whether the task's node holds it back because an old task still uses its data. Its error has the details."""
     return task.status.state is TaskState.READY and task.desired_state is TaskState.RUNNING and bool(task.status.error)
 
 
@@ -134,9 +135,9 @@ def _healthy_in_s(task: Task, known: Known) -> float:
     if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or not _lives(task, known):
         return math.inf
     if check_of(task.spec.container_spec) is not None:
-        return 0.0  # or it would not be running
+        return 0.0  # A task with a health check becomes RUNNING only once it is healthy.
     age_s = known.wall - task.status.timestamp
-    return max(0.0, HEALTHY_AFTER_S - age_s) if age_s >= 0 else 0.0  # the clock was put back: it ran before that
+    return max(0.0, HEALTHY_AFTER_S - age_s) if age_s >= 0 else 0.0  # A negative age means that the clock was set back.
 
 
 def _is_complete(service: Service, own: Iterable[Task]) -> bool:
@@ -149,13 +150,13 @@ def _is_complete(service: Service, own: Iterable[Task]) -> bool:
 
 
 def names_of(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:
-    """What each service depends on, by name."""
+    """Map each service's name to the names of its dependencies."""
     return {spec.name: tuple(one.service for one in spec.depends_on) for spec in specs}
 
 
 def cycle_from(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
-    """The way from a service back to itself, itself at both ends; [] if there is none."""
-    way: dict[str, str] = {}  # each service that was reached, and from where
+    """Return a dependency cycle that starts and ends with `name`, or [] if there is none."""
+    way: dict[str, str] = {}  # the predecessor of each visited service
     reached = [name]
     while reached:
         at = reached.pop()
@@ -173,14 +174,14 @@ def cycle_from(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
 
 
 def in_order(names: Iterable[str], depends_on: Mapping[str, Iterable[str]]) -> list[list[str]]:
-    """The services in groups, each after all that it depends on; within a group as they came."""
+    """Sort services topologically into groups, each of which depends only on earlier ones. The sort is stable."""
     left = dict.fromkeys(names)
     groups: list[list[str]] = []
     while left:
         ready = [
             name for name in left if not any(other in left and other != name for other in depends_on.get(name, ()))
         ]
-        ready = ready or list(left)  # a cycle, made by hand
+        ready = ready or list(left)  # Manual changes can create a cycle.
         groups.append(ready)
         for name in ready:
             del left[name]

@@ -1,9 +1,9 @@
 """Defines the messages between a node's agent and the leader's dispatcher.
 
-The agent opens a session through any manager; a manager that does not lead relays it to the leader. An assignment is
-believed by its (term, index): the agent persists the highest it has obeyed and ignores anything lower, so a deposed
-leader cannot stop or start a task. A *complete* set, the only message that may stop tasks by their absence, is sent only
-after the leader confirmed its quorum after the session was opened.
+The agent opens a session through any manager, and a follower relays it to the leader. The agent persists the highest
+(term, index) that it has applied and ignores lower assignments, so a deposed leader cannot stop or start a task. Only a
+*complete* assignment stops tasks by omitting them, and the leader sends one only after confirming its quorum since the
+session was opened.
 """
 
 from __future__ import annotations
@@ -19,8 +19,7 @@ NEW_LEADER_PATIENCE = 2  # times node_timeout: how long a node has to find a new
 
 @attrs.frozen
 class Register:
-    """Agent to dispatcher: open a session. `session` is a random text made by the agent; everything in the session
-    carries it, so that a late message of an old session is recognised."""
+    """Agent to dispatcher: open a session. `session` is a random ID by which late messages are recognized."""
 
     node_id: str
     session: str
@@ -30,7 +29,7 @@ class Register:
 
 @attrs.frozen
 class Registered:
-    """Dispatcher to agent: the session is open. `heartbeat_s` is how often to beat."""
+    """Dispatcher to agent: the session is open. `heartbeat_s` is the interval between heartbeats."""
 
     session: str
     term: int
@@ -40,25 +39,26 @@ class Registered:
 
 @attrs.frozen
 class Beat:
-    """Agent to dispatcher: I am here. The dispatcher answers each with the same, so that an agent whose link is cut
-    (silence, never an end-of-file) notices it and tries another manager."""
+    """Agent to dispatcher: a heartbeat. The dispatcher echoes it, so that the agent can detect a silent partition."""
 
     session: str
 
 
 @attrs.frozen
 class StatusReport:
-    """Agent to dispatcher: what its tasks do now. Sent for every task on a new session, then for each change.
-    `serial` is acknowledged by `ReportReceived` once the statuses are committed; unacknowledged reports are sent again."""
+    """Agent to dispatcher: the statuses of all tasks at the start of a session, and then of those that changed.
+
+    A report is resent until `ReportReceived` acknowledges its `serial`.
+    """
 
     session: str
     serial: int
-    statuses: tuple[tuple[str, TaskStatus], ...]  # (task id, status)
+    statuses: tuple[tuple[str, TaskStatus], ...]  # (task ID, status)
 
 
 @attrs.frozen
 class ReportReceived:
-    """Dispatcher to agent: this report is committed, or holds nothing that had to be."""
+    """Dispatcher to agent: this report is committed, or needed no write."""
 
     session: str
     serial: int
@@ -66,8 +66,11 @@ class ReportReceived:
 
 @attrs.frozen
 class Assignment:
-    """Dispatcher to agent: what to run. `complete`: the tasks are all there are, and any other task here is to be
-    stopped and forgotten; else they are changes to apply, and `removed` are task ids to forget once stopped."""
+    """Dispatcher to agent: the tasks to run.
+
+    If `complete`, the agent stops and deletes all other tasks. Otherwise `tasks` are the changed tasks, and `removed`
+    the IDs of those to stop and delete.
+    """
 
     session: str
     term: int
@@ -75,15 +78,18 @@ class Assignment:
     complete: bool
     tasks: tuple[Task, ...]
     removed: tuple[str, ...] = ()
-    addresses: Mapping[str, str] = {}  # of all services with a published port: "web" -> "127.0.0.1:8080"
-    managers: Mapping[str, str] = {}  # where sessions may be opened: node id -> address; empty: as before
+    addresses: Mapping[str, str] = {}  # of services with a published port: "web" -> "127.0.0.1:8080"
+    managers: Mapping[str, str] = {}  # manager addresses keyed by node ID; empty means unchanged
     draining: tuple[str, ...] = ()  # unused since 0.7.0
 
 
 @attrs.frozen
 class SessionEnded:
-    """Either side, or a relay between them: this session is over; the agent opens a new one. `leader_id` is a hint where. Who
-    manages no more names those who do, `managers` as in an Assignment of (`term`, `index`)."""
+    """From either side or a relay: this session is over, and the agent opens a new one.
+
+    `leader_id` is a hint for reconnecting. A demoted manager also sends the current `managers`, as of (`term`,
+    `index`).
+    """
 
     session: str
     reason: str
@@ -95,7 +101,7 @@ class SessionEnded:
 
 @attrs.frozen
 class ValueWanted:
-    """Agent to leader: the secret or config of this id, for this task. Repeated until it is answered."""
+    """Agent to leader: a request for a task's secret or config. It is resent until answered."""
 
     session: str
     task_id: str
@@ -104,7 +110,7 @@ class ValueWanted:
 
 @attrs.frozen
 class ValueGiven:
-    """Leader to agent: the value, decrypted, or why there is none."""
+    """Leader to agent: the decrypted value, or the reason for refusing it."""
 
     session: str
     id: str
@@ -119,8 +125,10 @@ DispatchMessage = (
 
 @attrs.frozen
 class Relay:
-    """Between managers only: a message of the session of `node_id`, on its way to the leader or back. The leader believes
-    the manager that relays, as it believes its certificate; a manager relays only what a node said under its own id."""
+    """Between managers: a message of the session of `node_id`, on its way to or from the leader.
+
+    The leader trusts the relaying manager, which relays only messages that a node sent under its own ID.
+    """
 
     node_id: str
     message: DispatchMessage

@@ -1,4 +1,4 @@
-"""Interprets `engine_options`: fields of an Engine API request, stored by dotted path such as `HostConfig.CapAdd`."""
+"""Interprets `engine_options`: fields of an Engine API request, keyed by dotted path such as `HostConfig.CapAdd`."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ SWARM_NAMES = {
 
 
 def with_options(body: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns a copy of `body` with the fields set. A mapping is merged, and the entries of `body` win."""
+    """Return a copy of `body` with the options set. Mappings are merged, and existing entries win."""
     result = dict(body)
     for path, value in options.items():
         field, _, rest = path.partition(".")
@@ -39,13 +39,13 @@ def with_options(body: Mapping[str, Any], options: Mapping[str, Any]) -> dict[st
 
 
 def shared_namespaces(options: Mapping[str, Any]) -> dict[str, str]:
-    """Maps each field that is set to `service:NAME` to that name."""
+    """Map each field that is set to `service:NAME` to that name."""
     modes = {field: options.get(field, "") for field in NAMESPACE_FIELDS}
     return {field: mode.removeprefix("service:") for field, mode in modes.items() if mode.startswith("service:")}
 
 
 def volume_owners(options: Mapping[str, Any]) -> list[tuple[bool, str, str]]:
-    """For each entry of `volumes_from`: whether it names a service, the name, and the suffix `:ro`, `:rw` or none."""
+    """Parse each entry of `volumes_from` into (is a service, name, suffix), with the suffix `:ro`, `:rw` or ""."""
     owners = []
     for entry in options.get(VOLUMES_FROM, ()):
         name, colon, access = entry.removeprefix("container:").removeprefix("service:").partition(":")

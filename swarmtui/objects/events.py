@@ -7,27 +7,29 @@ from typing import Any, Protocol
 
 import attrs
 
-KEPT_S = 600.0  # how far back a journal reaches at least, unless it is full
+KEPT_S = 600.0  # how long a journal keeps events at least, unless it is full
 
 EVENT_KINDS = (
-    "election",  # timers, campaigns, votes, refusals with their operands, won, lost, stepped down: always with a cause
-    "raft",  # log and snapshot milestones: compaction, snapshot sent and installed, transfer
-    "node",  # registered, ready, down, unknown, availability changed
+    "election",  # timeouts, campaigns, votes, wins, losses and step-downs, each with its cause
+    "raft",  # compaction, snapshots and leadership transfer
+    "node",  # registration, and changes of state or availability
     "service",  # created, updated, removed, scaled
-    "task",  # every change of state
-    "lock",  # leases of holders that were not heard any more: their keys are gone
-    "fault",  # what was broken on purpose and healed; actor `you`
-    "refused",  # connections, input and requests that were refused, with rule and operands
-    "gap",  # the machine slept, or an observer missed events
-    "host",  # the parent process: node started, ended with which status
+    "task",  # every state change
+    "lock",  # expired leases, whose keys were deleted
+    "fault",  # faults that the user injected or healed
+    "refused",  # rejected connections, input and requests, with the reason
+    "gap",  # the machine was suspended, or an observer missed events
+    "host",  # the host process started a node or saw it exit
 )
-"""The kinds of events, each a topic one can filter by."""
+"""The kinds of events, by which they can be filtered."""
 
 
 @attrs.frozen
 class Event:
-    """Field for field what `swarmtui events --format json` prints. `seq` counts per node from its start (a hole is an
-    overflow and is itself announced by a `gap` event); `text` is the whole line for people."""
+    """An event, exactly as `swarmtui events --format json` prints it. `text` is the human-readable line.
+
+    `seq` counts per node from its start. Missing numbers mean an overflow, which a `gap` event reports.
+    """
 
     time: float
     node: str
@@ -41,7 +43,7 @@ class Event:
 
 
 class Narrate(Protocol):
-    """How a package tells what happened: the kind of the event, the line for people, the id it is about, and figures."""
+    """A callback that emits an event: its kind, its text, the ID of the object concerned, and structured data."""
 
     def __call__(
         self,

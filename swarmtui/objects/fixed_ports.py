@@ -1,8 +1,8 @@
 """Decides whether a service's tasks listen on a fixed port or address, which two tasks cannot share.
 
-8080:auto     swarmtui listens on 8080, every task on a port of its own
-8080:80       swarmtui listens on 8080, the program on 80
-8000:8000     the program itself listens on 8000, and nobody stands in front of it: so it is one task
+8080:auto     swarmtui listens on 8080, and each task on a port of its own
+8080:80       swarmtui listens on 8080, and the program on 80
+8000:8000     the program itself listens on 8000, without a proxy, so only one task can run
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ def auto_port_hint(port: PortConfig) -> str:
 
 
 def is_own(port: PortConfig) -> bool:
-    """The program listens on the published port itself, or for a container its engine."""
+    """Whether the program or its container engine listens on the published port directly, without the proxy."""
     if port.publish_mode is PublishMode.UNSET:
         return port.target_port == port.published_port
     return port.publish_mode is PublishMode.HOST
 
 
 def taken_by_program(port: PortConfig) -> int:
-    """The port of this machine that the program listens on, 0 if that is no fixed one. A container has all ports for itself."""
+    """Return the fixed host port on which a process listens, or 0. A container's target port takes no host port."""
     return port.target_port if port.publish_mode is PublishMode.UNSET else 0
 
 
@@ -34,25 +34,25 @@ def runs_alone(spec: ServiceSpec) -> bool:
 
 
 def fixed_port(spec: ServiceSpec) -> int:
-    """A port of this machine that each of its tasks listens on, so that a new one cannot start beside the old one; 0: none."""
+    """Return a host port on which every task listens, so that two tasks cannot overlap, or 0."""
     taken = (port.published_port if is_own(port) else taken_by_program(port) for port in spec.endpoint_spec.ports)
     return next(filter(None, taken), 0)
 
 
 def fixed_address(spec: ServiceSpec) -> str:
-    """A network address that each of its containers asks for; "" if none."""
+    """Return a static network address that every container of the service requests, or ""."""
     return next((address for one in spec.task_template.container_spec.networks for address in one.addresses), "")
 
 
 def why_stop_first(spec: ServiceSpec) -> str:
-    """What two of its tasks cannot do at once, such as "listen on port 80"; "" if they can run side by side."""
+    """Return what two tasks cannot do at once, such as "listen on port 80", or "" if they can overlap."""
     if port := fixed_port(spec):
         return f"listen on port {port}"
     return f"have the address {address}" if (address := fixed_address(spec)) else ""
 
 
 def why_one_task(spec: ServiceSpec) -> str:
-    """Why this service cannot have as many tasks as it asks for, with the way out; "" if it can."""
+    """Explain why the service cannot have as many tasks as it requests, and how to fix that. Return "" if it can."""
     if (address := fixed_address(spec)) and not runs_alone(spec):
         return f"it has the fixed address {address}, so only one task can run"
     own = next(filter(is_own, spec.endpoint_spec.ports), None)

@@ -12,16 +12,16 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
 
 HEALTHY_AFTER_S = 1.0
-"""A task without a health check counts as healthy once it has run for so long."""
+"""A task without a health check counts as healthy once it has run for this long."""
 
 UNHEALTHY = "unhealthy: "
-"""How the `error` of a task begins that its health check found wanting: why it ended, or, where it goes on, how it is."""
+"""The prefix of the `error` of an unhealthy task, whether it was stopped or keeps running."""
 
 CHECK_FAILED = "is unhealthy"  # the `message` of a task that keeps running although its health check fails
 
 
 class Kind(enum.StrEnum):
-    """The first word of a test."""
+    """The kind of a health check, which is the first element of its `test`."""
 
     NONE = "NONE"
     COMMAND = "CMD"
@@ -33,8 +33,7 @@ class Kind(enum.StrEnum):
 
 @attrs.frozen
 class Pace:
-    """How often is looked, and how much is forgiven, in seconds. The defaults are the Engine's, but for `start_interval`:
-    what waits for a task waits for no more than a second too long."""
+    """A health check's timing. The defaults are Docker's, except for a shorter `start_interval_s`."""
 
     interval_s: float = 30.0
     timeout_s: float = 30.0
@@ -44,7 +43,7 @@ class Pace:
 
 
 def pace_of(health: HealthConfig) -> Pace:
-    """What a health check says, with the defaults where it says nothing."""
+    """Return a health check's timing, with defaults for the unset fields."""
     default = Pace()
     interval_s = health.interval_ns / SECOND_NS or default.interval_s
     return Pace(
@@ -57,13 +56,13 @@ def pace_of(health: HealthConfig) -> Pace:
 
 
 def check_of(container: ContainerSpec) -> HealthConfig | None:
-    """The health check that a task is held to; None if there is none, or it is switched off."""
+    """Return the spec's health check, or None if it has none or it is disabled."""
     health = container.healthcheck
     return health if health is not None and health.test and health.test[0] != Kind.NONE else None
 
 
 def laid_over(own: HealthConfig | None, of_image: HealthConfig | None) -> HealthConfig | None:
-    """A container's check. Times without a test of their own are meant for the image's."""
+    """Merge a service's health check with its image's. Timings without a `test` apply to the image's check."""
     if own is not None and own.test:
         return own
     if own is None or of_image is None:
@@ -72,17 +71,17 @@ def laid_over(own: HealthConfig | None, of_image: HealthConfig | None) -> Health
 
 
 def is_unhealthy(task: Task) -> bool:
-    """It goes on though its health check finds it wanting, for no other would take its place."""
+    """Whether the task is unhealthy but still running."""
     return not task.status.state.is_terminal and task.status.error.startswith(UNHEALTHY)
 
 
 def fails_health_check(task: Task) -> bool:
-    """It is unhealthy by its own check, and not because the container engine does not answer."""
+    """Whether the task is unhealthy because of its own check, and not because the engine is unreachable."""
     return is_unhealthy(task) and task.status.message == CHECK_FAILED
 
 
 def needs_own_port(health: HealthConfig | None) -> bool:
-    """Whether it asks at the task's own port."""
+    """Whether the health check connects to the task's own port."""
     match health.test if health is not None else ():
         case (Kind.TCP,):
             return True
@@ -92,5 +91,5 @@ def needs_own_port(health: HealthConfig | None) -> bool:
 
 
 def has_own_port(ports: Sequence[PortConfig], container: ContainerSpec) -> bool:
-    """Whether a task is to listen on a port of its own: it publishes one, or its spec speaks of one."""
+    """Whether a task needs a port of its own, because it publishes one or uses `Task.Port`."""
     return bool(ports) or any("Task.Port" in text for text in (*container.args, *container.env, container.dir))

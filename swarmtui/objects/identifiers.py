@@ -9,8 +9,8 @@ ALPHABET = "0123456789abcdefghijklmnopqrstuvwxyz"
 
 
 def new_id() -> str:
-    """A fresh random id (129 bits). Made by proposers only, never while applying the log."""
-    number, letters = secrets.randbelow(len(ALPHABET) ** ID_LENGTH), ""  # one draw: each is a system call
+    """Return a random ID (129 bits). Never call this while applying the log, which must be deterministic."""
+    number, letters = secrets.randbelow(len(ALPHABET) ** ID_LENGTH), ""  # Draw once: each draw is a system call.
     for _ in range(ID_LENGTH):
         number, digit = divmod(number, len(ALPHABET))
         letters += ALPHABET[digit]
@@ -18,5 +18,5 @@ def new_id() -> str:
 
 
 def random_service_name() -> str:
-    """For a service that was created without a name."""
+    """Return a name for a service that was created without one."""
     return f"service-{new_id()[:6]}"

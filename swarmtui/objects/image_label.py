@@ -10,11 +10,11 @@ import attrs
 
 from swarmtui.objects.specs import TaskSpec, fields_for_digest
 
-DIGEST_LENGTH = 7  # characters of the IMAGE column's digest
+DIGEST_LENGTH = 7  # in characters
 
 
 def image_label(spec: TaskSpec) -> str:
-    """The default IMAGE of a service: its program and a digest of its task's spec, so that a change shows."""
+    """Return a process service's default IMAGE: its program's name and a digest of its task spec."""
     container = attrs.evolve(spec.container_spec, image="")
     plain = fields_for_digest(attrs.evolve(spec, container_spec=container, force_update=0))
     digest = hashlib.sha256(json.dumps(plain, sort_keys=True).encode()).hexdigest()
@@ -23,7 +23,7 @@ def image_label(spec: TaskSpec) -> str:
 
 
 def with_image_label(spec: TaskSpec, before: TaskSpec | None = None) -> TaskSpec:
-    """`spec` with the default label if it has none, or still has the default label of what it was `before`."""
+    """Return `spec` with an up-to-date default label, unless its label is custom. `before` is the previous spec."""
     image = spec.container_spec.image
     if image and not (before is not None and image == image_label(before)):
         return spec
@@ -31,7 +31,7 @@ def with_image_label(spec: TaskSpec, before: TaskSpec | None = None) -> TaskSpec
 
 
 def without_image_label(spec: TaskSpec) -> TaskSpec:
-    """Removes the default label, which is derived from the other fields and so is not a difference of its own."""
+    """Return `spec` without the default label, which is derived from the other fields and would clutter a diff."""
     if spec.container_spec.image != image_label(spec):
         return spec
     return attrs.evolve(spec, container_spec=attrs.evolve(spec.container_spec, image=""))

@@ -1,8 +1,8 @@
-"""Keeps a service on the image that it ran, although a build or a pull moves the image's name to another.
+"""Keeps a service on the image that it ran, even if a build or a pull points the image's name elsewhere.
 
-A spec only names its image. The first container that runs reports the image's ID, and the leader stores that as the service's pin
-(`Service.image_id`). Later tasks are created from the pin, and a rollback restores the pin with the previous spec. The pin is no part of
-the spec, so storing it makes no task outdated.
+The first container that runs reports its image ID, which the leader stores as the service's *pin* (`Service.image_id`).
+Later tasks are created from the pin, and a rollback restores the previous pin. The pin is not part of the spec, so
+storing it makes no task outdated.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import attrs
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 
-BUILT_LABEL = "swarmtui.image"  # the ID of the image that `up` built, so that a new build is a change of the spec
+BUILT_LABEL = "swarmtui.image"  # the ID of the image that `up` built, so that a new build changes the spec
 
 
 def built_image(spec: ServiceSpec) -> str:
@@ -25,5 +25,5 @@ def names_same_image(one: ServiceSpec, other: ServiceSpec) -> bool:
 
 
 def with_current_image(service: Service) -> Service:
-    """Drops the pin, so that the next tasks look the name up again. The file's build is kept until there is a new one."""
+    """Drop the pin so that new tasks resolve the image's name again, unless the pin is the image that `up` built."""
     return service if service.image_id == built_image(service.spec) else attrs.evolve(service, image_id="")

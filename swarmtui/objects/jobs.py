@@ -1,11 +1,8 @@
 """Computes the progress of jobs, which are services whose tasks run to completion.
 
-A job does its work in *runs*, which the leader numbers (`JobStatus.iteration`); each task belongs to one.
-
-    a run begins          without a schedule                               with one
-    when it is created    yes                                              no: at its times
-    when it is changed    if its tasks or their number are different       no: later tasks are as it says
-    by an order           `restart`, `service update --force`              the same
+Each task belongs to a *run*, which the leader numbers (`JobStatus.iteration`). A job without a schedule starts a run
+when it is created, and when its task spec or replica count changes. A scheduled job starts one at its scheduled times.
+`restart` and `service update --force` start a run of either kind.
 """
 
 from __future__ import annotations
@@ -28,12 +25,12 @@ def status_of(service: Service) -> JobStatus:
 
 
 def work_digest(spec: ServiceSpec) -> str:
-    """The same for specs that ask for the same work."""
+    """Return a digest of the task spec and replica count. A change starts a new run of an unscheduled job."""
     return f"{tasks_digest(spec)}/{replicas_of(spec.mode) or 0}"
 
 
 def is_run_ordered(service: Service) -> bool:
-    """Its spec asks for a run that the leader has not begun yet."""
+    """Whether the spec requests a run that the leader has not started yet."""
     status = status_of(service)
     if service.schedule:
         return service.spec.task_template.force_update > status.force_update
@@ -48,8 +45,10 @@ def is_of_current_run(task: Task, service: Service) -> bool:
 
 @attrs.frozen
 class Run:
-    """How far the current run is, or how the last one ended, in slots. `error` is that of the first that failed; `active` are the
-    tasks that run or are about to."""
+    """The progress of a job's current or last run, counted in slots.
+
+    `error` is that of the first failed task, and `active` are the tasks that are running or about to.
+    """
 
     total: int
     completed: int = 0
@@ -64,19 +63,19 @@ class Run:
 
     @property
     def stuck(self) -> tuple[str, ...]:
-        """Why no node fits, for each task. While another task has a node they only wait for its room."""
+        """The scheduling errors of the pending tasks. Empty while another task has a node, which it will free."""
         if any(task.slot and task.status.state > TaskState.PENDING for task in self.active):
             return ()
         waiting = (task.status for task in self.active if task.status.state <= TaskState.PENDING)
         return tuple(status.error for status in waiting if status.error)
 
     def __str__(self) -> str:
-        """`3/5 completed`, `3/5 completed, 1 failed`."""
+        """Format as `3/5 completed` or `3/5 completed, 1 failed`."""
         return f"{self.completed}/{self.total} completed" + (f", {self.failed} failed" if self.failed else "")
 
 
 def run_of(service: Service, tasks: Iterable[Task]) -> Run:
-    """`tasks` may hold those of other services and of earlier runs."""
+    """Return the progress of the job's current or last run. `tasks` may include other services and earlier runs."""
     status, replicas = status_of(service), replicas_of(service.mode)
     if is_run_ordered(service):
         return Run(replicas or 0)
@@ -98,13 +97,13 @@ def run_of(service: Service, tasks: Iterable[Task]) -> Run:
 
 
 def _was_excused(task: Task) -> bool:
-    """A global job's, whose node left before it ended: the run does not wait for that node."""
+    """Whether this is a global job's task whose node left before it finished. The run does not wait for that node."""
     has_failed = task.status.state in (TaskState.FAILED, TaskState.REJECTED)
     return not task.slot and not has_failed and task.spec.restart_policy.condition is not RestartCondition.NONE
 
 
 def wanted_now(service: Service, run: Run) -> int:
-    """How many of its tasks should be running."""
+    """Return how many of the job's tasks should be running."""
     if run.is_over or service.stopped:
         return 0
     left = max(0, run.total - run.completed - run.failed)
@@ -112,7 +111,7 @@ def wanted_now(service: Service, run: Run) -> int:
 
 
 def job_words(service: Service, run: Run) -> str:
-    """`3/5 completed`; between the runs of a schedule `1/1 completed, next 2026-03-01 03:00`."""
+    """Describe a job's progress, as in `3/5 completed` or `1/1 completed, next 2026-03-01 03:00`."""
     status = status_of(service)
     if not service.schedule or not run.is_over:
         return str(run)
@@ -121,7 +120,7 @@ def job_words(service: Service, run: Run) -> str:
 
 
 def check_job(spec: ServiceSpec) -> None:
-    """Raises ValueError if it is a job, and asks for what no job can have."""
+    """Raise ValueError if the spec is a job with settings that are invalid for jobs."""
     mode = spec.mode
     if not isinstance(mode, JobMode):
         return

@@ -1,8 +1,7 @@
-"""Defines the manifest stored in `cluster.json` and each `node.json`: the cluster's initial settings and its local nodes.
+"""Defines the manifest in `cluster.json` and each `node.json`: the cluster's initial settings and its local nodes.
 
-The settings are read once, at creation. `nodes` are those of this machine; the host writes `cluster.json` anew when one
-joins, leaves, moves to another address or changes its role, and that node's `node.json` before it. Who votes comes from the
-replicated log alone.
+The settings are read once, at creation. When a local node joins, leaves, or changes its address or role, the host
+rewrites that node's `node.json` and then `cluster.json`. Raft membership comes only from the replicated log.
 """
 
 from __future__ import annotations
@@ -17,56 +16,55 @@ from swarmtui.objects.records import Node, NodeDescription, NodeStatus
 from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import Availability, NodeRole
 
-MANIFEST_FORMAT = 2  # rises when an older version would misread the cluster's data; 2: containers, secrets, jobs
+MANIFEST_FORMAT = 2  # raised when an older version would misread the data; 2 added containers, secrets and jobs
 
 
 @attrs.frozen(kw_only=True)
 class RaftSettings:
-    """The `[raft]` table of a cluster file, its profile's values filled in. Seconds, entries and bytes."""
+    """The `[raft]` table of a cluster file, with defaults from its profile."""
 
     heartbeat_s: float = 0.1
     election_timeout_s: float = 0.5
     snapshot_every: int = 10_000
-    snapshot_every_set: bool = False  # the user named it: then no minimum of log bytes applies
+    snapshot_every_set: bool = False  # If the user set it, no minimum log size applies.
     keep_entries: int = 500
     disk_reserve_bytes: int = 64 * 1024 * 1024
     hurry: bool = True
-    timing: str = ""  # the profile that `up --timing` put in place of the file's timings
+    timing: str = ""  # the profile with which `up --timing` overrode the file's timings
 
 
 @attrs.frozen(kw_only=True)
 class NodeEntry:
-    """One node of this machine: who it is for ever, and where and as what it starts."""
+    """A local node: its permanent identity, and the address and role that it starts with."""
 
     id: str
     name: str
     role: NodeRole
-    address: str  # "127.0.0.1:7101", kept until it is told to move
+    address: str  # such as "127.0.0.1:7101"
     availability: Availability = Availability.ACTIVE
     labels: Mapping[str, str] = {}
-    promotions: int = 0  # as in its record
-    role_version: int = 0  # of the record that `role` and `promotions` were taken from; 0: as born
+    promotions: int = 0  # a copy of `Node.promotions`
+    role_version: int = 0  # version of the Node record that `role` and `promotions` came from; 0 at creation
 
     @property
     def member_id(self) -> str:
-        """Who it is in the consensus, if it is a manager."""
+        """The node's Raft member ID, if it is a manager."""
         return member_id(self.id, self.promotions)
 
 
 def _order(node: NodeEntry) -> tuple[str, int, str]:
-    """A name's text, and the number that it ends with."""
+    """Return a natural sort key, so that n3 comes before n10."""
     text = node.name.rstrip("0123456789")
     return text, int(node.name[len(text) :] or 0), node.name
 
 
 def raft_directory(promotions: int) -> str:
-    """Where a manager's log and snapshots lie in its directory: apart for each membership, so that none is mistaken for
-    another."""
+    """Return the directory name for a manager's log and snapshots. Each promotion gets a new one."""
     return f"raft-{promotions}" if promotions else "raft"
 
 
 def node_record(entry: NodeEntry) -> Node:
-    """The record of a node that is born, which the managers keep from then on."""
+    """Return the initial store record of a new node."""
     return Node(
         id=entry.id,
         spec=NodeSpec(name=entry.name, labels=entry.labels, role=entry.role, availability=entry.availability),
@@ -78,9 +76,9 @@ def node_record(entry: NodeEntry) -> Node:
 
 @attrs.frozen(kw_only=True)
 class Manifest:
-    """One cluster. Durations in seconds; paths relative, except the homes, so that the directory can be moved."""
+    """A cluster's manifest. Paths other than the homes are relative, so that the directory can be moved."""
 
-    id: str  # the cluster's
+    id: str  # the cluster ID
     name: str
     profile: str
     created_at: float
@@ -93,14 +91,14 @@ class Manifest:
     restart_delay_after_death_s: float = 0.0
     task_history_limit: int = 5
     task_ports: tuple[int, int] = (20_000, 29_999)
-    cluster_file: str = ""  # relative to the directory that holds `.swarmtui/`; "" is the packaged default
-    later_files: tuple[str, ...] = ()  # what was laid over it, relative to the same directory
-    base_directory: str = ".."  # where tasks start, relative to `.swarmtui/`
-    home: str = ""  # where `.swarmtui/` lay when it was last started: tells a copy from one that was moved
-    former_homes: tuple[str, ...] = ()  # where it was before it was moved
-    compose_project: str = ""  # Compose's name for it; "" without a Compose file, or if 0.5.0 created it
+    cluster_file: str = ""  # relative to the parent of `.swarmtui/`; "" is the packaged default
+    later_files: tuple[str, ...] = ()  # override files, relative to the same directory
+    base_directory: str = ".."  # the tasks' working directory, relative to `.swarmtui/`
+    home: str = ""  # the path of `.swarmtui/` at its last start, to tell a copy from a move
+    former_homes: tuple[str, ...] = ()  # its paths before each move
+    compose_project: str = ""  # the Compose project name; "" without a Compose file, or if created by 0.5.0
     uses_compose_volumes: bool = False  # see `engine.named_volumes`
-    uses_compose_names: bool = False  # where they are free; False if 0.6.0 or an earlier version created it
+    uses_compose_names: bool = False  # whether containers get Compose's names; False if created before 0.7.0
     format: int = MANIFEST_FORMAT
 
     @property
@@ -120,7 +118,7 @@ class Manifest:
         return next((node for node in self.nodes if name_or_id in (node.name, node.id)), None)
 
     def with_node(self, entry: NodeEntry) -> Manifest:
-        """With this node in place of what it was, or, if it is new, where its name belongs: n3 before n10."""
+        """Return the manifest with this node replaced, or inserted in name order if it is new."""
         if any(node.id == entry.id for node in self.nodes):
             return attrs.evolve(self, nodes=tuple(entry if node.id == entry.id else node for node in self.nodes))
         position = sum(_order(node) < _order(entry) for node in self.nodes)
@@ -132,7 +130,7 @@ class Manifest:
 
 @attrs.frozen(kw_only=True)
 class NodeBirth:
-    """`node.json`: who this directory is. The rest of the manifest is as it was when the node was made."""
+    """The contents of `node.json`: the node's ID, and the manifest as it was when the file was written."""
 
     node_id: str
     manifest: Manifest

@@ -1,4 +1,4 @@
-"""Decides whether a task matches its service's current spec. The managers and the commands that wait for them share this rule."""
+"""Decides whether a task matches its service's current spec. Managers and waiting commands share this rule."""
 
 from __future__ import annotations
 
@@ -14,9 +14,10 @@ from swarmtui.objects.updates import resumed
 
 
 def is_clean(task: Task, service: Service, node: Node | None = None) -> bool:
-    """True when the task is what the service's spec asks for now; its number of replicas is no part of it. A change of
-    nothing but the placement constraints leaves alone a task whose node satisfies the new ones. Without a node, as for the
-    attempts that a slot has used up, such a change is a new spec like any other. A job asks for the tasks of its current run."""
+    """Whether the task matches the service's current spec or, for a job, belongs to its current run.
+
+    If only the placement constraints changed, the task still matches if `node` is given and satisfies the new ones.
+    """
     if service.is_job:
         return is_of_current_run(task, service)
     if task.service_spec_version == service.spec_version:
@@ -33,13 +34,15 @@ def is_clean(task: Task, service: Service, node: Node | None = None) -> bool:
 
 
 def revived(service: Service, own: Sequence[Task]) -> Service:
-    """The service with a new task in each slot that has ended for good; the others run on. An update that has paused and has no old
-    task left to protect is tried again."""
+    """Return the service, marked so that each slot whose task has ended for good gets a new one.
+
+    A paused update is resumed if no task of the old version is still running.
+    """
     if all(is_clean(task, service) for task in own if task.desired_state <= TaskState.RUNNING):
         service = resumed(service)
     return attrs.evolve(service, revived=max([service.revived, *(task.version for task in own)]))
 
 
 def is_revived(task: Task, service: Service) -> bool:
-    """It was over when somebody ordered its service to start: its slot gets another task, whatever the restart policy says."""
+    """Whether the task had ended when its service was last started, so that it is replaced regardless of policy."""
     return task.desired_state > TaskState.RUNNING and 0 < task.version <= service.revived

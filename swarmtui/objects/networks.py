@@ -24,7 +24,7 @@ class AddressPool:
 
 @attrs.frozen
 class NetworkSpec:
-    """`key` is the network's name in the project's file. `name` is its name in the engine; "" derives that from the cluster."""
+    """A network. `key` is its name in the project's file, and `name` its name in the engine ("" derives one)."""
 
     key: str = DEFAULT_NETWORK
     name: str = ""
@@ -60,5 +60,5 @@ class NetworkAttachment:
 
 
 def shared_service(network_mode: str) -> str:
-    """Returns `db` for `service:db`, and "" for any other mode."""
+    """Return `db` for `service:db`, and "" for any other mode."""
     return network_mode.removeprefix(SERVICE_MODE) if network_mode.startswith(SERVICE_MODE) else ""

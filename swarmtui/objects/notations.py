@@ -1,7 +1,4 @@
-"""Validates names, addresses, signals and counts, wherever they come from.
-
-Every reader raises `ValueError` with a sentence that says what would be valid.
-"""
+"""Validates names, addresses, signals and counts. Each function raises a ValueError that says what is valid."""
 
 from __future__ import annotations
 
@@ -22,7 +19,7 @@ _NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?")
 
 
 def check_name(text: str, what: str = "name") -> str:
-    """A name that can be a DNS label, of at most 63 characters."""
+    """Validate a name that must be usable as a DNS label."""
     if not _NAME.fullmatch(text) or len(text) > NAME_LENGTH_MAX:
         raise ValueError(
             f"invalid {what} {text!r}: expected at most {NAME_LENGTH_MAX} letters, digits, - and _, starting and ending with a letter or digit"
@@ -39,14 +36,13 @@ def check_service_name(text: str) -> str:
 
 
 def parse_port_number(text: str) -> int:
-    """A port by its number alone."""
     if not text.isdecimal() or not 1 <= int(text) <= PORT_MAX:
         raise ValueError(f"invalid port {text!r}: expected a number from 1 to {PORT_MAX}")
     return int(text)
 
 
 def check_address(text: str) -> str:
-    """Where a node listens, `127.0.0.1:7101` (of `localhost:7101` as well): nodes are on the loopback interface only."""
+    """Validate and normalize a node's listening address, which must be on loopback, such as `127.0.0.1:7101`."""
     host, _, port = text.rpartition(":")
     host = "127.0.0.1" if host == "localhost" else host
     try:
@@ -58,7 +54,7 @@ def check_address(text: str) -> str:
 
 
 def parse_port_range(text: str) -> tuple[int, int]:
-    """`20000-29999`, first and last."""
+    """Parse a range such as `20000-29999` into its first and last port."""
     first, dash, last = str(text).partition("-")
     if not (dash and first.strip().isdecimal() and last.strip().isdecimal()):
         raise ValueError(f'invalid port range {text!r}: expected a range such as "20000-29999"')
@@ -69,7 +65,7 @@ def parse_port_range(text: str) -> tuple[int, int]:
 
 
 def check_signal(text: str | int) -> str:
-    """`SIGTERM` of `TERM`, `sigterm`, `15`."""
+    """Normalize a signal: `TERM`, `sigterm` and `15` all become `SIGTERM`."""
     word = str(text).strip().upper()
     if word.isdecimal():
         try:
@@ -83,7 +79,7 @@ def check_signal(text: str | int) -> str:
 
 
 def merge_env(*layers: Iterable[str]) -> tuple[str, ...]:
-    """`KEY=value` texts with every key once, a later one in the place of an earlier one."""
+    """Merge lists of `KEY=value` entries. The last entry for a key wins."""
     merged: dict[str, str] = {}
     for layer in layers:
         for entry in layer:
@@ -92,12 +88,11 @@ def merge_env(*layers: Iterable[str]) -> tuple[str, ...]:
 
 
 def parse_count(text: str) -> int:
-    """A whole number as words write it: `3`. The caller checks its bounds."""
+    """Parse an integer. The caller checks its bounds."""
     if not text.removeprefix("-").isdecimal():
         raise ValueError(f"{text!r} is not a whole number")
     return int(text)
 
 
 def parse_replicas(value: str | int) -> int:
-    """The count of tasks of a service."""
     return as_integer(value, 0, REPLICAS_MAX)

@@ -1,7 +1,6 @@
-"""Encodes the most common transaction, a single Put, in a compact form.
+"""Encodes the most common transaction, a single Put, as a flat array that is fast to decode.
 
-It is written as an array of what it says, and read without the objects in between. Any other, and such a one too where it was written
-so, is a map like all objects (`codec`).
+Other transactions are encoded as maps (`codec`). The map form of a single Put is valid too.
 """
 
 from __future__ import annotations
@@ -12,7 +11,7 @@ from swarmtui.objects.operations import Put, Transaction
 
 
 class OnePut(msgspec.Struct, forbid_unknown_fields=True, array_like=True, gc=False):
-    """Such a transaction, as it is read and written. Of no session while it has no number."""
+    """A transaction of one Put without a lease. The session fields are those of `Transaction`."""
 
     key: str
     value: bytes
@@ -27,7 +26,7 @@ _unpack_one_put = msgspec.msgpack.Decoder(OnePut).decode
 
 
 def decode_one_put(data: bytes) -> OnePut | None:
-    """The encoded transaction if it is written as one Put; None for any other, and for what is none."""
+    """Decode a transaction in the compact form. Return None for any other data."""
     try:
         return _unpack_one_put(data)
     except (msgspec.DecodeError, UnicodeError, RecursionError):
@@ -35,7 +34,7 @@ def decode_one_put(data: bytes) -> OnePut | None:
 
 
 def as_one_put(asked: Transaction) -> OnePut | None:
-    """None for a transaction of anything else."""
+    """Convert a transaction to the compact form, or return None if it does not fit."""
     if len(asked.operations) != 1:
         return None
     (put,) = asked.operations

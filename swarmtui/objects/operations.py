@@ -1,9 +1,8 @@
 """Defines the operations that a proposal can apply to the store, and their results.
 
-A transaction is a list of operations that happen together or not at all. It is judged when it is *applied*, identically
-on every replica, and its result goes back to its proposer; so any number of transactions can be in flight.
-
-Everything that is not a function of the log is in the proposal: ids, times and random values are never made in apply.
+A transaction is an atomic list of operations. Its conditions are checked when it is *applied*, identically on every
+replica, so any number of transactions can be in flight. Applying must be deterministic: IDs, times and random values
+come from the proposal.
 """
 
 from __future__ import annotations
@@ -17,27 +16,28 @@ from swarmtui.objects.states import TaskState
 
 KEY_BYTES_MAX = 1024
 VALUE_BYTES_MAX = 1024 * 1024
-TRANSACTION_BYTES_MAX = 1536 * 1024  # Docker's limit of a transaction (swarmkit store/memory.go)
-OPERATIONS_MAX = 200  # a transaction
-LEASE_KEYS_MAX = 1000  # that vanish with one lease
+TRANSACTION_BYTES_MAX = 1536 * 1024  # Docker's limit (swarmkit store/memory.go)
+OPERATIONS_MAX = 200  # per transaction
+LEASE_KEYS_MAX = 1000  # per lease
 LEASE_TTL_MIN_S, LEASE_TTL_MAX_S = 1.0, 3600.0
-LEASE_HOLDER_LENGTH_MAX = 200  # characters
-SESSION_RESULTS_MAX = 4096  # that are kept of one client session: what it has in flight must fit
+LEASE_HOLDER_LENGTH_MAX = 200  # in characters
+SESSION_RESULTS_MAX = 4096  # results kept per client session, which bounds its requests in flight
 
 
 @attrs.frozen
 class Create:
-    """Fails if the id, or the name where names are unique in the table (services, secrets, configs; any letter case),
-    exists."""
+    """Adds a record. Fails if its ID exists or, for services, secrets and configs, its name (ignoring case)."""
 
     record: AnyRecord
 
 
 @attrs.frozen
 class Update:
-    """Replaces the object of the same id. Fails unless the stored version equals `version`, or, where `version` is None,
-    the stored spec version equals `spec_version`. With `spec_version` alone only the *spec* (and for services the
-    previous spec) is taken from `record`: what the system wrote meanwhile (status, endpoint) stays."""
+    """Replaces the record with the same ID. Fails unless the stored one is at `version`, or else at `spec_version`.
+
+    With only `spec_version`, only the spec (and a service's previous spec) is taken from `record`, so concurrent status
+    changes are kept.
+    """
 
     record: AnyRecord
     version: int | None = None
@@ -46,7 +46,7 @@ class Update:
 
 @attrs.frozen
 class Remove:
-    """Fails if the object does not exist, or is not at `version` or `spec_version` where one is named."""
+    """Deletes a record. Fails if it does not exist, or is not at the given `version` or `spec_version`."""
 
     table: str
     id: str
@@ -56,8 +56,10 @@ class Remove:
 
 @attrs.frozen
 class Require:
-    """Writes nothing and fails unless the object is as named: at `version`, at `spec_version`, or with neither, absent.
-    Guards against write skew, as an assignment to a node that was drained meanwhile."""
+    """A guard: fails unless the record is at `version` or `spec_version`, or is absent if neither is given.
+
+    This prevents write skew, such as assigning a task to a node that has just been drained.
+    """
 
     table: str
     id: str
@@ -67,10 +69,11 @@ class Require:
 
 @attrs.frozen
 class Advance:
-    """Raises a task's observed status and/or desired state. Applied where it is later in the order of states, else
-    skipped and reported as skipped, never failed; needs no version. A status of the *same* state replaces the stored one
-    only if its `timestamp` is later (a new pid, a message). `node_id`, if given, is set together with the status
-    (the scheduler's assignment) and only while the task has none."""
+    """Advances a task's status or desired state. It never fails: a change to an earlier state is skipped.
+
+    A status with the same state replaces the stored one only if its `timestamp` is later. `node_id` is the scheduler's
+    assignment; it is set together with the status, and only if the task has no node yet.
+    """
 
     task_id: str
     status: TaskStatus | None = None
@@ -80,9 +83,11 @@ class Advance:
 
 @attrs.define
 class Put:
-    """Writes a key of `kv` whatever is there. `expected` (compare-and-swap): fails unless the key is at this version;
-    0 means that it must not exist. `lease`: the key vanishes with it; fails if there is none. Without one the key stays,
-    even if it had one before."""
+    """Writes a key of `kv`.
+
+    With `expected`, it fails unless the key is at that version (0: absent). With `lease`, it fails unless the lease
+    exists, and the key is deleted with the lease. Without one, the key is detached from any earlier lease.
+    """
 
     key: str
     value: bytes
@@ -95,11 +100,12 @@ Operation = Create | Update | Remove | Require | Advance | Put
 
 @attrs.define
 class Transaction:
-    """Operations, and, where a client wants to send them more than once and have them happen once, who asks:
+    """An atomic list of operations, with optional session fields that make retries idempotent (`store.sessions`).
 
-    `session` is a number that the client drew (0: no session), `serial` counts its requests from 1. `lowest` says that it
-    has the answer to every serial below, so their results need not be kept. `since` is a log index that the client had
-    seen when it drew the number: by it the session is opened if it is not known; 0 opens none (`store.sessions`)."""
+    `session` is a random number chosen by the client (0: none), and `serial` counts its requests from 1. The client has
+    the results of all serials below `lowest`, so those can be discarded. `since` is a log index that the client had
+    seen when it chose `session`; it is needed to open an unknown session, and 0 opens none.
+    """
 
     operations: tuple[Operation, ...]
     session: int = 0
@@ -109,21 +115,23 @@ class Transaction:
 
 
 class Verdict(enum.StrEnum):
-    """What became of a transaction when it was applied."""
+    """The outcome of applying a transaction."""
 
     DONE = "done"
     CONFLICT = "conflict"  # not at the expected version: `update out of sequence`
     EXISTS = "exists"
     ABSENT = "absent"
     INVALID = "invalid"  # malformed or over a limit
-    EXPIRED = "expired"  # its session, or its result in it, is not known any more: this copy of it was not applied
+    EXPIRED = "expired"  # not applied, because its session or its saved result is no longer known
 
 
 @attrs.define
 class Result:
-    """The answer to one transaction. `index` is the log index it was applied at: the new version of what it wrote.
-    On CONFLICT `expected` and `found` are both versions and `text` says what changed. `skipped` counts `advance`
-    operations that were already behind."""
+    """The result of one transaction. `index` is its log index, which is the new version of what it wrote.
+
+    On CONFLICT, `expected` and `found` are versions and `text` describes the change. `skipped` counts the `Advance`
+    operations that were out of date.
+    """
 
     verdict: Verdict
     index: int

@@ -1,7 +1,7 @@
 """Rewrites the host paths in a stored spec when a project is moved or copied.
 
-They are a process's working directory, and a container's bind sources and bound volume devices. Relative ones start at the
-project's directory. Paths inside commands and variables are the user's text and are never changed.
+These are a process's working directory, and a container's bind sources and bound volume devices. Relative paths start
+at the project's directory. Paths inside commands and variables are never changed.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ Rewrite = Callable[[str], str]
 
 
 def bound_device(driver: str, options: Mapping[str, str]) -> str:
-    """Returns the directory that these driver options bind a volume to, or ""."""
+    """Return the directory that these driver options bind a volume to, or ""."""
     is_bind = driver in ("", "local") and {"bind", "rbind"} & set(options.get("o", "").split(","))
     return options.get("device", "") if is_bind else ""
 
@@ -49,13 +49,13 @@ def rewrite_service(spec: ServiceSpec, rewrite: Rewrite) -> ServiceSpec:
 
 
 def relative_if_inside(path: str, project: Path) -> str:
-    """Makes an absolute path inside the project relative. Any other path is returned unchanged."""
+    """Make an absolute path inside the project relative. Return any other path unchanged."""
     normal = Path(os.path.normpath(path))
     return f"./{normal.relative_to(project)}" if normal.is_relative_to(project) else path
 
 
 def from_directory(spec: ServiceSpec, directory: Path, project: Path) -> ServiceSpec:
-    """Rewrites the paths of a service whose file is in `directory` as the project sees them."""
+    """Rebase the paths of a service whose file is in `directory` onto the project's directory."""
 
     def rewrite(path: str) -> str:
         if path.startswith(("~", "{{")):
@@ -66,7 +66,7 @@ def from_directory(spec: ServiceSpec, directory: Path, project: Path) -> Service
 
 
 def after_move(path: Path, project: Path, former: Iterable[Path]) -> Path:
-    """Returns where an absolute path into a former directory of the project leads now. What was left behind stays there."""
+    """Map a path in a former project directory to the current one, unless the file exists only at the old path."""
     roots = [root for root in (project, *former) if path.is_relative_to(root)]
     if not roots:
         return path

@@ -1,7 +1,6 @@
 """Parses and formats durations, sizes and CPU counts in Docker's notation.
 
-Every reader raises `ValueError` with a sentence that says what would be valid; who reads a file or a command line adds
-which key or option it was.
+Each parser raises a ValueError that says what is valid. The caller adds the name of the key or option.
 """
 
 from __future__ import annotations
@@ -12,9 +11,9 @@ from decimal import Decimal, InvalidOperation
 SECOND_NS = 1_000_000_000
 DURATION_NS_MAX = 2**63 - 1  # Go's int64, about 292 years
 SIZE_BYTES_MAX = 2**63 - 1
-CPUS_MAX = 10**9  # so that nano-CPUs fit 64 bits
-NANO_CPUS_MIN = 1_000_000  # swarmkit: at least 0.001 CPU where any is named
-MEMORY_BYTES_MIN = 4 * 1024 * 1024  # swarmkit: at least 4 MiB where any is named
+CPUS_MAX = 10**9  # so that nano-CPUs fit in 64 bits
+NANO_CPUS_MIN = 1_000_000  # swarmkit's minimum, 0.001 CPU
+MEMORY_BYTES_MIN = 4 * 1024 * 1024  # swarmkit's minimum
 
 _UNIT_NS = {
     "ns": 1,
@@ -27,14 +26,14 @@ _UNIT_NS = {
 }
 _UNIT_OF = {
     **{unit: unit for unit in _UNIT_NS},
-    **dict.fromkeys(("µs", "μs"), "us"),  # the sign for micro, and the Greek letter
+    **dict.fromkeys(("µs", "μs"), "us"),  # the micro sign and the Greek letter mu
     **dict.fromkeys(("msec", "msecs", "millisecond", "milliseconds"), "ms"),
     **dict.fromkeys(("sec", "secs", "second", "seconds"), "s"),
     **dict.fromkeys(("min", "mins", "minute", "minutes"), "m"),
     **dict.fromkeys(("hr", "hrs", "hour", "hours"), "h"),
     **dict.fromkeys(("day", "days"), "d"),
 }
-"""Every spelling that has one meaning."""
+"""The canonical unit for each accepted spelling."""
 _DURATION_PART = re.compile(r"(\d+(?:\.\d*)?|\.\d+)\s*([a-zµμ]+)[\s,]*")
 _SIZE = re.compile(r"(\d+(?:\.\d+)?)\s*([bkmgtp]?)i?b?", re.IGNORECASE)
 _DURATION_VALID = 'a duration such as "500ms", "1s" or "1m30s"'
@@ -42,14 +41,14 @@ _SIZE_VALID = 'a size such as 65536, "512k", "64MB" or "1g"'
 
 
 def parse_duration_ns(text: str | int) -> int:
-    """Nanoseconds of Go's notation: `500ms`, `1s`, `1m30s`, `0`; written out as well: `2 minutes`. Never negative."""
+    """Parse a non-negative duration such as `500ms`, `1m30s`, `0` or `2 minutes` into nanoseconds."""
     if isinstance(text, bool) or (isinstance(text, int) and text != 0):
         raise ValueError(f"invalid duration {text!r}: expected {_DURATION_VALID}")
     text = str(text).strip()
     if text == "0":
         return 0
     total, position = Decimal(0), 0
-    lower = text if re.search(r"\dM(?!\w)|\d\s+M(?!\w)", text) else text.lower()  # `5M` may be minutes or months
+    lower = text if re.search(r"\dM(?!\w)|\d\s+M(?!\w)", text) else text.lower()  # `5M` could mean months.
     while (match := _DURATION_PART.match(lower, position)) and match[2] in _UNIT_OF:
         total += Decimal(match[1]) * _UNIT_NS[_UNIT_OF[match[2]]]
         position = match.end()
@@ -65,7 +64,7 @@ def parse_duration_s(text: str | int) -> float:
 
 
 def format_duration_ns(duration_ns: int) -> str:
-    """The shortest text that `parse_duration_ns` reads back as the same number: `1m30s`, `500ms`, `0s`."""
+    """Format a duration so that `parse_duration_ns` reads it back exactly: `1m30s`, `500ms`, `0s`."""
     if duration_ns == 0:
         return "0s"
     parts, rest = [], duration_ns
@@ -81,7 +80,7 @@ def format_duration_ns(duration_ns: int) -> str:
 
 
 def parse_size_bytes(text: str | int) -> int:
-    """Bytes of Docker's notation. Units are powers of 1024, whatever their spelling (`k`, `kb`, `KiB`), as in Docker."""
+    """Parse a size into bytes. As in Docker, `k`, `kb` and `KiB` all mean 1024."""
     if isinstance(text, bool):
         raise ValueError(f"invalid size {text!r}: expected {_SIZE_VALID}")
     match = _SIZE.fullmatch(str(text).strip())
@@ -94,7 +93,7 @@ def parse_size_bytes(text: str | int) -> int:
 
 
 def parse_memory_bytes(text: str | int) -> int:
-    """Memory to reserve or to limit: a size of at least 4 MiB, or 0 for none."""
+    """Parse a memory limit or reservation: at least 4 MiB, or 0 for none."""
     size = parse_size_bytes(text)
     if 0 < size < MEMORY_BYTES_MIN:
         raise ValueError(f"invalid memory size {text!r}: expected at least 4MB, or 0 for none")
@@ -102,7 +101,7 @@ def parse_memory_bytes(text: str | int) -> int:
 
 
 def parse_nano_cpus(text: str | float) -> int:
-    """CPUs such as `0.5` in units of 1e-9 CPU; at least 0.001, or 0 for none."""
+    """Parse a CPU count such as `0.5` into units of 1e-9 CPU: at least 0.001, or 0 for none."""
     try:
         if isinstance(text, bool):
             raise InvalidOperation

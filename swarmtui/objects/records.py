@@ -1,8 +1,7 @@
 """Defines the records in the replicated store, one class per table.
 
-Every object has an id, the `version` that last wrote it and the `spec_version` that last wrote its spec (both are log
-indexes: unique, rising, given by the store alone), and the two times of the entries that did so. Objects
-are frozen: an update is a new object, so readers, watchers and snapshots share them without a copy.
+A record's `version` is the log index that last wrote it, and its `spec_version` the one that last changed its spec.
+Records are immutable, so readers, watchers and snapshots share them without copying.
 """
 
 from __future__ import annotations
@@ -28,8 +27,7 @@ from swarmtui.objects.states import DataOwner, NodeRole, NodeState, TaskState, U
 
 
 class Record(Protocol):
-    """What every object has. `version`, `spec_version`, `created_at` and `updated_at` (seconds since the epoch, from the
-    entry) are stamped when the log is applied; what a proposer puts there is ignored."""
+    """The fields of every record. The store sets the versions and times (in epoch seconds), ignoring a proposer's."""
 
     TABLE: ClassVar[str]
 
@@ -50,7 +48,7 @@ R = TypeVar("R", bound=Record)
 
 @attrs.frozen(kw_only=True)
 class _Object:
-    """The fields of a Record, for all but keys."""
+    """The base class of all records except KeyValue."""
 
     id: str
     version: int = 0
@@ -61,54 +59,57 @@ class _Object:
 
 @attrs.frozen
 class NodeDescription:
-    """What a node says of itself when it registers."""
+    """What a node reports about itself when it registers."""
 
     hostname: str = ""
     os: str = ""
     architecture: str = ""
     resources: Resources = Resources()
     engine_version: str = ""
-    limits_by: Mapping[str, str] = {}  # what enforces them for processes: "memory" -> "cgroup v2"
-    engine_labels: Mapping[str, str] = {}  # only a node of a Docker swarm has any
+    limits_by: Mapping[str, str] = {}  # how process limits are enforced: "memory" -> "cgroup v2"
+    engine_labels: Mapping[str, str] = {}  # set only on the nodes of a Docker swarm
 
 
 @attrs.frozen
 class NodeStatus:
-    """What the managers believe of a node, and why (`message`)."""
+    """A node's state as the managers see it, with the reason in `message`."""
 
     state: NodeState = NodeState.UNKNOWN
     message: str = ""
-    address: str = ""  # where the node listens for its peers, "127.0.0.1:7101"
+    address: str = ""  # the node's listening address, such as "127.0.0.1:7101"
 
 
 @attrs.frozen(kw_only=True)
 class Node(_Object):
-    """A node: what is wanted of it (`spec`), what it says of itself, what is believed of it."""
+    """A node: its desired state (`spec`), its own `description`, and its observed `status`."""
 
     TABLE: ClassVar[str] = "node"
 
     spec: NodeSpec
     description: NodeDescription = NodeDescription()
     status: NodeStatus = NodeStatus()
-    role: NodeRole = NodeRole.WORKER  # observed; `spec.role` is what is wanted
-    promotions: int = 0  # how often a worker became a manager here: each time it is a new member of the consensus
+    role: NodeRole = NodeRole.WORKER  # the current role; `spec.role` is the desired one
+    promotions: int = 0  # how often it was promoted; each promotion makes a new Raft member
 
     @property
     def member_id(self) -> str:
-        """Who it is, or would be, in the consensus."""
+        """The node's Raft member ID, whether or not it is a manager now."""
         return member_id(self.id, self.promotions)
 
     @property
     def name(self) -> str:
-        """What people call it: the name of the spec, else its hostname, else its id."""
+        """The display name: the spec's name, or else the hostname, or else the ID."""
         return self.spec.name or self.description.hostname or self.id
 
 
 @attrs.frozen
 class UpdateStatus:
-    """How far a rolling update has come. `tasks` is the digest of the tasks that it makes (`objects.updates`), `since` the version
-    of the service when it began, and `slots` how many it found outdated then (0: not counted yet), as a share of which its failures count. `placed`:
-    how many slots had a node then."""
+    """The progress of a rolling update.
+
+    `tasks` is the `updates.tasks_digest` of the target spec, and `since` the service's version at the start. `slots` is
+    the number of slots that were outdated then (0: not counted yet), which is the denominator of the failure ratio.
+    `placed` is the number of slots that had a node then.
+    """
 
     state: UpdateState
     started_at: float = 0.0
@@ -122,22 +123,22 @@ class UpdateStatus:
 
 @attrs.frozen(kw_only=True)
 class JobStatus:
-    """What the leader keeps of a job (`objects.jobs`). Times are seconds since the epoch, 0 for none."""
+    """The leader's state for a job (`objects.jobs`). Times are in epoch seconds, or 0 if unset."""
 
     iteration: int = 0  # the number of the latest run
-    ordered_by: int = 0  # the version of the spec that asked for it; 0: its schedule did
+    ordered_by: int = 0  # the spec version that requested the run; 0 if scheduled
     started_at: float = 0.0
     ended_at: float = 0.0
-    # in slots, how the last run that is over has ended
+    # The outcome of the last finished run, counted in slots.
     total: int = 0
     completed: int = 0
     failed: int = 0
     error: str = ""
-    # of the spec that was seen last, to tell whether a later one orders a run
+    # The last spec seen, to detect whether a later one requests a run.
     spec_version: int = 0
     work: str = ""
     force_update: int = 0
-    # the next time of its schedule; when that was worked out, and from which schedule
+    # The next scheduled time, when it was computed, and from which schedule.
     next_at: float = 0.0
     planned_at: float = 0.0
     planned_for: str = ""
@@ -149,7 +150,7 @@ class JobStatus:
 
 @attrs.frozen
 class Move:
-    """One step of a rebalance: this task, of this slot, is to be replaced by one on that node."""
+    """One step of a rebalance: replace the task `task_id` in `slot` with a new one on `node_id`."""
 
     slot: int
     task_id: str
@@ -158,10 +159,13 @@ class Move:
 
 @attrs.frozen(kw_only=True)
 class Service(_Object):
-    """A service. `previous_spec` is what a rollback goes back to, `file_spec` what the cluster file said when it was last applied:
-    what differs from that was changed by hand. `stopped`: by an order, and until another one no task is
-    wanted, however many the spec says. `left_out`: stopped only because an `up` named other services. `revived`: by an order to start, tasks
-    that had ended at this version count no more against its restart policy."""
+    """A service.
+
+    `previous_spec` is the target of a rollback. `file_spec` is the spec from the cluster file as last applied, so any
+    difference from it is a manual change. A `stopped` service runs no tasks until it is started; `left_out` means that
+    it is stopped only because `up` named other services. Tasks that ended up to version `revived` no longer count
+    against the restart policy.
+    """
 
     TABLE: ClassVar[str] = "service"
 
@@ -170,15 +174,15 @@ class Service(_Object):
     file_spec: ServiceSpec | None = None
     update_status: UpdateStatus | None = None
     stopped: bool = False
-    moves: tuple[Move, ...] = ()  # of the rebalance that is under way
+    moves: tuple[Move, ...] = ()  # the rebalance in progress
     job_status: JobStatus | None = None
     left_out: bool = False
     revived: int = 0
-    # Restored or copied, and waiting for `up` to apply the file: its ports are still those of the original, which may be running.
+    # Restored or copied, and waiting for `up` to apply the file, because the original may still be using its ports.
     held: bool = False
-    restarted: bool = False  # its tasks were last replaced by an order that keeps their version (`objects.updates`)
-    image_id: str = ""  # the image that `spec` ran (`objects.image_pins`)
-    previous_image_id: str = ""  # the same for `previous_spec`
+    restarted: bool = False  # whether its tasks were last replaced by a restart instead of an update
+    image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
+    previous_image_id: str = ""  # the pinned image of `previous_spec`
 
     @property
     def name(self) -> str:
@@ -194,38 +198,37 @@ class Service(_Object):
 
     @property
     def schedule(self) -> str:
-        """When it runs; "" unless it is a job that has times."""
+        """The cron schedule, or "" unless this is a scheduled job."""
         return self.mode.schedule if isinstance(self.mode, JobMode) else ""
 
     @property
     def wants_none(self) -> bool:
-        """Nothing of it is to run: it is stopped, or scaled to nothing."""
+        """Whether the service is stopped or scaled to 0."""
         return self.stopped or replicas_of(self.mode) == 0
 
 
 @attrs.frozen
 class TaskStatus:
-    """What was last observed of a task. Written by managers below ASSIGNED, by the node's agent up to the end."""
+    """A task's last observed status. Managers write it up to ASSIGNED, and the node's agent from then on."""
 
     state: TaskState = TaskState.NEW
-    timestamp: float = 0.0  # seconds since the epoch, of the observer's clock
+    timestamp: float = 0.0  # in epoch seconds, on the observer's clock
     message: str = ""
-    error: str = ""  # why it stands where it stands; after a failure the last line of standard error as well
+    error: str = ""  # why the task is stuck or has failed, including the last line of stderr
     pid: int = 0
     exit_code: int | None = None
-    port: int = 0  # the task's own listening port, 0: none
-    healthy_s: float = 0.0  # for how long it had been healthy when it ended
-    ports: tuple[PortConfig, ...] = ()  # of a container: the port of this machine that leads to each of its own
-    passed_monitor: bool = False  # it has been healthy for `Task.monitor_s`, whatever happened later
-    image_id: str = ""  # of a container: the image that it is created from
-    container_id: str = ""  # once its container has been started
-    health: str = ""  # while it runs with a health check: Docker's "starting", "healthy" or "unhealthy"
+    port: int = 0  # the task's own listening port, or 0
+    healthy_s: float = 0.0  # how long the task had been healthy when it ended
+    ports: tuple[PortConfig, ...] = ()  # a container's host port for each of its own ports
+    passed_monitor: bool = False  # whether it stayed healthy for `Task.monitor_s`; never reset
+    image_id: str = ""  # the image that its container was created from
+    container_id: str = ""  # set once its container has started
+    health: str = ""  # with a health check, while running: "starting", "healthy" or "unhealthy"
 
 
 NOT_STARTED = "could not be started"  # the message of a task that failed before its program ran
 NODE_WAS_RESTARTED = "node was restarted"
-"""The `error` by which an agent says of a task that it did not end by itself: the node died under it, and came back before
-the leader noticed. The task counts as lost with its node."""
+"""The `error` of a task whose node died and came back before the leader noticed. It counts as lost, not failed."""
 
 
 @attrs.frozen(kw_only=True)
@@ -236,37 +239,39 @@ class Task(_Object):
 
     service_id: str
     service_name: str
-    slot: int = 0  # 1.. for replicated services, 0 for global ones (the node is the slot)
+    slot: int = 0  # from 1 for replicated services; 0 for global ones, where the node is the slot
     node_id: str = ""
     spec: TaskSpec = TaskSpec()
-    service_spec_version: int = 0  # of the service's spec that `spec` was copied from
+    service_spec_version: int = 0  # the service's spec version that `spec` was copied from
     ports: tuple[PortConfig, ...] = ()
-    port_hint: int = 0  # the port of the slot's last task, taken again if it is free
-    node_hint: str = ""  # the node that a rebalance chose for it, taken if it still fits there
-    failures: int = 0  # so many in a row ended before it in the slot, none of them healthy for long
-    restarts: int = 0  # so many ended by themselves in the slot since the service was started or changed
-    by_update: bool = False  # it replaces an outdated task, or such a replacement that was lost with its node
-    monitor_s: float = 0.0  # created during an update: how long it must stay healthy; 0: not monitored
+    port_hint: int = 0  # the port of the slot's previous task, reused if it is free
+    node_hint: str = ""  # the node that a rebalance chose, used if the task still fits there
+    failures: int = 0  # consecutive predecessors in the slot that ended without being healthy for long
+    restarts: int = 0  # predecessors in the slot that exited since the service was started or changed
+    by_update: bool = False  # whether it replaces an outdated task, or a replacement that was lost with its node
+    monitor_s: float = 0.0  # how long a task created by an update must stay healthy; 0 if not monitored
     image_id: str = ""  # the image to use if the engine still has it (`objects.image_pins`)
-    job_iteration: int = 0  # the run of its job that it belongs to; 0 where the service is no job
+    job_iteration: int = 0  # the number of its job's run; 0 if the service is not a job
     status: TaskStatus = TaskStatus()
     desired_state: TaskState = TaskState.RUNNING
     data_owner: DataOwner = DataOwner.ANYONE
 
     @property
     def name(self) -> str:
-        """`web.2`, or `agent.<node id>` for a global service: for where the nodes' names are not known."""
+        """The task's name where node names are unknown: `web.2`, or `agent.<node id>` for a global service."""
         return self.name_on("")
 
     def name_on(self, node_name: str) -> str:
-        """`web.2`, or `agent.n3` for a global service, whose slots are its nodes; by the node's id where the name is ""."""
+        """Return the task's name: `web.2`, or `agent.n3` for a global service. An empty `node_name` gives the ID."""
         return f"{self.service_name}.{self.slot or node_name or self.node_id}"
 
 
 @attrs.frozen(kw_only=True)
 class Secret(_Object):
-    """Bytes that only tasks may see. `data` is encrypted (`storage.secrets_key`), and `fingerprint` tells whether another value is
-    the same; it is "" where the key is known to be lost. Of the records of one name the highest `generation` is the current one."""
+    """A secret. Among the records of one name, the one with the highest `generation` is current.
+
+    `data` is encrypted (`storage.secrets_key`). `fingerprint` allows comparing values, and is "" if the key was lost.
+    """
 
     TABLE: ClassVar[str] = "secret"
     name: str
@@ -278,7 +283,7 @@ class Secret(_Object):
 
 @attrs.frozen(kw_only=True)
 class Config(_Object):
-    """Bytes for tasks that are no secret. `generation` as of a secret."""
+    """Unencrypted data for tasks. `generation` works as in `Secret`."""
 
     TABLE: ClassVar[str] = "config"
     name: str
@@ -289,29 +294,28 @@ class Config(_Object):
 
 @attrs.frozen(kw_only=True)
 class Cluster(_Object):
-    """The one object of settings that all managers obey; its id is the cluster's id. Durations in seconds."""
+    """The cluster-wide settings. There is one such record, and its ID is the cluster ID."""
 
     TABLE: ClassVar[str] = "cluster"
 
     name: str
     profile: str = "fast"
-    task_history_limit: int = 5  # tasks kept a slot, the living one included; negative keeps all
+    task_history_limit: int = 5  # tasks kept per slot, including the live one; negative keeps all
     agent_heartbeat_s: float = 1.0
     node_timeout_s: float = 3.0
-    restart_delay_s: float = 1.0  # where a service sets none
-    restart_delay_max_s: float = 0.0  # to which it grows while tasks of a slot end again and again; 0: it does not
+    restart_delay_s: float = 1.0  # for services that set none
+    restart_delay_max_s: float = 0.0  # the limit of the backoff for repeated exits; 0 disables backoff
     restart_delay_after_death_s: float = 0.0  # for a task lost with its node
-    death_is_down: bool = True  # a refused dial after a broken session is Down at once
-    shutting_down: bool = False  # `down` was ordered: tasks that end now have not failed
+    death_is_down: bool = True  # mark a node down at once if its session breaks and its port refuses connections
+    shutting_down: bool = False  # set by `down`; tasks that exit now have not failed
 
 
 class KeyValue(msgspec.Struct, frozen=True, gc=False, array_like=True, forbid_unknown_fields=True):
-    """A key of applications; the id is the key. `lease`: whose end removes it, "" if nothing does.
+    """An application's key and value. `id` is the key, and `lease` the lease that it expires with, or "".
 
-    There may be a million in memory and a thousand in one answer, so they are rows: in snapshots and answers these very
-    objects are packed and unpacked, many at once. They hold plain values only, so the garbage collector need not know them,
-    and with them none of the dictionaries that a million lie in: looking through those would stop everything for a tenth of a
-    second."""
+    There may be a million of these, so they are msgspec structs that are encoded in bulk as arrays. They and the dicts
+    that hold them are not tracked by the garbage collector, whose scan would pause the node for 0.1 s.
+    """
 
     TABLE: ClassVar[str] = "kv"
 
@@ -324,19 +328,21 @@ class KeyValue(msgspec.Struct, frozen=True, gc=False, array_like=True, forbid_un
 
     @property
     def key(self) -> str:
-        """As applications call it."""
         return self.id
 
     @property
     def spec_version(self) -> int:
-        """A key is nothing but its spec."""
+        """The same as `version`, because a key has no separate spec."""
         return self.version
 
 
 @attrs.frozen(kw_only=True)
 class Lease(_Object):
-    """The life of a client that holds keys: they vanish when it is removed. Its holder renews it by an update; the leader
-    removes, by the version it saw, what was not renewed for `ttl_s`. `holder` is for people."""
+    """A lease, whose keys are deleted with it. `holder` is a description for display.
+
+    The holder renews the lease by updating it. If that does not happen for `ttl_s`, the leader removes it, guarded by
+    the version that it saw.
+    """
 
     TABLE: ClassVar[str] = "lease"
     holder: str = ""
@@ -352,18 +358,18 @@ AnyRecord = Node | Service | Task | Secret | Config | Cluster | KeyValue | Lease
 TABLES: dict[str, type[Record]] = {
     cls.TABLE: cls for cls in (Node, Service, Task, Secret, Config, Cluster, KeyValue, Lease)
 }
-"""Every table of the store by name: the one list of what a cluster is made of."""
+"""The record class of each table, keyed by table name."""
 
 
 def fields_of(cls: type[Record]) -> tuple[str, ...]:
-    """The names of what its objects are made of."""
+    """Return the field names of a record class."""
     if issubclass(cls, KeyValue):
         return cls.__struct_fields__
     return tuple([field.name for field in attrs.fields(cls)])  # type: ignore[arg-type]
 
 
 def stamped(record: R, *, version: int, spec_version: int, created_at: float, updated_at: float) -> R:
-    """The same object with what only the store gives."""
+    """Return the record with the versions and times that the store assigns."""
     stamps: dict[str, Any] = {"version": version, "created_at": created_at, "updated_at": updated_at}
     if isinstance(record, KeyValue):
         return msgspec.structs.replace(record, **stamps)

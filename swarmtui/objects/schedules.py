@@ -1,4 +1,4 @@
-"""Computes when a schedule such as `0 3 * * *` is due. `cronsim` follows Debian's cron, including daylight saving time."""
+"""Computes when a schedule such as `0 3 * * *` is due. `cronsim` follows Debian's cron, also across DST changes."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime, tzinfo
 
-SCHEDULE_LENGTH_MAX = 200  # characters
+SCHEDULE_LENGTH_MAX = 200  # in characters
 ZONE_LENGTH_MAX = 64
 LOCAL_ZONE_FILE = "/etc/localtime"
 
@@ -24,7 +24,7 @@ _HOW = 'expected minute, hour, day, month and weekday, as in "0 3 * * *", or @ho
 
 
 def check_schedule(value: object) -> str:
-    """The schedule with single spaces; "" is none. Raises ValueError."""
+    """Validate a schedule and normalize its spaces. "" means no schedule. Raises ValueError."""
     if not isinstance(value, str) or len(value) > SCHEDULE_LENGTH_MAX:
         raise ValueError(f"a schedule must be a string of at most {SCHEDULE_LENGTH_MAX} characters; {_HOW}")
     schedule = " ".join(value.split())
@@ -34,7 +34,7 @@ def check_schedule(value: object) -> str:
 
 
 def check_timezone(value: object) -> str:
-    """A name such as Europe/Berlin; "" is this machine's zone. Raises ValueError."""
+    """Validate a time zone such as Europe/Berlin. "" means the local zone. Raises ValueError."""
     if not isinstance(value, str) or len(value) > ZONE_LENGTH_MAX:
         raise ValueError("a time zone must be a name such as UTC or Europe/Berlin")
     if value:
@@ -43,18 +43,18 @@ def check_timezone(value: object) -> str:
 
 
 def next_time(schedule: str, timezone: str, after: float) -> float:
-    """The first time that is later than `after`, both in seconds since the epoch. Raises ValueError."""
+    """Return the first scheduled time later than `after`, in epoch seconds. Raises ValueError."""
     return _next_in(_named_zone(timezone) if timezone else _local_zone(), schedule, after)
 
 
 def names_time_of_day(schedule: str) -> bool:
-    """True of `0 3 * * *`; false of `*/5 * * * *`, which only says how often."""
+    """Whether the schedule names a time of day, like `0 3 * * *`, and not just an interval, like `*/5 * * * *`."""
     minute, hour = _expression(schedule).split()[-5:-3]
     return not minute.startswith("*") and not hour.startswith("*")
 
 
 def local_time_words(when: float) -> str:
-    """`2026-03-01 03:00` on this machine's clock, with seconds where there are any."""
+    """Format a time in the local zone as `2026-03-01 03:00`, with seconds only if they are not zero."""
     return datetime.fromtimestamp(when).isoformat(" ", "seconds").removesuffix(":00")
 
 
@@ -64,7 +64,7 @@ def _expression(schedule: str) -> str:
 
 @contextmanager
 def _importing() -> Iterator[None]:
-    """A leader imports these for its first schedule, and must not end if it has no descriptor left just then."""
+    """Turn a failed lazy import into ValueError, so that running out of descriptors does not crash the leader."""
     try:
         yield
     except (ImportError, OSError) as error:
@@ -77,7 +77,7 @@ def _next_in(zone: tzinfo, schedule: str, after: float) -> float:
 
     try:
         for moment in CronSim(_expression(schedule), datetime.fromtimestamp(after, zone)):
-            if moment.timestamp() > after:  # in the hour that autumn repeats it offers the first pass again
+            if moment.timestamp() > after:  # In the hour that DST repeats, cronsim yields the first pass again.
                 return moment.timestamp()
     except CronSimError as error:
         raise ValueError(f"invalid schedule {schedule!r} ({str(error).lower()}): {_HOW}") from None
@@ -95,7 +95,7 @@ def _named_zone(name: str) -> tzinfo:
 
 
 def _local_zone() -> tzinfo:
-    """With its rules for summer time where they can be found, else with the offset of now."""
+    """Return the local time zone with its DST rules, or else the current fixed offset."""
     with _importing():
         from zoneinfo import ZoneInfo
 

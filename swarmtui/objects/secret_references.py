@@ -1,7 +1,7 @@
 """How services refer to secrets and configs, and where their tasks find them.
 
-A stored value never changes. A new value is a new record of the same name and the next `generation`, and a reference names one
-record by its id. So a new value makes tasks out of date like any other change of a spec, and a rollback brings the old one back.
+A stored value never changes: a new value is a new record with the same name and the next `generation`. A spec refers to
+a record by ID, so a new value outdates tasks like any other spec change, and a rollback restores the old value.
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ SECRET, CONFIG = KINDS = (Secret.TABLE, Config.TABLE)
 SECRETS_DIRECTORY = "/run/secrets"
 SECRETS_VARIABLE = "SWARMTUI_SECRETS"
 
-BYTES_MAX = {SECRET: 500 * 1024, CONFIG: 1000 * 1024}  # Docker's
-NAME_LENGTH_MAX = 64  # Docker's
-REFERENCES_MAX = 100  # of one service
+BYTES_MAX = {SECRET: 500 * 1024, CONFIG: 1000 * 1024}  # Docker's limits
+NAME_LENGTH_MAX = 64  # Docker's limit
+REFERENCES_MAX = 100  # per service
 OWNER_MAX = 2**31 - 1
 MODE_MAX = 0o777
-PRIVATE_MODE = 0o600  # unless a reference names another
+PRIVATE_MODE = 0o600  # the default file mode
 
 NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?")
 
 
 def check_value_name(name: str) -> str:
-    """Raises ValueError."""
+    """Validate the name of a secret or config. Raises ValueError."""
     if len(name) > NAME_LENGTH_MAX or not NAME.fullmatch(name):
         raise ValueError(
             f"invalid name {name!r}: expected 1 to {NAME_LENGTH_MAX} letters, digits, dots, - and _, starting and ending with a letter or digit"
@@ -43,7 +43,7 @@ def check_value_name(name: str) -> str:
 
 
 def parse_mode(value: Any) -> int:
-    """Octal with a leading zero, else decimal, as Docker reads it. Raises ValueError."""
+    """Parse a file mode as Docker does: octal with a leading zero, or else decimal. Raises ValueError."""
     text = str(value)
     if re.fullmatch(r"0o?[0-7]{1,3}|[1-9][0-9]{0,2}", text):
         mode = int(text, 8 if text.startswith("0") else 10)
@@ -53,7 +53,7 @@ def parse_mode(value: Any) -> int:
 
 
 def references(spec: ContainerSpec) -> Iterator[tuple[str, FileReference]]:
-    """Each with its kind, secrets first."""
+    """Yield (kind, reference) for the spec's secrets and then its configs."""
     yield from ((SECRET, reference) for reference in spec.secrets)
     yield from ((CONFIG, reference) for reference in spec.configs)
 
@@ -63,7 +63,9 @@ def references_of(spec: ServiceSpec | None) -> Iterator[tuple[str, FileReference
 
 
 def with_references(spec: ServiceSpec, change: Callable[[str, FileReference], FileReference]) -> ServiceSpec:
-    """The spec with what `change` makes of each reference, given its kind. A default image label follows."""
+    """Return the spec with each reference replaced by `change(kind, reference)`, and its default image label
+    updated.
+    """
     before = spec.task_template
     container = attrs.evolve(
         before.container_spec,
@@ -76,23 +78,23 @@ def with_references(spec: ServiceSpec, change: Callable[[str, FileReference], Fi
 
 
 def unbound(spec: ServiceSpec) -> ServiceSpec:
-    """As a file says it: by names alone."""
+    """Return the spec with references by name only, as in a project's file."""
     return with_references(spec, lambda _, reference: attrs.evolve(reference, id=""))
 
 
 def without_values(spec: ContainerSpec) -> ContainerSpec:
-    """The same for specs that differ only in the content of their files, which a restarted container can be given anew."""
+    """Return the spec without record IDs, to compare specs regardless of the contents of their secrets and configs."""
     secrets, configs = (tuple(attrs.evolve(one, id="") for one in files) for files in (spec.secrets, spec.configs))
     return attrs.evolve(spec, secrets=secrets, configs=configs)
 
 
 def newest(values: Iterable[V]) -> dict[tuple[str, str], V]:
-    """The last generation of each, by kind and name in lower case."""
+    """Return the newest generation of each value, keyed by kind and lowercase name."""
     return {(one.TABLE, one.name.lower()): one for one in sorted(values, key=lambda one: one.generation)}
 
 
 def ids_in_use(service: Service) -> set[str]:
-    """The records that its tasks are made with, and during an update those that it may fall back to."""
+    """Return the IDs of the records that the service uses, including those that an open update may roll back to."""
     status = service.update_status
     updating = status is not None and (status.state.is_under_way or status.state.is_paused)
     specs = (service.spec, service.previous_spec if updating else None)
@@ -100,14 +102,14 @@ def ids_in_use(service: Service) -> set[str]:
 
 
 def target_of(kind: str, reference: FileReference) -> str:
-    """Its path in a container: a secret's is seen from /run/secrets, a config's from /."""
+    """Return the file's path in a container. Relative targets start at /run/secrets for secrets, and / for configs."""
     path = posixpath.join(SECRETS_DIRECTORY if kind == SECRET else "/", reference.target or reference.name)
     return posixpath.normpath("/" + path.lstrip("/"))
 
 
 @attrs.frozen
 class TaskFile:
-    """`name` is its path from the directory of the task's secrets."""
+    """A secret or config as a task's file. `name` is its path relative to the task's secrets directory."""
 
     kind: str
     reference: FileReference
@@ -116,7 +118,11 @@ class TaskFile:
 
 
 def task_files(spec: ContainerSpec) -> list[TaskFile]:
-    """All lie in one directory. One whose target is elsewhere has its own name there, and its kind behind it if that is taken."""
+    """Lay out a task's secrets and configs in one directory.
+
+    A file whose target is outside /run/secrets is stored under its own name, with its kind appended if that name is
+    taken.
+    """
     inside = f"{SECRETS_DIRECTORY}/"
     targets = [(kind, reference, target_of(kind, reference)) for kind, reference in references(spec)]
     taken = {target.removeprefix(inside).partition("/")[0] for _, _, target in targets if target.startswith(inside)}
@@ -133,7 +139,7 @@ def task_files(spec: ContainerSpec) -> list[TaskFile]:
 
 
 def reference_faults(spec: ContainerSpec) -> Iterator[str]:
-    """Why no task could be given these files."""
+    """Yield an error message for each problem with the spec's secrets and configs."""
     if len(spec.secrets) + len(spec.configs) > REFERENCES_MAX:
         yield f"a service can have at most {REFERENCES_MAX} secrets and configs"
         return

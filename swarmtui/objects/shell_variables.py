@@ -1,9 +1,9 @@
 """Keeps the PATH and VIRTUAL_ENV of the last `up`, which determine the program that a task's command runs.
 
-`up` writes them beside the cluster's data, every task reads them when it is started, and they are never replicated. All else that tasks
-have of a shell is of the `up` that started the cluster.
+`up` writes them to the cluster's directory, and each task reads them when it starts. They are not replicated. All other
+shell variables come from the `up` that started the cluster.
 
-Variables that secrets are made of are withheld from tasks: each has an empty file of its name in `withheld/`.
+Variables that are the source of a secret are withheld from tasks. Each is recorded as an empty file in `withheld/`.
 """
 
 from __future__ import annotations
@@ -28,8 +28,8 @@ _WORD = re.compile(r"[\w.+-]+")
 
 
 def save_shell(directory: Path, environment: Mapping[str, str]) -> None:
-    """`directory` is the cluster's. Raises OSError."""
-    text = json.dumps({name: environment.get(name) for name in NAMES})  # in ASCII, whatever bytes a path is made of
+    """Save the variables in the cluster's `directory`. Raises OSError."""
+    text = json.dumps({name: environment.get(name) for name in NAMES})  # ASCII, even if a path is not UTF-8
     beside = directory / f".{FILE_NAME}.{os.getpid()}"
     with open(os.open(beside, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="ascii") as file:
         file.write(text)
@@ -37,7 +37,7 @@ def save_shell(directory: Path, environment: Mapping[str, str]) -> None:
 
 
 def with_saved(directory: Path, environment: Mapping[str, str]) -> dict[str, str]:
-    """`environment` as the last `up` would have it; as it is where none has said so, or what it said cannot be read."""
+    """Return `environment` with the saved variables applied, or unchanged if they cannot be read."""
     found = dict(environment)
     try:
         with open(directory / FILE_NAME, encoding="utf-8") as file:
@@ -54,14 +54,14 @@ def with_saved(directory: Path, environment: Mapping[str, str]) -> dict[str, str
 
 
 def withhold(directory: Path, names: Iterable[str]) -> None:
-    """From now on no task inherits these from the shell or `.env`. Raises OSError."""
+    """Keep future tasks from inheriting these variables from the shell or `.env`. Raises OSError."""
     for name in filter(_WORD.fullmatch, set(names) - withheld(directory)):
         (directory / WITHHELD_NAME).mkdir(mode=0o700, exist_ok=True)
         (directory / WITHHELD_NAME / name).touch(mode=0o600)
 
 
 def withheld(directory: Path) -> set[str]:
-    """Raises OSError."""
+    """Return the names of the withheld variables. Raises OSError."""
     try:
         return set(os.listdir(directory / WITHHELD_NAME))
     except FileNotFoundError:
@@ -69,14 +69,16 @@ def withheld(directory: Path) -> set[str]:
 
 
 def is_own_program(args: Sequence[str]) -> bool:
-    """`python -m swarmtui.…`: a program of swarmtui itself. It runs under the node's interpreter, whatever `python` PATH
-    finds first: the project's own environment need not have swarmtui installed, nor be without a module of its name."""
+    """Whether the command is `python -m swarmtui...`, which always runs under the node's own interpreter.
+
+    The `python` in PATH may lack swarmtui, or have another module of that name.
+    """
     is_python = bool(args) and bool(_PYTHON.fullmatch(args[0])) and list(args[1:2]) == ["-m"]
     return is_python and len(args) > 2 and (args[2] == "swarmtui" or args[2].startswith("swarmtui."))
 
 
 def programs_changed(services: Mapping[str, ServiceSpec], before: str, now: str) -> dict[str, str]:
-    """Returns, by service, the program that PATH `now` finds in place of the one that PATH `before` did."""
+    """Return the new program of each service whose command resolves differently in PATH `now` than in `before`."""
     found = {}
     for name, spec in services.items():
         container = spec.task_template.container_spec
@@ -88,8 +90,10 @@ def programs_changed(services: Mapping[str, ServiceSpec], before: str, now: str)
 
 
 def other_program(args: Sequence[str], before: str, now: str) -> str:
-    """Where PATH finds another program for this command `now` than `before`: the new one, "" if all is as it was. Of what a shell is to
-    run every word counts that names a program."""
+    """Return the command's program in PATH `now` if it differs from that in `before`, or else "".
+
+    For `sh -c`, every word of the script that names a program is checked.
+    """
     if not args or is_own_program(args):
         return ""
     words = [args[0]]

@@ -1,6 +1,6 @@
 """Detects conflicts between two concurrent changes to one spec.
 
-Adding a variable and adding a label go together, and so do two variables; two commands do not, nor two counts of replicas.
+Changes to different variables or labels are compatible. Two different commands or replica counts conflict.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from swarmtui.objects.image_label import without_image_label
 from swarmtui.objects.specs import TaskSpec
 
 Leaf = tuple[str, ...]
-_COUNTERS = ("force_update",)  # each change adds to it
+_COUNTERS = ("force_update",)  # never conflicts, because each change increments it
 
 KEYED_FIELDS: Mapping[str, Callable[[Any], str]] = {
     "env": lambda entry: entry.partition("=")[0],
@@ -30,13 +30,12 @@ KEYED_FIELDS: Mapping[str, Callable[[Any], str]] = {
 
 
 def entries_by_key(name: str, value: Any) -> dict[str, Any]:
-    """Returns the entries of a keyed field or a mapping."""
+    """Return the entries of a keyed list field or a mapping as a dict."""
     return {KEYED_FIELDS[name](one): one for one in value} if name in KEYED_FIELDS else dict(value)
 
 
 def contradictions(before: Any, ours: Any, theirs: Any) -> list[str]:
-    """What both have changed, each to something else: `mode replicas`, `env COLOR`. Empty: our change can be made again
-    on top of theirs."""
+    """Return the settings that both sides changed to different values, such as `mode replicas` or `env COLOR`."""
     was, our, their = dict(_leaves(before)), dict(_leaves(ours)), dict(_leaves(theirs))
     return [
         " ".join(leaf[-2:])
@@ -46,7 +45,7 @@ def contradictions(before: Any, ours: Any, theirs: Any) -> list[str]:
 
 
 def _leaves(value: Any, at: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
-    """All that can be changed by itself: a field, one variable, one label, one constraint, one port."""
+    """Yield (path, value) for each setting that can change independently: a field, variable, label, port and so on."""
     name = at[-1] if at else ""
     if isinstance(value, TaskSpec):
         value = without_image_label(value)

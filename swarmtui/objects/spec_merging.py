@@ -1,7 +1,4 @@
-"""Merges changes to a service's file with manual changes. Where both set the same key, the file wins and the key is reported.
-
-`differences` tells in the file's words what differs between it and what there is.
-"""
+"""Merges changes to a service's file with manual changes. Where both changed a key, the file wins."""
 
 from __future__ import annotations
 
@@ -16,19 +13,18 @@ from swarmtui.objects.image_label import with_image_label, without_image_label
 from swarmtui.objects.spec_changes import KEYED_FIELDS, entries_by_key
 from swarmtui.objects.specs import ServiceSpec
 
-_GONE = object()  # in the place of what one side does not have
+_GONE = object()  # marks an entry that one side lacks
 
 
 def merged(base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
-    """What `file` makes of `by_hand`, both of which were `base` once; and the keys in which it takes something back."""
+    """Merge `file` and `by_hand`, which both derive from `base`. Also return the keys where the file overrode."""
     taken_back: list[str] = []
     spec = _merge("", _Sides(base, file, by_hand).each(_without_label), taken_back)
     return attrs.evolve(spec, task_template=with_image_label(spec.task_template)), tuple(taken_back)
 
 
 def differences(file: ServiceSpec, now: ServiceSpec) -> tuple[str, ...]:
-    """The keys in which they differ, as a cluster file names them: `replicas`, `environment COLOR`. How often a service was told
-    to restart is in no file."""
+    """Return the cluster file keys in which two specs differ, such as `replicas` or `environment COLOR`."""
     return tuple(dict.fromkeys(_differences("", _without_label(file), _without_label(now))))
 
 
@@ -38,7 +34,7 @@ def _without_label(spec: ServiceSpec) -> ServiceSpec:
 
 @attrs.frozen
 class _Sides:
-    """One key of the three: in the file before, in the file now, and as it is."""
+    """The three values of one key: in the previous file, in the current file, and in the running service."""
 
     base: Any
     file: Any
@@ -66,7 +62,7 @@ def _merge(name: str, sides: _Sides, taken_back: list[str]) -> Any:
 
 
 def _merge_entries(name: str, parts: _Sides, taken_back: list[str]) -> Any:
-    """Each of which either side may have changed, added or taken out."""
+    """Merge a keyed list or a mapping entry by entry. Either side may have added, changed or removed entries."""
     left = {}
     for key in dict.fromkeys((*parts.by_hand, *parts.file)):
         base, file, by_hand = (part.get(key, _GONE) for part in (parts.base, parts.file, parts.by_hand))
@@ -96,7 +92,7 @@ _TABLES = ("restart_policy", "update_config", "rollback_config", "healthcheck", 
 
 
 def _within(table: str, name: str) -> str:
-    """`update_config.delay_ns`; what lies in other tables is known without them."""
+    """Prefix a field's name with its table where the name alone is ambiguous, as in `update_config.delay_ns`."""
     return f"{table}.{name}" if table in _TABLES else name
 
 
@@ -111,5 +107,5 @@ _WORDS = {
 
 
 def _word(name: str) -> str:
-    """As the file calls it."""
+    """Return the cluster file's key for a field name."""
     return _WORDS.get(name, name.removesuffix("_ns"))

@@ -1,7 +1,6 @@
-"""Defines the specs (desired state) of services, tasks and nodes, using the Engine API's names.
+"""Defines the specs (desired state) of services, tasks and nodes, using the Engine API's names and units.
 
-Durations are integers of nanoseconds, CPUs of 1e-9 CPU and memory of bytes, exactly as in the Engine API, so that
-`inspect` and the later Docker API are a renaming and never a conversion.
+Durations are in nanoseconds, CPUs in 1e-9 CPU and memory in bytes, so `inspect` needs no unit conversion.
 """
 
 from __future__ import annotations
@@ -26,24 +25,26 @@ from swarmtui.objects.states import (
     UpdateOrder,
 )
 
-NAME_LENGTH_MAX = 63  # characters; a service's name must fit a DNS label (swarmkit controlapi)
-SERVICE_NAME = re.compile(r"(?!-)[_.-]*[A-Za-z0-9][A-Za-z0-9_.-]*")  # as in Compose, but nothing like an option or `..`
+NAME_LENGTH_MAX = 63  # A service's name must fit in a DNS label (swarmkit controlapi).
+SERVICE_NAME = re.compile(r"(?!-)[_.-]*[A-Za-z0-9][A-Za-z0-9_.-]*")  # as in Compose, but not `-x` or `..`
 ALIASES_LABEL = "swarmtui.aliases"  # a container's other names on its network
 HOSTNAME_LABEL = "swarmtui.hostname"
 PORT_MAX = 65_535
 ANY_PORT = (1, PORT_MAX)
-EPHEMERAL_PORTS = (30_000, PORT_MAX)  # starts as in Docker Swarm, below the ports of outgoing connections
-REPLICAS_MAX = 10_000  # of one service
+EPHEMERAL_PORTS = (30_000, PORT_MAX)  # starts at Docker Swarm's first port, below those of outgoing connections
+REPLICAS_MAX = 10_000  # per service
 
 ADDED = {"added": True}
-"""Marks the fields that the first release did not have: at their default they are no part of a digest (`fields_for_digest`)."""
+"""Marks fields added after the first release. Digests omit them at their default (`fields_for_digest`)."""
 
 
 @attrs.frozen
 class HealthConfig:
-    """How it is found out whether a task does its work. The first word of `test` says how: Docker's CMD, CMD-SHELL and NONE, and
-    for what needs no program HTTP (path or address), TCP (port) and OUTPUT (text of a line). 0 is the default
-    (`objects.health`), as in the Engine API."""
+    """A health check. As in the Engine API, 0 selects a field's default (`objects.health`).
+
+    `test` starts with its kind: Docker's CMD, CMD-SHELL or NONE, or else HTTP (with a path or URL), TCP (with a port)
+    or OUTPUT (with a text that the task prints).
+    """
 
     test: tuple[str, ...] = ()
     interval_ns: int = 0
@@ -55,8 +56,11 @@ class HealthConfig:
 
 @attrs.frozen
 class Mount:
-    """What a container finds at `target`: for a bind `source` is a path of this machine, for a volume its name ("": an anonymous
-    one). `external`: the volume is not this cluster's, and its name is taken as it is. `must_exist`: it is never created."""
+    """A mount at `target` in a container. `source` is a bind's host path or a volume's name ("" if anonymous).
+
+    An `external` volume does not belong to this cluster, and its name is used as is. A `must_exist` volume is never
+    created.
+    """
 
     type: MountType
     source: str
@@ -67,15 +71,17 @@ class Mount:
     driver: str = attrs.field(default="", metadata=ADDED)
     driver_opts: Mapping[str, str] = attrs.field(default={}, metadata=ADDED)
     flags: tuple[str, ...] = attrs.field(default=(), metadata=ADDED)  # `z` for a bind, `size=1m` for a tmpfs
-    create_source: bool = attrs.field(default=True, metadata=ADDED)  # if the source of a bind is missing
+    create_source: bool = attrs.field(default=True, metadata=ADDED)  # whether to create a missing bind source
     engine_options: Mapping[str, Any] = attrs.field(default={}, metadata=ADDED)  # see `objects.engine_options`
 
 
 @attrs.frozen
 class FileReference:
-    """A secret or config that a task is given as the file `target` (`objects.secret_references`). `id` is that of the record
-    with its value, "" until the name was looked up. `key` is what a project's file calls it, where that is not its name.
-    None is the default."""
+    """A secret or config that a task gets as the file `target` (`objects.secret_references`).
+
+    `id` is the record's ID, or "" until the name is resolved. `key` is its name in the project's file, if that differs.
+    None selects the default owner or mode.
+    """
 
     name: str
     target: str = ""
@@ -99,12 +105,15 @@ class Hook:
 
 @attrs.frozen
 class ContainerSpec:
-    """The program of a task. Of a process `image` is only a version label (program and digest of the spec) and `args` the whole
-    argument vector. Of a container `command` stands for the image's entrypoint and `args` for its command; () is the image's."""
+    """The program of a task.
+
+    For a process, `args` is the whole command line and `image` only a version label. For a container, `command` and
+    `args` override the image's entrypoint and command, unless they are empty.
+    """
 
     image: str = ""
     args: tuple[str, ...] = ()
-    env: tuple[str, ...] = ()  # "KEY=value", later wins
+    env: tuple[str, ...] = ()  # "KEY=value"; later entries win
     dir: str = ""  # working directory; "" is the directory of the cluster file
     labels: Mapping[str, str] = {}
     stop_signal: str = "SIGTERM"
@@ -113,8 +122,8 @@ class ContainerSpec:
     command: tuple[str, ...] = attrs.field(default=(), metadata=ADDED)
     user: str = attrs.field(default="", metadata=ADDED)
     mounts: tuple[Mount, ...] = attrs.field(default=(), metadata=ADDED)
-    tty: bool = attrs.field(default=False, metadata=ADDED)  # its standard streams are a terminal
-    open_stdin: bool = attrs.field(default=False, metadata=ADDED)  # who attaches to it may write to it
+    tty: bool = attrs.field(default=False, metadata=ADDED)  # whether its streams are a terminal
+    open_stdin: bool = attrs.field(default=False, metadata=ADDED)  # whether attached clients may write to stdin
     secrets: tuple[FileReference, ...] = attrs.field(default=(), metadata=ADDED)
     configs: tuple[FileReference, ...] = attrs.field(default=(), metadata=ADDED)
     engine_options: Mapping[str, Any] = attrs.field(default={}, metadata=ADDED)  # see `objects.engine_options`
@@ -122,8 +131,8 @@ class ContainerSpec:
     pull_policy: str = attrs.field(default="", metadata=ADDED)  # as in Compose; "" is `missing`
     post_start: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
     pre_stop: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
-    network_mode: str = attrs.field(default="", metadata=ADDED)  # as in Compose; it excludes `networks`
-    networks: tuple[NetworkAttachment, ...] = attrs.field(default=(), metadata=ADDED)  # () is the default network
+    network_mode: str = attrs.field(default="", metadata=ADDED)  # as in Compose; excludes `networks`
+    networks: tuple[NetworkAttachment, ...] = attrs.field(default=(), metadata=ADDED)  # (): the default network
     links: tuple[str, ...] = attrs.field(default=(), metadata=ADDED)  # "NAME:ALIAS"
 
     @property
@@ -133,16 +142,16 @@ class ContainerSpec:
 
 @attrs.frozen
 class Resources:
-    """Amounts; 0 is none, or no limit."""
+    """Resource amounts. 0 means no reservation or no limit."""
 
     nano_cpus: int = 0
     memory_bytes: int = 0
-    pids: int = attrs.field(default=0, metadata=ADDED)  # processes and threads; only as a limit
+    pids: int = attrs.field(default=0, metadata=ADDED)  # processes and threads; limits only
 
 
 @attrs.frozen
 class ResourceRequirements:
-    """`reservations` are set aside on the node of a task; `limits` hold for all its processes together."""
+    """`reservations` are set aside on the task's node, and `limits` apply to all of its processes together."""
 
     limits: Resources = Resources()
     reservations: Resources = Resources()
@@ -150,8 +159,11 @@ class ResourceRequirements:
 
 @attrs.frozen
 class RestartPolicy:
-    """When a task that ended by itself is replaced. `delay_ns` None: the cluster profile's default.
-    `max_attempts` 0 is without limit, `window_ns` 0 counts all attempts ever."""
+    """When a task that exited is replaced.
+
+    `delay_ns` None selects the cluster's default, `max_attempts` 0 means unlimited, and `window_ns` 0 counts all
+    attempts.
+    """
 
     condition: RestartCondition = RestartCondition.ANY
     delay_ns: int | None = None
@@ -161,8 +173,11 @@ class RestartPolicy:
 
 @attrs.frozen
 class Placement:
-    """Where a task may run. `constraints` are texts such as `node.labels.zone != c`, all of which must hold; each of
-    `preferences` is a label descriptor to spread over, such as `node.labels.zone`; `max_replicas` (a node) 0 is no limit."""
+    """Where a task may run.
+
+    All `constraints`, such as `node.labels.zone != c`, must hold. `preferences` are labels to spread tasks over, such
+    as `node.labels.zone`. `max_replicas` is per node; 0 means unlimited.
+    """
 
     constraints: tuple[str, ...] = ()
     preferences: tuple[str, ...] = ()
@@ -187,7 +202,7 @@ class TaskSpec:
 
 @attrs.frozen
 class ReplicatedMode:
-    """So many tasks, on whatever nodes."""
+    """Runs a fixed number of tasks on any nodes."""
 
     WORD: ClassVar[str] = "replicated"
     replicas: int = 1
@@ -195,14 +210,14 @@ class ReplicatedMode:
 
 @attrs.frozen
 class GlobalMode:
-    """One task on every node that fits."""
+    """Runs one task on every eligible node."""
 
     WORD: ClassVar[str] = "global"
 
 
 @attrs.frozen(kw_only=True)
 class JobMode:
-    """Tasks that run to their end (`objects.jobs`): once, or at the times of `schedule` in `timezone` ("": this machine's)."""
+    """Runs tasks to completion (`objects.jobs`): once, or on `schedule` in `timezone` ("" is the local zone)."""
 
     schedule: str = ""
     timezone: str = ""
@@ -210,7 +225,7 @@ class JobMode:
 
 @attrs.frozen
 class ReplicatedJobMode(JobMode):
-    """So many tasks are to end well, `max_concurrent` at a time (0: all)."""
+    """A job that completes `replicas` tasks, at most `max_concurrent` at a time (0: unlimited)."""
 
     WORD: ClassVar[str] = "replicated-job"
     replicas: int = 1
@@ -223,7 +238,7 @@ class ReplicatedJobMode(JobMode):
 
 @attrs.frozen
 class GlobalJobMode(JobMode):
-    """One task is to end well on every node that fits."""
+    """A job that completes one task on every eligible node."""
 
     WORD: ClassVar[str] = "global-job"
 
@@ -232,13 +247,13 @@ ServiceMode = ReplicatedMode | GlobalMode | ReplicatedJobMode | GlobalJobMode
 
 
 def replicas_of(mode: ServiceMode) -> int | None:
-    """None: as many as there are nodes that fit."""
+    """Return the mode's number of replicas, or None for a global mode."""
     return mode.replicas if isinstance(mode, ReplicatedMode | ReplicatedJobMode) else None
 
 
 @attrs.frozen
 class UpdateConfig:
-    """How new tasks replace old ones. Docker's defaults."""
+    """How new tasks replace old ones. The defaults are Docker's."""
 
     parallelism: int = 1
     delay_ns: int = 0
@@ -250,10 +265,12 @@ class UpdateConfig:
 
 @attrs.frozen
 class PortConfig:
-    """A published port. The host listens on `published_port` of 127.0.0.1 and forwards to every running task.
-    `target_port` 0 is `auto`: each task listens on a free port of its own, `{{.Task.Port}}` and `$PORT`.
-    `publish_mode` says of a container's port who listens there: the host as above, or (HOST) the engine, at `address`.
-    `published_range` is the first and last port that `up` may choose in place of `published_port`; () if it is fixed."""
+    """A published port. The host process listens on `published_port` of 127.0.0.1 and forwards to the running tasks.
+
+    `target_port` 0 means `auto`: each task listens on its own free port, given in `$PORT` and `{{.Task.Port}}`. With
+    `publish_mode` HOST, the container engine listens instead, at `address`. `published_range` is the first and last
+    port that `up` may choose as `published_port`, or () if that is fixed.
+    """
 
     published_port: int
     target_port: int = 0
@@ -264,7 +281,7 @@ class PortConfig:
 
     @property
     def binding(self) -> tuple[int, str, str]:
-        """What no two ports of a service can have in common."""
+        """The key that must be unique among a service's ports."""
         return self.published_port, self.protocol, self.address
 
 
@@ -277,8 +294,11 @@ class EndpointSpec:
 
 @attrs.frozen
 class Dependency:
-    """What must be true of another service before a task is started. Not `required`: it may fail, or be missing. `restart`:
-    who replaces that service's tasks by an order has the dependent ones replaced too."""
+    """A condition on another service that must hold before a task starts.
+
+    Unless `required`, that service may fail or be missing. With `restart`, restarting it also restarts the dependent
+    service.
+    """
 
     service: str
     condition: DependencyCondition = DependencyCondition.STARTED
@@ -288,7 +308,7 @@ class Dependency:
 
 @attrs.frozen
 class ServiceSpec:
-    """What a user asks for: the tasks, how many, how they are replaced, how they are reached, and what they wait for."""
+    """The desired state of a service: its tasks, their number, update policy, ports and dependencies."""
 
     name: str
     labels: Mapping[str, str] = {}
@@ -302,7 +322,7 @@ class ServiceSpec:
 
 @attrs.frozen
 class NodeSpec:
-    """What an operator wants of a node."""
+    """The desired state of a node."""
 
     name: str = ""
     labels: Mapping[str, str] = {}
@@ -314,16 +334,16 @@ class NodeSpec:
 def with_availability(
     spec: NodeSpec, availability: Availability, order: UpdateOrder = UpdateOrder.STOP_FIRST
 ) -> NodeSpec:
-    """The order holds for one drain: the next one does not inherit it."""
+    """Return the spec with a new availability. `order` applies only to this drain."""
     return attrs.evolve(spec, availability=availability, drain_order=order)
 
 
 def fields_for_digest(spec: ServiceSpec | TaskSpec) -> dict[str, Any]:
-    """All that it says, as dicts: the same for the same spec in every release."""
+    """Convert a spec to dicts whose digest is stable across releases."""
     return attrs.asdict(spec, filter=lambda field, value: "added" not in field.metadata or value != field.default)
 
 
 def with_tasks_anew(spec: ServiceSpec) -> ServiceSpec:
-    """The spec as an order to restart leaves it: all tasks of the service are out of date."""
+    """Return the spec with `force_update` incremented, which makes all its tasks outdated."""
     template = attrs.evolve(spec.task_template, force_update=spec.task_template.force_update + 1)
     return attrs.evolve(spec, task_template=template)

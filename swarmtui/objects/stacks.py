@@ -15,8 +15,7 @@ STACK_LABEL = "com.docker.stack.namespace"
 
 
 def stack_of(labels: Mapping[str, str]) -> str:
-    """The stack that a service, a task's container, a secret or a config belongs to; "" if none. Anybody can write a label, and
-    directories are named by this one: what is no name is no stack."""
+    """Return the stack named in these labels, or "". An invalid name is ignored, because it is used in paths."""
     try:
         return check_stack_name(labels[STACK_LABEL])
     except (KeyError, ValueError):
@@ -32,12 +31,15 @@ def prefix_of(stack: str) -> str:
 
 
 def names_within(stack: str, service: str) -> list[str]:
-    """What the tasks of this stack may call a service: `shop_db`, and if it is one of theirs also `db`."""
+    """Return the names by which a stack's tasks can reach a service: `shop_db`, and within stack `shop` also `db`."""
     return list(dict.fromkeys((service, service.removeprefix(prefix_of(stack)))))
 
 
 def in_stack(spec: ServiceSpec, stack: str) -> ServiceSpec:
-    """Raises ValueError if its name becomes too long. The volumes of a process get their prefix from its node."""
+    """Return the spec as a member of `stack`, with prefixed names. Raises ValueError if its name gets too long.
+
+    The volumes of a process get their prefix later, from the agent.
+    """
     prefix, container = prefix_of(stack), spec.task_template.container_spec
 
     def named(mount: Mount) -> Mount:

@@ -1,8 +1,7 @@
 """Defines the model's enums, including the ordered task states.
 
-Docker's numbers are kept (gaps of 64) because the *order* is the contract: a task's observed state and its desired state
-only ever rise. The store's `advance` operation relies on nothing else, which is why status reports and decisions never
-conflict with one another.
+The task states have Docker's numbers, and their order matters: a task's observed and desired states only ever advance.
+The store's `Advance` operation relies on that alone, so status reports never conflict with the managers' decisions.
 """
 
 from __future__ import annotations
@@ -11,9 +10,9 @@ import enum
 
 
 class TaskState(enum.IntEnum):
-    """How far a task has come (observed), or how far it shall go (desired). Source: swarmkit api/types.proto.
+    """A task's observed or desired state (swarmkit api/types.proto).
 
-    Managers own a task below ASSIGNED and above RUNNING, the agent of its node in between.
+    Managers own a task below ASSIGNED and above RUNNING, and its node's agent owns it in between.
     """
 
     NEW = 0
@@ -33,17 +32,17 @@ class TaskState(enum.IntEnum):
 
     @property
     def is_terminal(self) -> bool:
-        """True when the task can never run again."""
+        """Whether the task can never run again."""
         return self > TaskState.RUNNING
 
     @property
     def word(self) -> str:
-        """The word people read: `Running`."""
+        """The display name, such as `Running`."""
         return self.name.capitalize()
 
 
 class NodeState(enum.StrEnum):
-    """What the managers believe of a node, as stored. UNKNOWN is silence, never death."""
+    """A node's state as the managers see it. UNKNOWN means no contact yet, not that the node is dead."""
 
     UNKNOWN = "unknown"
     DOWN = "down"
@@ -52,7 +51,7 @@ class NodeState(enum.StrEnum):
 
 
 class Availability(enum.StrEnum):
-    """What an operator allows to be scheduled on a node."""
+    """Whether tasks may be scheduled on a node."""
 
     ACTIVE = "active"
     PAUSE = "pause"
@@ -60,14 +59,14 @@ class Availability(enum.StrEnum):
 
 
 class NodeRole(enum.StrEnum):
-    """Whether a node is a member of the consensus."""
+    """Whether a node is a Raft member."""
 
     MANAGER = "manager"
     WORKER = "worker"
 
 
 class RestartCondition(enum.StrEnum):
-    """After which ends a task is replaced."""
+    """After which exits a task is replaced."""
 
     NONE = "none"
     ON_FAILURE = "on-failure"
@@ -75,7 +74,7 @@ class RestartCondition(enum.StrEnum):
 
 
 class DependencyCondition(enum.StrEnum):
-    """What a task waits for of another service. Compose's words."""
+    """The state of another service that a task waits for, named as in Compose."""
 
     STARTED = "service_started"
     HEALTHY = "service_healthy"
@@ -92,13 +91,13 @@ class UpdateOrder(enum.StrEnum):
 class DataOwner(enum.StrEnum):
     """Which earlier tasks must have ended before a task starts on their volumes (`agent.task.volume_claims`)."""
 
-    ANYONE = "anyone"  # none: it is meant to start beside the old task
-    SLOT = "slot"  # those of its slot, for data that the slot has to itself
-    SERVICE = "service"  # all of its service, for every volume: it is the only replica
+    ANYONE = "anyone"  # none; the task is meant to overlap with the old one
+    SLOT = "slot"  # its slot's tasks, for per-slot data
+    SERVICE = "service"  # all tasks of its service, for every volume, because it is the only replica
 
 
 class UpdateState(enum.StrEnum):
-    """How far a service's rolling update has come, or the rollback of one. Docker's words."""
+    """The state of a rolling update or its rollback, named as in Docker."""
 
     UPDATING = "updating"
     PAUSED = "paused"
@@ -113,7 +112,7 @@ class UpdateState(enum.StrEnum):
 
     @property
     def is_paused(self) -> bool:
-        """True when nothing more comes until the service is changed."""
+        """Whether the update or rollback has halted until the user intervenes."""
         return self in (UpdateState.PAUSED, UpdateState.ROLLBACK_PAUSED)
 
     @property
@@ -130,7 +129,7 @@ class FailureAction(enum.StrEnum):
 
 
 class Runtime(enum.StrEnum):
-    """What a task is made of."""
+    """Whether a task runs as a process or a container."""
 
     PROCESS = "process"
     CONTAINER = "container"
@@ -146,8 +145,10 @@ class MountType(enum.StrEnum):
 
 
 class PublishMode(enum.StrEnum):
-    """Who listens on a published port: for all tasks of the service the host, or each for itself. UNSET: a process's, which
-    listens there itself if both numbers are the same."""
+    """Who listens on a published port: the host process (INGRESS), or the engine for each container (HOST).
+
+    UNSET is for processes, which listen directly if the published and target ports are equal.
+    """
 
     UNSET = ""
     INGRESS = "ingress"

@@ -1,6 +1,6 @@
-"""Tracks the files that `watch` copied into a service's containers, so that a replacement container gets them before it starts.
+"""Tracks the files that `watch` copied into a service's containers, so that a replacement gets them too.
 
-`watch` lists them in `synced/SERVICE.json` in the cluster's directory. The list holds for one image, and until `down`.
+The list is `synced/SERVICE.json` in the cluster's directory. It is valid for one image, and until `down`.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from swarmtui.objects.states import MountType
 SYNCED_NAME = "synced"
 
 Places = Mapping[str, str]
-"""By its path in a container, the file of this machine that belongs there."""
+"""Host file paths, keyed by their path in the container."""
 
 
 def read_synced(directory: Path, service: str, image_id: str) -> Places:
@@ -28,7 +28,7 @@ def read_synced(directory: Path, service: str, image_id: str) -> Places:
 
 
 def write_synced(directory: Path, service: str, image_id: str, places: Places) -> None:
-    """Raises OSError."""
+    """Save the service's list of synced files. Raises OSError."""
     file = _list_of(directory, service)
     file.parent.mkdir(exist_ok=True)
     beside = file.with_suffix(".tmp")
@@ -41,11 +41,11 @@ def _list_of(directory: Path, service: str) -> Path:
 
 
 def _digest(image_id: str) -> str:
-    return image_id.removeprefix("sha256:")  # which the podman command leaves out
+    return image_id.removeprefix("sha256:")  # The podman command omits this prefix.
 
 
 def outside_binds(places: Places, mounts: Iterable[Mount]) -> Places:
-    """To write or delete the others would change files of this machine."""
+    """Return the files that overlap no bind mount. Writing or deleting the others would change host files."""
     binds = [PurePosixPath(mount.target) for mount in mounts if mount.type is MountType.BIND]
     return {
         place: path
@@ -55,15 +55,15 @@ def outside_binds(places: Places, mounts: Iterable[Mount]) -> Places:
 
 
 def pack(places: Places, archive: IO[bytes]) -> list[str]:
-    """Writes them as a tar archive, and returns the places of those that are there no more. Raises OSError."""
-    import tarfile  # which hosts need not load
+    """Write the files to a tar archive, and return the container paths of those that are gone. Raises OSError."""
+    import tarfile  # Import lazily, to keep the host process small.
 
     gone = []
     links = tuple(f"{path}/" for path in places.values() if os.path.islink(path))
     with tarfile.open(fileobj=archive, mode="w") as tar:
         for place, path in sorted(places.items()):
             if path.startswith(links):
-                continue  # listed when that link was a directory
+                continue  # The file was listed when that link was still a directory.
             try:
                 tar.add(path, place, recursive=False, filter=lambda entry: None if entry.isdir() else entry)
             except (FileNotFoundError, NotADirectoryError):

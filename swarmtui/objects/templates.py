@@ -1,9 +1,8 @@
 """Validates and expands templates such as `{{.Task.Slot}}` in a service's command and environment.
 
-The names are Docker's (swarmkit template/context.go) and one of ours, `Task.Port`. Of Go's templates there are `index` for labels,
-`add` for a number that rises with the slot (`{{add 4999 .Task.Slot}}`) and `{{"{{"}}` for two braces that are text. `{{.Volume "data"}}`
-is the directory of a named volume. The agent fills them in when it
-prepares the task; a name that it would not know is refused long before, with the nearest one that it does.
+The fields are Docker's (swarmkit template/context.go), plus `Task.Port`. Also supported are `index` for labels, `{{add
+4999 .Task.Slot}}`, `{{"{{"}}` for literal braces, and `{{.Volume "data"}}` for a named volume's directory. Templates
+are validated when a spec is submitted, and expanded by the agent when it prepares a task.
 """
 
 from __future__ import annotations
@@ -26,10 +25,10 @@ TEMPLATE_FIELDS = (
     "Task.Slot",
     "Task.Port",
 )
-"""Every field a template may name. `Service.Labels` takes the name of a label: `{{index .Service.Labels "tier"}}`."""
+"""The fields that a template may use. `Service.Labels` needs a label name: `{{index .Service.Labels "tier"}}`."""
 
 VOLUMES_DIRECTORY = "volumes"
-"""In the cluster's: a directory for each named volume."""
+"""The subdirectory of the cluster's directory that holds the named volumes of processes."""
 
 _FIELD = re.compile(r"\{\{-?\s*\.([A-Za-z.]*)\s*-?\}\}")
 _INDEX = re.compile(r'\{\{-?\s*index\s+\.Service\.Labels\s+"([^"]*)"\s*-?\}\}')
@@ -41,7 +40,7 @@ _INNERMOST = re.compile(re.escape(_BRACES) + r"|\{\{(?:[^{}]*\}\})?")
 
 
 def check_template(text: str) -> None:
-    """Raises `ValueError` naming the first template in `text` that no agent could fill in."""
+    """Raise ValueError for the first invalid template in `text`."""
     for template in _ANY.findall(text):
         if _VOLUME.fullmatch(template) or _INDEX.fullmatch(template) or _SUM.fullmatch(template) or template == _BRACES:
             continue
@@ -60,14 +59,16 @@ def check_template(text: str) -> None:
 
 
 def volumes_in(text: str) -> list[str]:
-    """The names of the volumes that the templates of a text speak of."""
+    """Return the names of the volumes that the templates in `text` refer to."""
     return _VOLUME.findall(text) if "{{" in text else []
 
 
 def fill_template(
     text: str, field: Callable[[str], str], label: Callable[[str], str], volume: Callable[[str], str] = str
 ) -> str:
-    """`text` with every template replaced: `field("Task.Slot")`, `label("tier")` of the service, `volume("data")`."""
+    """Expand the templates in `text`, using the callbacks `field("Task.Slot")`, `label("tier")` and
+    `volume("data")`.
+    """
     if "{{" not in text:
         return text
     return _ANY.sub(lambda match: _filled(match[0], field, label, volume), text)
@@ -84,13 +85,13 @@ def _filled(
         return label(found[1])
     if found := _SUM.fullmatch(template):
         slot = field("Task.Slot")
-        return str(int(found[1]) + (int(slot) if slot.isdecimal() else 1))  # the slot of a global service is its node
+        return str(int(found[1]) + (int(slot) if slot.isdecimal() else 1))  # A global task's slot is a node ID.
     found = _FIELD.fullmatch(template)
     return field(found[1]) if found else template
 
 
 def as_template(text: str) -> str:
-    """Of a file that knows nothing of templates: what is none stays text."""
+    """Return `text` unchanged if its templates are valid, or else with its braces escaped."""
     try:
         check_template(text)
     except ValueError:
@@ -99,10 +100,10 @@ def as_template(text: str) -> str:
 
 
 def escape_unknown(text: str) -> str:
-    """Keeps the templates that swarmtui knows and escapes all other braces, which are meant for the program."""
+    """Keep the templates that swarmtui knows, and escape all other braces, which are meant for the program."""
     return _INNERMOST.sub(lambda match: as_template(match[0]), text)
 
 
 def as_plain_text(text: str) -> str:
-    """What a template has to say so that `text` comes out of it."""
+    """Escape `text` so that expanding it as a template gives `text` again."""
     return text.replace("{{", _BRACES)

@@ -9,14 +9,14 @@ import msgspec
 
 from swarmtui.objects.codec import MalformedObject, from_plain, plain
 
-TIME_MAX = 1e11  # seconds since the epoch; no calendar shows much more
+TIME_MAX = 1e11  # in epoch seconds; larger values could overflow `datetime`
 
 _encode = msgspec.json.Encoder().encode
 _decode = msgspec.json.Decoder(tuple[float, str, Any]).decode
 
 
 def encode_line(moment: float, value: object) -> bytes:
-    """The line with its end. What JSON cannot hold, as a lone surrogate, gives b"": a history is worth more than one line."""
+    """Encode one line, including its newline. Return b"" if the value cannot be encoded, so that only it is lost."""
     try:
         return _encode((moment, type(value).__name__, plain(value))) + b"\n"
     except (OverflowError, UnicodeError, TypeError):
@@ -24,7 +24,7 @@ def encode_line(moment: float, value: object) -> bytes:
 
 
 def decode_line(line: bytes, classes: Mapping[str, type]) -> tuple[float, Any] | None:
-    """Time and object; None if it is of none of these classes, as what a later version wrote. Raises MalformedObject."""
+    """Decode a line into (time, object), or None if its class is unknown. Raises MalformedObject."""
     try:
         moment, name, fields = _decode(line)
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:

@@ -1,7 +1,7 @@
-"""Describes network faults as tasks experience them, and decides what happens to the traffic between two tasks. Pure.
+"""Describes injected network faults, and decides how they affect the traffic between two tasks. Does no I/O.
 
-A fault separates sides, and each side is a set of ends: nodes, services or slots. No end is a task ID, so a fault also
-applies to the tasks that start later. Traffic within one side, or with a task that is on no side, is not affected.
+A fault separates *sides*, and each side is a set of *ends*: nodes, services or slots. Ends are never task IDs, so a
+fault also applies to tasks that start later. Traffic within one side, or with a task on no side, is not affected.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.objects.records import Task
 
-NODE_ROLES = ("leader", "follower", "worker")  # words that mean a node
+NODE_ROLES = ("leader", "follower", "worker")  # arguments that select a node by its role
 
 
 class EndKind(enum.StrEnum):
@@ -39,7 +39,7 @@ class End:
 
 @attrs.frozen
 class Place:
-    """All that a fault needs to know of a task: the names of its node, service and slot."""
+    """The names of a task's node, service and slot, by which faults select it."""
 
     node: str
     service: str
@@ -69,20 +69,20 @@ class Delay:
 
 @attrs.frozen
 class TrafficRule:
-    """One network fault. It cuts the traffic between its `sides`, or delays it if `delay` is set."""
+    """One network fault, which cuts the traffic between its `sides`, or delays it if `delay` is set."""
 
     sides: tuple[tuple[End, ...], ...]
     delay: Delay | None = None
     one_way: bool = False  # from the first side to the second
-    has_rest: bool = False  # the tasks that no end names are on the last side
-    healed: tuple[End, ...] = ()  # their tasks are on no side
+    has_rest: bool = False  # whether all unnamed tasks are on the last side
+    healed: tuple[End, ...] = ()  # ends whose tasks are exempt from this fault
 
     @property
     def is_between_nodes(self) -> bool:
         return any(end.kind is EndKind.NODE for side in self.sides for end in side)
 
     def side_of(self, place: Place) -> int | None:
-        """The index of the task's side. A slot that is named counts for more than its service."""
+        """Return the index of the task's side, or None. A named slot takes precedence over its service."""
         for end in place.ends:
             if end in self.healed:
                 return None
@@ -98,7 +98,7 @@ class TrafficRule:
 
 @attrs.frozen
 class Conditions:
-    """What all faults together do to a connection. `outbound` is the direction from the caller to the target."""
+    """The combined effect of all faults on a connection. `outbound` is the direction from caller to target."""
 
     is_cut: bool = False
     outbound: Delay = Delay()
@@ -106,8 +106,10 @@ class Conditions:
 
 
 def conditions_between(rules: Iterable[TrafficRule], caller: Place | None, target: Place) -> Conditions:
-    """Sums up the rules, given oldest first. Any cut stops both directions, because TCP needs both; of several delays the
-    latest counts. A caller of None could not be identified, and is taken to be on another side than the target."""
+    """Combine the rules, given oldest first. An unidentified `caller` (None) is assumed to be on another side.
+
+    Any cut blocks both directions, because TCP needs both. Of several delays, the latest applies.
+    """
     found = Conditions()
     for rule in rules:
         side = rule.side_of(target)

@@ -1,8 +1,7 @@
 """Encodes batches of transactions, for client calls and for log entries.
 
-Both are an array of msgpack with its count in 32 bits, put together of transactions as they are. So who only carries them (a
-follower that forwards, a leader that puts calls into an entry) copies one piece of bytes and looks into none of it, and
-who must judge them reads all at once, or one by one where they are not all alike. Nothing is decided here.
+Both use a msgpack array of encoded transactions with a fixed-size header. A forwarding follower or a batching leader
+can therefore copy and concatenate them without decoding.
 """
 
 from __future__ import annotations
@@ -17,11 +16,11 @@ from swarmtui.objects.codec import MalformedObject
 from swarmtui.objects.one_put import OnePut
 
 TRANSACTIONS_FORMAT = 2
-TRANSACTIONS_MAX = 100_000  # of one call, or entry
+TRANSACTIONS_MAX = 100_000  # per call or entry
 
 _ENTRY_HEAD = struct.Struct(">Bd")
 _ARRAY_HEAD = struct.Struct(">BI")
-_ARRAY_32 = 0xDD  # msgpack's code of an array whose count follows in 32 bits
+_ARRAY_32 = 0xDD  # msgpack's type byte for an array with a 32-bit length
 _OLD_FORMAT = b"\x01"
 _LENGTH = struct.Struct(">I")
 
@@ -30,38 +29,38 @@ Buffer = bytes | memoryview
 
 @attrs.frozen
 class Bundle:
-    """`array` says to hold `count` transactions; whether it does shows when it is read."""
+    """An encoded array of `count` transactions. Only its header is validated until it is decoded."""
 
     count: int
     array: bytes
 
     @classmethod
     def of(cls, transactions: Sequence[bytes]) -> Bundle:
-        """Of encoded transactions."""
+        """Build a bundle from encoded transactions."""
         head = _ARRAY_HEAD.pack(_ARRAY_32, len(transactions))
         return cls(len(transactions), b"".join((head, *transactions)))
 
     @classmethod
     def read(cls, array: bytes) -> Bundle:
-        """What another process sent. Raises MalformedObject."""
+        """Wrap a received array, validating its header. Raises MalformedObject."""
         return cls(_count(array), array)
 
     @property
     def elements(self) -> memoryview:
-        """The transactions, one behind another."""
+        """The concatenated transactions, without the array header."""
         return memoryview(self.array)[_ARRAY_HEAD.size :]
 
     def puts(self) -> list[OnePut] | None:
-        """All of them, if each is written as one Put, else None."""
+        """Decode the transactions if all are in the `OnePut` form, or else return None."""
         return _puts(self.array)
 
     def parts(self) -> list[bytes]:
-        """Each of them, encoded. Raises MalformedObject."""
+        """Split the array into encoded transactions. Raises MalformedObject."""
         return _parts(self.array)
 
 
 def _count(array: Buffer) -> int:
-    """How many transactions it says to hold, which is no more than there may be. Raises MalformedObject."""
+    """Validate the array's header and return its number of transactions. Raises MalformedObject."""
     if len(array) < _ARRAY_HEAD.size:
         raise MalformedObject(f"a transaction array needs at least {_ARRAY_HEAD.size} bytes, not {len(array)}")
     code, count = _ARRAY_HEAD.unpack_from(array)
@@ -79,7 +78,6 @@ _unpack_parts = msgspec.msgpack.Decoder(list[msgspec.Raw]).decode
 
 
 def _puts(array: Buffer) -> list[OnePut] | None:
-    """The transactions, if each is written as one Put, else None."""
     try:
         return _unpack_puts(array)
     except (msgspec.DecodeError, UnicodeError, RecursionError):
@@ -87,7 +85,6 @@ def _puts(array: Buffer) -> list[OnePut] | None:
 
 
 def _parts(array: Buffer) -> list[bytes]:
-    """Each of the transactions, not looked into. Raises MalformedObject."""
     try:
         return [bytes(part) for part in _unpack_parts(array)]
     except (msgspec.DecodeError, RecursionError) as error:
@@ -98,19 +95,20 @@ def _parts(array: Buffer) -> list[bytes]:
 
 
 def encode_transactions(transactions: Sequence[bytes], time: float) -> bytes:
-    """The data of a TRANSACTIONS entry of these."""
+    """Encode the data of a TRANSACTIONS log entry from encoded transactions."""
     return encode_entry(len(transactions), transactions, time)
 
 
 def encode_entry(count: int, pieces: Iterable[Buffer], time: float) -> bytes:
-    """The data of a TRANSACTIONS entry, format u8 | the leader's time f64 | the array: of so many transactions, of which each
-    piece is one or several."""
+    """Encode the data of a TRANSACTIONS log entry: format (u8), the leader's time (f64), and the array.
+
+    Each piece holds one or more encoded transactions, `count` in total.
+    """
     return b"".join((_ENTRY_HEAD.pack(TRANSACTIONS_FORMAT, time), _ARRAY_HEAD.pack(_ARRAY_32, count), *pieces))
 
 
 def decode_puts(data: bytes) -> tuple[float, list[OnePut]] | None:
-    """The leader's time and the transactions of an entry, if each is written as one Put; None of any other entry, and of
-    what is none."""
+    """Decode an entry into the leader's time and its transactions if all are `OnePut`s, or else return None."""
     try:
         time, array = _open(data)
     except MalformedObject:
@@ -120,7 +118,7 @@ def decode_puts(data: bytes) -> tuple[float, list[OnePut]] | None:
 
 
 def decode_transactions(data: bytes) -> tuple[float, list[bytes]]:
-    """The leader's time and the encoded Transactions, not looked into. Raises MalformedObject."""
+    """Split an entry into the leader's time and its encoded transactions. Raises MalformedObject."""
     if data[:1] == _OLD_FORMAT:
         return _decode_old(data)
     time, array = _open(data)
@@ -128,7 +126,7 @@ def decode_transactions(data: bytes) -> tuple[float, list[bytes]]:
 
 
 def _open(data: bytes) -> tuple[float, memoryview]:
-    """The leader's time, and the array. Raises MalformedObject."""
+    """Validate an entry's header, and return the leader's time and the array. Raises MalformedObject."""
     if len(data) < _ENTRY_HEAD.size:
         raise MalformedObject(f"a transaction entry needs at least {_ENTRY_HEAD.size} bytes, not {len(data)}")
     version, time = _ENTRY_HEAD.unpack_from(data)
@@ -140,7 +138,7 @@ def _open(data: bytes) -> tuple[float, memoryview]:
 
 
 def _decode_old(data: bytes) -> tuple[float, list[bytes]]:
-    """As logs hold it that were written before there was the array: (length u32 | encoded Transaction) ... behind the head."""
+    """Decode an entry of format 1, in which each transaction follows its length (u32)."""
     if len(data) < _ENTRY_HEAD.size:
         raise MalformedObject(f"a transaction entry needs at least {_ENTRY_HEAD.size} bytes, not {len(data)}")
     transactions: list[bytes] = []

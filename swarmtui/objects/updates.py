@@ -1,6 +1,6 @@
-"""The state machine of a service's update: what each order does to the service's record in each phase.
+"""The state machine of a service's update: the phase that results from each command (row) in each phase (column).
 
-    order     settled       pending       updating      paused        rolling_back  rollback_paused
+    command   settled       pending       updating      paused        rolling_back  rollback_paused
     update    pending       pending       pending       pending       pending       pending
     resume    settled       pending       updating      updating      rolling_back  rolling_back
     rollback  rolling_back  rolling_back  rolling_back  rolling_back  rolling_back  rolling_back
@@ -10,10 +10,10 @@
     stop      settled       updating      updating      paused        rolling_back  rollback_paused
     scale     settled       pending       updating      paused        rolling_back  rollback_paused
 
-Only `update` and `rollback` change the version. No order ends an update: the leader does, by its verdict
-(`manager.orchestrator.update_and_rollback`), and it gives none while the service is stopped or scaled to 0.
+Only `update` and `rollback` change the version. No command finishes an update: the leader decides its outcome
+(`manager.orchestrator.update_and_rollback`), but not while the service is stopped or scaled to 0.
 
-`force` is a restart that is monitored and reported like an update, as in Docker. It has no other version to go back to, so
+`force` is a restart that is monitored and reported like an update, as in Docker. It has no version to roll back to, so
 it pauses when it fails.
 """
 
@@ -36,14 +36,14 @@ DIGEST_LENGTH = 12
 
 IN_PROGRESS = "update in progress"
 BY_HAND = "rollback requested"
-"""The message of a rollback that no failure has begun."""
+"""The status message of a manual rollback."""
 ROLLBACK_COMPLETED = "rollback completed"
-"""The whole message once such a rollback is over. That of another goes on with the failure."""
+"""The status message of a finished manual rollback. An automatic rollback appends the failure to it."""
 
 
 class Phase(enum.Enum):
-    SETTLED = enum.auto()  # there was no update, or the last one has completed
-    PENDING = enum.auto()  # the spec has a new version, and the leader has yet to begin the update
+    SETTLED = enum.auto()  # There was no update, or the last one has completed.
+    PENDING = enum.auto()  # The spec has changed, and the leader has not started the update yet.
     UPDATING = enum.auto()
     PAUSED = enum.auto()
     ROLLING_BACK = enum.auto()
@@ -65,14 +65,14 @@ def phase_of(service: Service) -> Phase:
 
 
 def tasks_digest(spec: ServiceSpec) -> str:
-    """The same for specs whose tasks are the same, however many there are."""
+    """Return a digest of everything in the spec that affects its tasks, except their number."""
     ports = attrs.asdict(spec.endpoint_spec, filter=lambda field, value: field.name != "published_range" or bool(value))
     wanted = [fields_for_digest(spec.task_template), ports]
     return hashlib.sha256(json.dumps(wanted, sort_keys=True).encode()).hexdigest()[:DIGEST_LENGTH]
 
 
 def current_update(service: Service) -> UpdateStatus | None:
-    """The update that is under way or paused, unless other tasks are wanted since: then there is to be another one."""
+    """Return the running or paused update, or None if there is none or a newer spec has superseded it."""
     status = service.update_status
     if status is None or not has_open_update(service):
         return None
@@ -80,7 +80,7 @@ def current_update(service: Service) -> UpdateStatus | None:
 
 
 def config_of(service: Service) -> UpdateConfig:
-    """The settings by which tasks are replaced now. Two tasks cannot share a fixed port or address, so there the old one stops first."""
+    """Return the update or rollback config that applies now. A fixed port or address forces stop-first."""
     status = current_update(service)
     is_rollback = status is not None and status.state.is_rollback
     config = service.spec.rollback_config if is_rollback else service.spec.update_config
@@ -88,22 +88,22 @@ def config_of(service: Service) -> UpdateConfig:
 
 
 def has_open_update(service: Service) -> bool:
-    """An update or a rollback is under way or paused."""
+    """Whether an update or a rollback is running or paused."""
     status = service.update_status
     return status is not None and (status.state.is_under_way or status.state.is_paused)
 
 
 def awaits_update(service: Service) -> bool:
-    """Its tasks were changed, and the leader has yet to begin the update."""
+    """Whether the task spec has changed and the leader has not started the update yet."""
     status, before = service.update_status, service.previous_spec
     if before is None or service.version != service.spec_version or service.restarted or service.is_job:
         return False
     if status is not None and status.tasks == tasks_digest(service.spec):
         return False
     old, new = before.task_template, service.spec.task_template
-    if old.force_update != new.force_update:  # 0.6.0 stored a start like this, without `restarted`
+    if old.force_update != new.force_update:  # 0.6.0 stored a `start` like this, without `restarted`.
         return False
-    # Other constraints may need no update at all.
+    # A change of placement alone may need no update.
     return attrs.evolve(old, placement=new.placement) != new or before.endpoint_spec != service.spec.endpoint_spec
 
 
@@ -112,7 +112,7 @@ def is_automatic_rollback(status: UpdateStatus) -> bool:
 
 
 def is_only_restarted(service: Service) -> bool:
-    """True if outdated tasks are replaced for a restart, which has no status and no verdict."""
+    """Whether outdated tasks are being replaced by a restart, which has no status and cannot fail."""
     return service.restarted and not has_open_update(service)
 
 
@@ -120,7 +120,7 @@ def is_only_restarted(service: Service) -> bool:
 
 
 def respecified(service: Service, spec: ServiceSpec) -> Service:
-    """`update` and `scale`. A spec that only asks for new tasks is a restart."""
+    """Apply `update` or `scale`. A spec that only increments `force_update` is a restart."""
     if tasks_digest(spec) == tasks_digest(with_tasks_anew(service.spec)):
         service = restarted(service)
         if spec == service.spec:
@@ -136,7 +136,7 @@ def respecified(service: Service, spec: ServiceSpec) -> Service:
 
 
 def with_newer_image(service: Service, image_id: str, spec: ServiceSpec) -> Service:
-    """`update` to `spec` and the image that its name now stands for. A scheduled job gets that image at its next run."""
+    """Apply `update` and pin the newer `image_id`. A scheduled job gets that image at its next run."""
     if tasks_digest(spec) == tasks_digest(service.spec) and not service.schedule:
         spec = with_tasks_anew(spec)
     return _with_update(
@@ -145,8 +145,10 @@ def with_newer_image(service: Service, image_id: str, spec: ServiceSpec) -> Serv
 
 
 def resumed(service: Service, since: int = 0) -> Service:
-    """`resume`: a paused update or rollback goes on as if nothing had failed. `since` tells a leader of 0.6.0 up to which version
-    failures are forgiven; later ones do not need it."""
+    """Apply `resume`: continue a paused update or rollback as if nothing had failed.
+
+    `since` is the version up to which failures are ignored. Only a 0.6.0 leader needs it.
+    """
     status = service.update_status
     if status is None or not status.state.is_paused:
         return service
@@ -156,8 +158,11 @@ def resumed(service: Service, since: int = 0) -> Service:
 
 
 def rolled_back(service: Service, wall: float, why: str = "") -> Service:
-    """`rollback`. By hand (no `why`) the two specs change places, so that a second rollback undoes the first. After a failure
-    there is no way back to what failed. Raises ValueError if there is no previous spec."""
+    """Apply `rollback`. Raises ValueError if there is no previous spec.
+
+    A manual rollback (no `why`) swaps the two specs, so that a second one undoes it. An automatic one discards the
+    failed spec.
+    """
     before = service.previous_spec
     if before is None:
         raise ValueError(f"service {service.name} has no previous spec to roll back to")
@@ -170,30 +175,30 @@ def rolled_back(service: Service, wall: float, why: str = "") -> Service:
         previous_image_id="" if why else service.image_id,
         restarted=False,
     )
-    if service.is_job:  # nothing rolls, and the count of orders to run it never goes back
+    if service.is_job:  # A job has no rolling update, and its `force_update` must never decrease.
         template = attrs.evolve(before.task_template, force_update=service.spec.task_template.force_update)
         return attrs.evolve(back, spec=attrs.evolve(before, task_template=template))
     if back.wants_none and phase_of(service) is Phase.SETTLED and keeps_tasks:
-        return back  # it undoes a scale, and leaves nothing to judge
+        return back  # This only undoes a `scale`, and leaves no task to monitor.
     if why and service.file_spec is not None:
-        # What the file asked for did not come about. The next `up` is to try it again, not take its absence for a person's wish.
+        # Revert `file_spec` too, so that the next `up` retries the change and does not see a manual override.
         back = attrs.evolve(back, file_spec=merged(service.spec, service.file_spec, before)[0])
     return _with_rollback(back, why or BY_HAND, wall)
 
 
 def forced(service: Service, spec: ServiceSpec) -> Service:
-    """`force`, with whatever else `spec` changes. The new tasks get the image that the name stands for now."""
+    """Apply `force`, along with any other changes in `spec`. New tasks resolve the image's name again."""
     changed = attrs.evolve(respecified(service, spec), image_id="")
     return _with_update(changed) if is_only_restarted(changed) and not changed.wants_none else resumed(changed)
 
 
 def restarted(service: Service, spec: ServiceSpec | None = None) -> Service:
-    """`restart`: every task is replaced by one of the same version. `spec` is the service's own with newer secrets and configs."""
+    """Apply `restart`: replace every task with one of the same version. `spec` may carry newer secrets and configs."""
     phase = phase_of(service)
     is_update = phase is not Phase.SETTLED and not service.restarted
     spec, previous = with_tasks_anew(spec or service.spec), service.previous_spec
     if previous is not None and tasks_digest(previous) == tasks_digest(service.spec):
-        previous = attrs.evolve(previous, task_template=spec.task_template)  # undoing a scale then replaces no task
+        previous = attrs.evolve(previous, task_template=spec.task_template)  # Undoing a scale must replace no task.
     service = resumed(recorded(service))
     status = service.update_status
     if status is not None and phase is not Phase.SETTLED:
@@ -202,24 +207,24 @@ def restarted(service: Service, spec: ServiceSpec | None = None) -> Service:
 
 
 def started(service: Service, spec: ServiceSpec | None = None) -> Service:
-    """`start`: each slot gets a new task, whatever became of the last one, and `spec` as for a restart. A stopped schedule only goes on."""
+    """Apply `start`: give each slot a new task, as `restarted` does. A stopped scheduled job only resumes."""
     if not (service.stopped and service.schedule):
         service = restarted(service, spec)
     return attrs.evolve(service, stopped=False, left_out=False, held=False)
 
 
 def stopped(service: Service) -> Service:
-    """`stop`."""
+    """Apply `stop`."""
     return attrs.evolve(recorded(service), stopped=True, left_out=False)
 
 
 def recorded(service: Service) -> Service:
-    """The service with a status for its pending update. Without one, the next write of the record would hide that update."""
+    """Give a pending update a status. Without one, the next write of the record would hide that update."""
     return _with_update(service) if phase_of(service) is Phase.PENDING else service
 
 
 def _with_rollback_target(service: Service, spec: ServiceSpec) -> Service:
-    """A rollback goes back to the spec before `spec`, but never to one whose update did not complete."""
+    """Set the rollback target to the current spec, unless that spec's own update has not completed."""
     is_unproven = not service.restarted and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.PAUSED)
     if service.previous_spec is not None and is_unproven:
         return attrs.evolve(service, previous_spec=attrs.evolve(service.previous_spec, mode=spec.mode))
@@ -227,7 +232,7 @@ def _with_rollback_target(service: Service, spec: ServiceSpec) -> Service:
 
 
 def _with_update(service: Service) -> Service:
-    """Opens an update, whose slots the leader has yet to count. One that supersedes an update under way continues it."""
+    """Open an update, whose slots the leader will count. If it supersedes a running one, it continues that one."""
     if service.is_job:
         return service
     status = UpdateStatus(
