@@ -1,4 +1,4 @@
-"""What tests of the console share: a scripted cluster, and a model that has heard it open."""
+"""Fixtures for the console's tests: a scripted cluster with a model, and the application on such a cluster."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.console.scenes import scripted
 
 @pytest.fixture(autouse=True)
 def _calm_terminal(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> None:
-    """No animation, no themes of whoever runs the tests."""
+    """Turn off animations and ignore the developer's own themes and keys."""
     monkeypatch.setenv("TEXTUAL_ANIMATIONS", "none")
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "config"))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
@@ -29,7 +29,7 @@ _parsed_css: dict[tuple[Any, ...], list[RuleSet]] = {}
 
 @pytest.fixture(autouse=True)
 def _css_parsed_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Textual keeps parsed rules for one application, and these tests make hundreds."""
+    """Share parsed CSS between applications. Textual parses it for each one, and these tests create hundreds."""
     parse = Stylesheet._parse_rules
 
     def cached(sheet: Stylesheet, *source: Any, **options: Any) -> list[RuleSet]:
@@ -42,7 +42,7 @@ def _css_parsed_once(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 class Observed:
-    """A scripted cluster with a model that folds everything it says at once."""
+    """A scripted cluster, and a model that folds each of its observations immediately."""
 
     def __init__(self) -> None:
         self.cluster = FakeCluster()
@@ -65,7 +65,7 @@ def observed() -> Observed:
 
 @pytest.fixture
 def ui() -> Callable[..., Any]:
-    """Run a scene with the application on a scripted cluster: `ui(scene, size=(80, 24))`, scene(app, cluster, pilot)."""
+    """Return a function that runs `scene(app, cluster, pilot)` with the application on a scripted cluster."""
 
     def run(
         scene: Callable[..., Awaitable[None]], size: tuple[int, int] = (80, 24), *, toasts: bool = False, **options: Any

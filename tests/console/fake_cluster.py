@@ -1,7 +1,7 @@
-"""A small cluster that exists on the screen only, scripted and deterministic: killed, cut and healed with the times it takes.
+"""A scripted, deterministic cluster that serves as the console's Backend.
 
-It is a Backend of the console, moves only when `step` is called, and knows just enough of Raft to stay legal: terms never
-fall along a log, and what is committed stays.
+Its clock advances only in `step` and during simulated failovers. It obeys two rules of Raft: terms never decrease along
+a log, and committed entries never change.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.fake_nodes import FakeNode, FakeNodes
 
 FAILOVER_S = 0.083
-FIRST_WRITE_S = 0.013  # after the election
+FIRST_WRITE_S = 0.013  # from the election to the first commit
 MOVE_S = 0.6
 
 
 class FakeCluster(FakeNodes):
-    """A Backend of the console. `ran` lists the commands that were run."""
+    """The Backend. `ran` lists the commands that it received."""
 
-    command = ""  # that the next faults belong to
+    command = ""  # the command that new faults are attributed to
 
     # --------------------------------------------------------------------------------------------------- backend
 
@@ -40,7 +40,7 @@ class FakeCluster(FakeNodes):
         self._sink = None
 
     async def observed(self) -> None:
-        """Until the application observes: it does once its first frame is on the screen."""
+        """Wait until the application starts this backend, which it does after its first frame."""
         while self._sink is None:
             await asyncio.sleep(0.001)
 
@@ -97,12 +97,12 @@ class FakeCluster(FakeNodes):
     # ------------------------------------------------------------------------------------------------------- acts
 
     def prints(self, *texts: str) -> None:
-        """The first task that is listened to prints these lines."""
+        """Make the first followed task print these lines."""
         lines = tuple(OutputLine(self.now + 1, "stdout", text) for text in texts)
         self.say(OutputSeen("n1", OutputLines(self.listened[0][1], lines)))
 
     def step(self, seconds: float, *, writes: int = 0) -> None:
-        """Let time pass, with some writes committed, and let every living node say where it is."""
+        """Advance the clock, commit `writes` entries and send a mark from every live node."""
         self.now += seconds
         leader = self.leader
         if leader is not None and self.holds_quorum(leader):
@@ -115,7 +115,7 @@ class FakeCluster(FakeNodes):
         self.say_marks()
 
     def _abandon(self, nodes: Sequence[str]) -> list[Task]:
-        """The replicated tasks of these nodes, marked to be shut down."""
+        """Mark these nodes' tasks for shutdown, and return the replicated ones."""
         lost = []
         for task in list(self.tasks.values()):
             if (
@@ -129,7 +129,7 @@ class FakeCluster(FakeNodes):
         return lost
 
     def order(self, verb: str, *names: str) -> None:
-        """Carry out a command as a cluster would, all at once but with the times it would take."""
+        """Apply a command's effects immediately, advancing the clock by the time they would take."""
         match verb:
             case "kill" | "stop" | "pause":
                 for name in names:
@@ -162,7 +162,7 @@ class FakeCluster(FakeNodes):
         self.event("you", "fault", text)
 
     def break_node(self, verb: str, name: str) -> None:
-        """Kill, stop or pause one node and let the others deal with it."""
+        """Kill, stop or pause a node, then elect a leader and move its tasks if necessary."""
         member = self.nodes[name]
         led = self.leader is member
         member.power = {"kill": Power.KILLED, "stop": Power.STOPPED, "pause": Power.PAUSED}[verb]
@@ -180,12 +180,12 @@ class FakeCluster(FakeNodes):
         self.say_marks()
 
     def count_down(self, *names: str) -> None:
-        """The managers have not heard of these nodes for too long: they count as down, and their tasks run elsewhere too."""
+        """Make the managers declare these live nodes down, and start replacements for their tasks."""
         self.counted_down.update(names)
         self._move(names)
 
     def _move(self, nodes: Sequence[str]) -> None:
-        """Place anew what ran on these nodes."""
+        """Reschedule these nodes' tasks on other nodes."""
         places = [
             other.name
             for other in self.nodes.values()
@@ -196,7 +196,7 @@ class FakeCluster(FakeNodes):
         self.say_records()
 
     def elect(self, side: Sequence[FakeNode]) -> None:
-        """The first of this side leads a new term, if the side has a quorum."""
+        """Elect a leader for a new term among these managers, if they form a quorum."""
         if len(side) <= len(self.managers) // 2:
             for member in side:
                 member.raft_role = "pre-candidate" if member is side[0] else "follower"
@@ -241,7 +241,7 @@ class FakeCluster(FakeNodes):
         self.say_marks()
 
     def bring_back(self, name: str) -> None:
-        """Power and network again; it follows and catches up."""
+        """Restart or resume a node as a follower that has caught up."""
         member = self.nodes[name]
         member.power, member.power_since = Power.RUNNING, self.now
         self.counted_down.discard(name)
@@ -260,7 +260,7 @@ class FakeCluster(FakeNodes):
         self.say_records()
 
     def partition(self, names: Sequence[str]) -> None:
-        """These nodes on one side, all others on the other. A leader on the smaller side does not know it yet."""
+        """Separate these nodes from all others. A leader on the minority side does not step down."""
         here = [name for name in names if name != "/"]
         for member in self.nodes.values():
             member.side = 1 if member.name in here else 0
@@ -269,14 +269,14 @@ class FakeCluster(FakeNodes):
         self.say_host()
         leader = self.leader
         if leader is not None and not self.holds_quorum(leader):
-            for index in (leader.last + 1, leader.last + 2):  # written on the wrong side, never committed
+            for index in (leader.last + 1, leader.last + 2):  # appended by the minority, so never committed
                 leader.log[index] = leader.term
             self.elect([member for member in self.managers if member.lives and member.side != leader.side])
         self.say_marks()
 
 
 def entry_text(index: int, term: int) -> str:
-    """What an entry says."""
+    """Return a plausible text for a log entry."""
     if index % 13 == 0:
         return f"advance web.{index % 5 + 1} running on n{index % 5 + 1}"
     if index % 7 == 0:

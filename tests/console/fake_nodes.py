@@ -1,4 +1,4 @@
-"""The nodes of a cluster that exists on the screen only: how each stands, and what it says of itself."""
+"""The nodes of the scripted cluster: their state, and the observations that describe it."""
 
 from __future__ import annotations
 
@@ -26,13 +26,11 @@ from swarmtui.objects.states import Availability, NodeRole, NodeState, TaskState
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import LinkFault, Mark, NodeReport, RecordsChanged
 
-BEGAN = 1_751_371_267.0  # 12:01:07 UTC on some day
+BEGAN = 1_751_371_267.0  # 12:01:07 UTC
 
 
 @attrs.define
 class FakeNode:
-    """One node of the cluster."""
-
     name: str
     role: NodeRole
     power: Power = Power.RUNNING
@@ -58,7 +56,7 @@ class FakeNode:
 
 
 def fake_manifest(managers: int = 5, workers: int = 2, name: str = "demo") -> Manifest:
-    """n1.. as managers and workers, born at BEGAN."""
+    """Return a manifest with nodes n1, n2, …, the managers first."""
     nodes = tuple(
         NodeEntry(
             id=f"n{number}id",
@@ -92,8 +90,10 @@ def fake_services() -> tuple[Service, ...]:
 
 
 class FakeNodes:
-    """`now` is the cluster's own clock; `silent` are nodes that live and do not answer,
-    `counted_down` those that the managers count as down though they live."""
+    """The cluster's state. `now` is its clock.
+
+    `silent` nodes are alive but do not respond, and `counted_down` nodes are alive but down according to the managers.
+    """
 
     def __init__(
         self, manifest: Manifest | None = None, *, terms: Sequence[tuple[int, int]] = ((5, 129), (6, 140), (7, 148))
@@ -137,7 +137,7 @@ class FakeNodes:
         return max(leaders, key=lambda member: member.term, default=None)
 
     def open(self) -> None:
-        """Everything that a console is told when it comes."""
+        """Send the observations that a console receives when it connects."""
         for member in self.nodes.values():
             self.say(NodeLinked(member.name, self.report(member)))
         self.say_host()
@@ -288,7 +288,7 @@ class FakeNodes:
         return task
 
     def scale(self, name: str, replicas: int) -> None:
-        """Want this many of a service."""
+        """Change a service's replica count without creating tasks."""
         self.services = tuple(
             attrs.evolve(service, spec=attrs.evolve(service.spec, mode=ReplicatedMode(replicas)))
             if service.name == name

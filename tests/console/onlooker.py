@@ -1,9 +1,10 @@
-"""A console that looks at a simulated cluster: late, with gaps, and through connections that break.
+"""Feeds the console's model from a simulated cluster, over delayed and unreliable connections, and checks its picture.
 
-Every node is observed over a connection of its own, which delivers in order what the node's own code says of itself, each at
-its own pace; records come from the manager that the console would choose; a host, if there is one, tells what runs and what
-is cut. Beside it stands what is really so, sampled fifty times a second, and after every look each claim of the picture
-is held against it. A claim may be as old as news can be; a claim that was never so is a lie. "Not known" is always fair.
+Each node has its own ordered connection. Records come from the manager that the console would choose, and an optional
+host reports processes and cut links.
+
+The simulator's true state is sampled fifty times a second. A claim in the picture may be outdated by the maximum
+reporting delay, but must have been true within that time. "Unknown" is always accepted.
 """
 
 from __future__ import annotations
@@ -56,23 +57,26 @@ LOOK_S = 0.1
 HOST_S = 0.5
 LOG_S = 0.15
 RECORDS_S = 0.05
-LATE_MAX_S = 0.15  # of a connection at its worst
+LATE_MAX_S = 0.15  # the longest delay on a connection
 REDIAL_S = 0.3
-ROWS = 20  # of the log in sight
+ROWS = 20  # visible log rows
 
-NEWS_S = LATE_MAX_S + MARK_INTERVAL_S + 0.1  # how old a change is at most that somebody tells at once
-SILENCE_S = 2.5 + NEWS_S  # how long a node that says nothing is taken for what it was
-TASKS_S = 5.0  # within which a steady leader knows what runs where
+NEWS_S = LATE_MAX_S + MARK_INTERVAL_S + 0.1  # the longest delay until a reported change reaches the model
+SILENCE_S = 2.5 + NEWS_S  # how long a silent node keeps its last condition
+TASKS_S = 5.0  # the time within which a stable leader learns every task's state
 
 
 @attrs.frozen
 class Truth:
-    """One moment: who runs, who leads which term, whom each leader reaches both ways, and which of them could commit.
-    `doubts`: leaders that miss their majority themselves, be it for a connection that has just broken."""
+    """The simulator's state at one moment.
+
+    `leads` has each leader's term, `reaches` its two-way connections, and `writes` the leaders that could commit.
+    `doubts` are leaders that have not heard from a majority recently, even if only because a connection was reset.
+    """
 
     time: float
     runs: frozenset[str]
-    lives: frozenset[str]  # the process is there, perhaps standing still
+    lives: frozenset[str]  # including paused nodes
     leads: dict[str, int]
     reaches: dict[str, frozenset[str]]
     writes: frozenset[str]
@@ -81,15 +85,15 @@ class Truth:
 
 
 class Lie(AssertionError):
-    """The picture says what is not so."""
+    """The picture makes a false claim."""
 
 
 class Connection:
-    """The observer's connection to one node: in order, each item a little late."""
+    """The observer's connection to one node. It delivers in order, with a random delay."""
 
     def __init__(self, onlooker: Onlooker, node: SimulatedNode) -> None:
         self.onlooker, self.node = onlooker, node
-        self.number = 0  # counts connections; what is on its way when one breaks never comes
+        self.number = 0  # incremented on each connect and break, which discards items in flight
         self.is_open = self.is_closed = False
         self.life = 0
         self.arrives = 0.0
@@ -113,7 +117,7 @@ class Connection:
             self.onlooker.hear(self.node.id, observation)
 
     def dial(self) -> None:
-        """Refused where no process is; a process that stands still does not answer."""
+        """Try to connect. A dead node refuses, and a paused one does not respond."""
         node, later = self.node, self.onlooker.cluster.after
         if self.is_open or self.is_closed:
             return
@@ -129,7 +133,7 @@ class Connection:
             self.tell()
 
     def break_(self) -> None:
-        """The connection ends: the node died, or a gap."""
+        """Close the connection and schedule a reconnect."""
         if self.is_open:
             self.is_open = False
             self.number += 1
@@ -137,12 +141,12 @@ class Connection:
             self.onlooker.cluster.after(self.onlooker.rng.uniform(0.01, REDIAL_S), self.dial)
 
     def close(self) -> None:
-        """Nobody looks there any more."""
+        """Close the connection permanently."""
         self.is_open, self.is_closed = False, True
         self.number += 1
 
     def moved(self) -> None:
-        """Something happened at the node: it tells, at most so often."""
+        """Schedule a mark after activity on the node, at most one per MARK_INTERVAL_S."""
         if self.is_open and not self.is_due:
             self.is_due = True
             self.onlooker.cluster.at(max(self.onlooker.cluster.now, self.told_at + MARK_INTERVAL_S), self.tell)
@@ -154,7 +158,8 @@ class Connection:
         mark = attrs.evolve(self.observing.mark(self.previous), time=self.onlooker.wall)
         self.previous, self.told_at = mark, self.onlooker.cluster.now
         core = self.node.core
-        if core is not None and core.members.current.voters != self.voters:  # told by an event, whereupon one asks
+        # The console refetches the report on a membership event.
+        if core is not None and core.members.current.voters != self.voters:
             self.voters = core.members.current.voters
             self.send(NodeLinked(self.node.id, self.report()))
         self.send(MarkSeen(self.node.id, mark))
@@ -178,7 +183,7 @@ class Connection:
 
 
 class Onlooker:
-    """Attached before the cluster runs. `has_host`: somebody tells what was broken on purpose."""
+    """The observer, to be created before the cluster runs. With `has_host`, it also receives reports of faults."""
 
     def __init__(self, cluster: SimulatedCluster, *, has_host: bool, late_s: float) -> None:
         self.cluster = cluster
@@ -191,7 +196,7 @@ class Onlooker:
         self.source = ""
         self.watch: Watch | None = None
         self.looks = 0
-        self.gaps = True  # connections break though their nodes are well
+        self.gaps = True  # whether connections to healthy nodes break at random
         cluster.hooks.after_step.append(self._moved)
 
     @property
@@ -224,12 +229,12 @@ class Onlooker:
     # ---- what it is told ----
 
     def _entries(self) -> tuple[NodeEntry, ...]:
-        """The nodes that there are: whoever was removed has gone."""
+        """Return the nodes that have not been removed."""
         nodes = self.cluster.nodes.values()
         return tuple(NodeEntry(id=n.id, name=n.id, role=NodeRole.MANAGER, address="") for n in nodes if not n.retired)
 
     def _meet(self) -> None:
-        """Nodes join and leave."""
+        """Open and close connections for nodes that joined or left."""
         entries = self._entries()
         names = {entry.name for entry in entries}
         for name in self.connections.keys() - names:
@@ -242,7 +247,7 @@ class Onlooker:
             self.hear("", NodesSeen(entries))
 
     def _moved(self, node: SimulatedNode) -> None:
-        """Something happened there. What a leader learns may be over before the next sample."""
+        """Handle activity on a node. Leaders are sampled more often, because their state can change between samples."""
         if node.id in self.connections:
             self.connections[node.id].moved()
         is_due = bool(self.history) and self.cluster.now - self.history[-1].time > BRIEF_S
@@ -299,7 +304,7 @@ class Onlooker:
         self.cluster.after(self.rng.uniform(0.001, self.late_s), self.hear, "", HostSeen(report))
 
     def _ask_logs(self) -> None:
-        """The rows that the console would show, asked of each node and answered a little later."""
+        """Fetch the log rows that the console would show."""
         for name, first, last in self.model.log.newest(list(self.connections), 40):
             connection, core = self.connections[name], self.cluster.nodes[name].core
             machine = self.cluster.nodes[name].machine
@@ -307,7 +312,7 @@ class Onlooker:
                 connection.send(LogSeen(name, log_lines(core, machine.store, first, last, core.log.commit)))
 
     def _records(self) -> None:
-        """From the manager that the console would choose; from another one when that is worth it."""
+        """Stream records from the manager that the console would choose, switching when it would."""
         marks = {name: mark for name, (mark, heard) in self.marks.items() if self.cluster.now - heard < 2.5}
         best, here = best_source(marks), self.connections.get(self.source)
         if (
@@ -332,14 +337,14 @@ class Onlooker:
     # ---- what it says, and what is so ----
 
     def since(self, seconds: float) -> list[Truth]:
-        """What was so in the last seconds."""
+        """Return the samples of the last `seconds`, newest first."""
         begin = self.cluster.now - seconds - SAMPLE_S
         return list(takewhile(lambda truth: truth.time >= begin, reversed(self.history)))
 
     def look(self) -> None:
-        """One picture, held against what is so."""
+        """Take one picture and check it against the true state."""
         self.looks += 1
-        self._sample()  # it may know of what happened since the last one
+        self._sample()  # the picture may include changes since the last sample
         picture = self.model.picture(self.wall)
         self._check_leader(picture)
         self._check_nodes(picture)
@@ -356,7 +361,7 @@ class Onlooker:
         if lead.name and self.cluster.observer.leaders.get(lead.term) != lead.name:
             self.lie("never led that term", picture)
         if quorum.held:
-            # A leader that stands still tells nothing; the others do, once they miss it.
+            # A paused leader sends nothing, so its loss is noticed only later.
             silent = self.since(SILENCE_S)
             stands_still = any(lead.name in truth.lives and lead.name not in truth.runs for truth in silent)
             silence_s = self.cluster.parameters.options.silence_s
@@ -370,7 +375,7 @@ class Onlooker:
         elif quorum.health.stops_writes:
             window = self.since(2 * NEWS_S + HOST_S)
             for name in self.connections:
-                # News of different age may add up to what never was: the same majority all the time.
+                # Reports of different ages can combine into a state that never existed, so require one stable majority.
                 steady = frozenset.intersection(*(truth.reaches.get(name, frozenset()) for truth in window))
                 could_write = all(name in truth.writes - truth.doubts for truth in window)
                 if could_write and len(steady) >= majority(quorum.voters):
@@ -404,7 +409,7 @@ class Onlooker:
                     self.lie(f"{name} holds another entry at {row.index} than {cell}", picture)
 
     def _check_frame(self, picture: Picture) -> None:
-        """What is drawn obeys Raft, and every filled box is the entry that was really committed."""
+        """Check that the drawn frame obeys Raft, and that every filled box is really committed."""
         view = View(picture, self.model.log, (), self.model.output, picture.now)
         figure, committed = log_figure(view, 76, 8), self.cluster.observer.committed
         for statement in forbidden_statements(frame_of(view), picture.voters):
@@ -418,7 +423,7 @@ class Onlooker:
                     self.lie(f"entry {index} of term {box.term} will not be overwritten", picture)
 
     def _check_tasks(self, picture: Picture) -> None:
-        """While one leader could write all the time it knows of every end."""
+        """Check that no exited task is shown as running, provided that the leader has been stable for TASKS_S."""
         if self.cluster.now < TASKS_S or not picture.quorum.held:
             return
         name, term, window = picture.leadership.name, picture.leadership.term, self.since(TASKS_S)

@@ -1,4 +1,4 @@
-"""Reads one frame of the console as a user does, and finds statements that Raft forbids, whatever the cluster is doing."""
+"""Parses the text of one console frame and finds statements that Raft rules out in any cluster state."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.view import View
 
-WIDTH = 180  # at which nothing is abbreviated
+WIDTH = 180  # wide enough that nothing is abbreviated
 LISTED_ENTRIES = 20
 CARD_TOP = re.compile(r"[╭┏╔]\S (\w+) \S+?[╮┓╗]")
 BOX = re.compile(r"\[\s*\d+\]|\(\s*\d+\)|!\s*\d+!|[·?▤]")
@@ -48,7 +48,7 @@ def forbidden_statements(frame: Frame, voters: Sequence[str]) -> Iterator[str]:
 
 
 def _cards(text: str) -> dict[str, str]:
-    """The text of each card, by name."""
+    """Return the text of each card, by node name."""
     lines = text.strip("\n").splitlines()
     return {
         top[1]: "\n".join(line[top.start() : top.end()] for line in lines[1:-1]) for top in CARD_TOP.finditer(lines[0])

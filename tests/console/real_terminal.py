@@ -1,4 +1,4 @@
-"""swarmtui on a terminal of its own, and what that terminal shows."""
+"""Runs swarmtui on a pseudo-terminal and emulates its screen."""
 
 from __future__ import annotations
 
@@ -28,33 +28,33 @@ class RealTerminal:
         self._stream = pyte.ByteStream(self._screen)
 
     def read(self) -> str:
-        """The screen after all that has come."""
-        with suppress(OSError):  # the program has ended
+        """Process all pending output and return the screen's text."""
+        with suppress(OSError):  # the program has exited
             while select.select([self._descriptor], [], [], 0.02)[0] and (data := os.read(self._descriptor, 65536)):
                 self.bytes_read += len(data)
                 self._stream.feed(data)
         return "\n".join(self._screen.display)
 
     def discard(self) -> None:
-        """For long benchmarks: read what has come without the cost of emulating it."""
+        """Drop pending output without emulating it, for long benchmarks."""
         while select.select([self._descriptor], [], [], 0)[0]:
             os.read(self._descriptor, 65536)
 
     def seconds_until(self, keys: str, text: str) -> float:
-        """For benchmarks: the time from typing until the bytes arrive that put this text on the screen."""
+        """Type the keys and return the seconds until the output that shows `text` arrives, for benchmarks."""
         assert text not in self.read()
         began = arrived = time.monotonic()
         os.write(self._descriptor, keys.encode())
         while text not in "\n".join(self._screen.display):
             assert time.monotonic() < began + PATIENCE_S, f"no {text!r} in\n{self.read()}"
-            frame = b""  # emulated afterwards, or the program would wait for that
+            frame = b""  # emulated afterwards, so that the program is not blocked meanwhile
             while select.select([self._descriptor], [], [], 0.005)[0]:
                 frame, arrived = frame + os.read(self._descriptor, 65536), time.monotonic()
             self._stream.feed(frame)
         return arrived - began
 
     def type(self, keys: str, *until: str, patience_s: float = PATIENCE_S) -> None:
-        """Then wait until the screen holds all of these."""
+        """Type the keys, then wait until the screen contains every text in `until`."""
         os.write(self._descriptor, keys.encode())
         try:
             wait_for(f"{until} on the screen", lambda: all(map(self.read().__contains__, until)), patience_s)

@@ -1,4 +1,4 @@
-"""What happens to the scripted cluster before somebody looks: `scene(app, cluster, pilot)`."""
+"""Scenes that prepare the scripted cluster for a picture. Each is called as `scene(app, cluster, pilot)`."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ Scene = Callable[[ConsoleApp, FakeCluster, Any], Awaitable[None]]
 
 
 def scripted(**options: Any) -> tuple[ConsoleApp, FakeCluster]:
-    """The application on a scripted cluster, with the cluster's clock, painted only when it is told to."""
+    """Create the application on a scripted cluster. It uses the cluster's clock and paints only on request."""
     cluster = FakeCluster()
     options = {"ascii_only": False, "paint_interval_s": None, "utc": True, **options}
     return ConsoleApp(cluster.manifest, cluster, now=lambda: cluster.now, **options), cluster
 
 
 async def play(scene: Scene, app: ConsoleApp, cluster: FakeCluster, pilot: Any) -> None:
-    """The scene, and its end on the screen: the first paint may ask for log entries, the second shows them."""
+    """Run the scene and paint the result twice: the first paint requests log entries, and the second shows them."""
     await cluster.observed()
     await scene(app, cluster, pilot)
     running = [task.id for task in cluster.tasks.values() if task.status.state is TaskState.RUNNING]
@@ -36,7 +36,7 @@ async def play(scene: Scene, app: ConsoleApp, cluster: FakeCluster, pilot: Any) 
 
 
 async def calm(app: ConsoleApp, cluster: FakeCluster, pilot: Any) -> None:
-    """A minute in which nothing happens but writes."""
+    """Run one minute of writes without faults."""
     cluster.open()
     for second in range(60):
         cluster.step(1.0, writes=1)
@@ -83,7 +83,7 @@ async def everything_lost(app: ConsoleApp, cluster: FakeCluster, pilot: Any) -> 
 
 
 async def troubled(app: ConsoleApp, cluster: FakeCluster, pilot: Any) -> None:
-    """A task that fails, one that fits nowhere, a drained node and a paused one."""
+    """Create a failed task, an unschedulable task, a drained node and a paused node."""
     await calm(app, cluster, pilot)
     flaky = next(task for task in cluster.tasks.values() if task.service_name == "flaky")
     cluster.change(flaky, TaskState.FAILED, "task: non-zero exit (1): flaky: the dice said 1 of 6")
@@ -115,7 +115,7 @@ async def not_yet_connected(app: ConsoleApp, cluster: FakeCluster, pilot: Any) -
 
 
 def project_header(observed: Any) -> str:
-    """The header as a project with one manager has it, on a wide screen."""
+    """Return the header of a one-manager project on a wide screen."""
     status, model = StatusLine(), observed.model
     status.shows_raft = False
     view = View(observed.picture(), model.log, (), model.output, observed.now)

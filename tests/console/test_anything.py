@@ -1,4 +1,4 @@
-"""Whatever happens and whatever is pressed: no exception, no screen that lies about its own arithmetic."""
+"""Property tests: random faults and keys cause no exception and no inconsistent picture."""
 
 from __future__ import annotations
 

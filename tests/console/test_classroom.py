@@ -1,4 +1,4 @@
-"""What a class sees in an hour with the console: each scene is one in which it once showed something stale, or nothing."""
+"""Regression tests for small screens, long texts and stale displays."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.console.test_keys import asked, settle, shown, until
 
 def test_the_log_goes_on_after_a_cut_that_happened_while_nobody_looked_at_it(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.press("2")  # another pane stands before the log
+        await pilot.press("2")  # hides the log
         for _ in range(20):
             cluster.step(0.5, writes=5)
         cluster.order("partition", "n1", "n2")
@@ -47,7 +47,7 @@ def test_a_page_of_details_goes_on_while_it_is_open(ui) -> None:
         assert f"log           1 to {cluster.leader.last}, committed {cluster.leader.last}" in app.screen.text
         await pilot.press("escape", "down", "enter")
         await asked(app, pilot, TextPage)
-        assert "reaches" not in app.screen.text  # a follower talks with its leader only
+        assert "reaches" not in app.screen.text  # a follower only contacts its leader
 
     ui(scene)
 
@@ -123,7 +123,7 @@ def test_the_chosen_row_is_marked_by_a_sign_and_not_by_its_ground_alone(ui) -> N
         await pilot.press("0")
         await settle(app, pilot)
         rows = ["".join(text for text, _ in line) for line in app.cluster.task_list._lines]
-        assert not [row for row in rows if row[1] == "▸"]  # now keys act upon the node
+        assert not [row for row in rows if row[1] == "▸"]  # keys now act on the node
         assert "▸ n1" in shown(app)
 
     ui(scene)
@@ -145,7 +145,7 @@ def test_an_order_that_nobody_carries_out_yet_stays_on_the_screen(ui) -> None:
             await waiting.wait()
             return Answer(0)
 
-        cluster.run = run  # the host is stopped
+        cluster.run = run  # as if the host were stopped
         await pilot.press("down", "down", "down", "K")
         await until(app, pilot, lambda: "$ swarmtui kill n4" in shown(app))
         cluster.step(30.0)
@@ -237,7 +237,6 @@ def test_nine_managers_leave_room_to_read_an_entry() -> None:
 
 
 def test_in_a_new_epoch_indexes_and_terms_show_the_digits_that_differ() -> None:
-    """All rows began alike, the end was cut off, and the terms of the nodes ran into one another."""
     cells = tuple(Cell("held", 30872211, committed=True) for _ in range(5))
     rows = [LogRow(3088217494965 + n, 30872211, "kv", "put color", cells, True, 5, 5) for n in range(2)]
     grid = LogGrid()
@@ -306,14 +305,14 @@ def test_what_went_wrong_is_told_as_text_and_at_a_length_that_can_be_read(ui) ->
 
 
 def test_words_in_brackets_are_words_in_every_title(ui) -> None:
-    """They were read as markup, and what was none ended the console with a traceback."""
+    """A title that was parsed as invalid markup would crash the console."""
 
     async def scene(app, cluster, pilot):
         cluster.answers["ps '[/]'"] = cluster.answers["ps [/]"] = Answer(0, ("one", "two"))
         await pilot.press("colon", *"ps [/]", "enter")
         await asked(app, pilot, TextPage)
         assert "swarmtui ps '[/]'" in shown(app)
-        await pilot.press("escape", "colon", *"kill n6 [/] [b]x", "enter")  # n6 runs the last of flaky
+        await pilot.press("escape", "colon", *"kill n6 [/] [b]x", "enter")  # n6 runs the only task of flaky
         await asked(app, pilot, Confirm)
         await until(app, pilot, lambda: "Kill n6 [/] [b]x?" in shown(app))
         await pilot.press("escape")
@@ -343,6 +342,6 @@ def test_the_next_command_is_typed_over_the_page_of_the_one_before(ui) -> None:
         await asked(app, pilot, TextPage)
         await pilot.press("colon", *"service rm X", "enter")
         await settle(app, pilot)
-        assert cluster.ran[-1] == ("service", "rm", "X")  # and X cut no network
+        assert cluster.ran[-1] == ("service", "rm", "X")  # the X did not open the partition dialog
 
     ui(scene)

@@ -1,4 +1,4 @@
-"""Where there is more to say than room, what matters stays in sight."""
+"""The most important information stays visible when the screen is too small for all of it."""
 
 from __future__ import annotations
 

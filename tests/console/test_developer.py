@@ -1,4 +1,4 @@
-"""A developer's day on real processes at 120x35, without leaving the console."""
+"""A developer's whole workflow in the console, on real processes at 120x35."""
 
 import pytest
 
@@ -49,7 +49,7 @@ def test_deploy_a_bad_version_read_why_go_back_scale_and_look_inside(tmp_path):
             assert (tmp_path / "opened").read_text() == f"http://127.0.0.1:{port}/\n"
             terminal.type("E", "exit returns to the console")
             terminal.type("echo version=$V\r", "version=v1")
-            terminal.type("kill -9 $$\r", "enter returns")  # a shell that dies does not hand the terminal back
+            terminal.type("kill -9 $$\r", "enter returns")  # a killed shell does not restore the terminal
             terminal.type("\r", "HEALTHY")
             terminal.type("x", f"at=127.0.0.1:{port}", "enter returns")
             terminal.type("\r", "HEALTHY")

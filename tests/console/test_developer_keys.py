@@ -1,4 +1,4 @@
-"""A developer's day: layouts, columns, output, keys for services, own keys, answers."""
+"""Tests the services layout, the output pane, the keys for services, custom keys and result messages."""
 
 import asyncio
 import io
@@ -31,7 +31,7 @@ from tests.console.fake_nodes import fake_manifest
 
 
 async def see(app, pilot, text):
-    """The screen, once it holds the text."""
+    """Wait until the screen contains the text, and return the screen."""
     for _ in range(100):
         app.paint()
         await pilot.pause()

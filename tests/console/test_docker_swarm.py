@@ -1,4 +1,4 @@
-"""The console on a Docker swarm: the fake engine for each key and outage, a real one from a terminal."""
+"""Tests the console on a Docker swarm: keys and outages on the fake engine, and a real swarm from a terminal."""
 
 import asyncio
 import copy
@@ -41,7 +41,7 @@ class Screen:
 
 @pytest.fixture
 def console(fake_swarm, tmp_path, monkeypatch):
-    """Runs a scene on a swarm with the managers n1 to n3, the worker n4, and the services solo and shop_web."""
+    """Return a function that runs a scene on a swarm: managers n1 to n3, worker n4, services solo and shop_web."""
     monkeypatch.chdir(tmp_path)
     fake_swarm.add_node("n4")
     fake_swarm.add_service("shop_web", 4, {"PASSWORD": "hunter2"}, stack="shop")

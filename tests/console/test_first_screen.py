@@ -1,4 +1,6 @@
-"""The first screen answers a newcomer's questions: who leads, do writes work, what is broken, what runs where, which key."""
+"""The first screen answers a newcomer's questions: who leads, do writes work, what is broken, what runs where, which
+key.
+"""
 
 from __future__ import annotations
 
@@ -95,7 +97,7 @@ def test_a_node_that_catches_up_does_not_turn_the_log_back(ui) -> None:
         cluster.order("kill", "n5")
         await after(app, cluster, pilot, 20)
         newest = cluster.leader.last
-        cluster.ask_log = lambda *_: None  # n5 has the entries before it has told the console of them
+        cluster.ask_log = lambda *_: None  # n5 gets the entries before the console can fetch them
         cluster.order("start", "n5")
         cluster.step(0.1)
         await settle(app, pilot)
@@ -390,7 +392,7 @@ def test_locating_a_hit_gives_up_on_a_slow_pattern() -> None:
 @given(st.data(), st.sampled_from(Layout), st.integers(60, 220), st.integers(7, 60), st.sampled_from(PANES))
 def test_panes_fill_the_screen_without_overlap(data, layout: Layout, width: int, height: int, active: int) -> None:
     if layout is Layout.SWARM:
-        active, height = max(2, active), max(14, height)  # it has no log, and no lesson takes room
+        active, height = max(2, active), max(14, height)  # this layout has no log and no lesson panel
     needs = Needs(
         layout=layout,
         width=width,

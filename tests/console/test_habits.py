@@ -1,4 +1,4 @@
-"""What users of other consoles press and print, and how a service looks wherever it is named."""
+"""Tests common terminal habits (Ctrl-C, `fg`, resizing, progress bars) and the colours of services."""
 
 import attrs
 import pytest

@@ -1,4 +1,4 @@
-"""What the console makes of a job, whose records are those of the real manager."""
+"""Tests how the console shows jobs, using records from the real manager."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The words after `:` do what they do in the shell."""
+"""Commands typed after `:` behave as they do in the shell."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Every key, through the real application on a scripted cluster: what it runs, what it asks, what it shows."""
+"""Tests every key through the real application on a scripted cluster."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ TURNS_MAX = 50
 
 
 async def until(app, pilot, holds) -> None:
-    """Let the application run until this holds; fails with what is on the screen."""
+    """Run the application until `holds()` is true, or fail with the screen's text."""
     for _ in range(TURNS_MAX):
         await pilot.pause()
         if holds():
@@ -28,14 +28,14 @@ async def until(app, pilot, holds) -> None:
 
 
 async def settle(app, pilot) -> None:
-    """Let orders end and the screen come to rest."""
+    """Wait until all commands have finished, then repaint."""
     await until(app, pilot, lambda: all(worker.is_finished for worker in app.workers))
     app.paint()
     await pilot.pause()
 
 
 async def asked(app, pilot, kind) -> None:
-    """Let the application run until a question of this kind is open."""
+    """Wait until a dialog of this class is open."""
     await until(app, pilot, lambda: isinstance(app.screen, kind))
 
 
@@ -206,7 +206,7 @@ def test_a_services_new_task_is_listened_to_as_well(ui) -> None:
         for _ in range(6):
             cluster.step(0.5)
             app.paint()
-        assert len(cluster.listened) == 6  # the attempt that ended has its last words
+        assert len(cluster.listened) == 6  # the exited task is still followed
         assert "n4" not in {node for node, _ in cluster.listened[:5]}
 
     ui(scene)
@@ -296,7 +296,7 @@ def test_the_log_is_filtered_and_scrolled_and_follows_again(ui) -> None:
         top = app.cluster.log_grid._bottom_index
         cluster.step(0.5, writes=5)
         await settle(app, pilot)
-        assert app.cluster.log_grid._bottom_index == top  # what one reads does not run away
+        assert app.cluster.log_grid._bottom_index == top  # new entries do not scroll the view
         assert app.cluster.log_grid.chosen == 150 - app.cluster.log_grid.window
         await pilot.press("end")
         assert app.cluster.log_grid.chosen is None
@@ -319,7 +319,7 @@ def test_the_command_line_runs_commands_and_shows_what_they_print(ui) -> None:
         assert cluster.ran == [("status",)]
         assert isinstance(app.screen, TextPage)
         await pilot.press("escape")
-        await pilot.press("colon", "up", "enter")  # history
+        await pilot.press("colon", "up", "enter")  # recalls the previous command
         await pilot.pause()
         assert cluster.ran == [("status",), ("status",)]
 
@@ -560,7 +560,7 @@ def test_a_key_pressed_twice_asks_once(ui) -> None:
 
 
 def shown(app) -> str:
-    """What stands on the screen, as text."""
+    """Return the screen's text."""
     return "\n".join(
         "".join(segment.text for segment in strip) for strip in app.screen._compositor.render_strips(app.screen.size)
     )

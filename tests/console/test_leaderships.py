@@ -1,4 +1,4 @@
-"""Who led when: what an incident is measured by, however late it is heard of."""
+"""Tests the record of leaders, by which an incident is measured even if it is reported late."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ def test_the_first_commit_of_a_term_is_when_writes_went_on() -> None:
     leaderships.led("n1", 7, 100.0)
     leaderships.committed(148)
     leaderships.led("n3", 8, 160.083)
-    leaderships.wrote(8, 160.09, 148)  # still what the old leader had committed
+    leaderships.wrote(8, 160.09, 148)  # only the old leader's commit index
     assert leaderships.since(160.0)[0].wrote_at is None
     leaderships.wrote(8, 160.15, 149)
-    leaderships.wrote(8, 160.096)  # the event that says so is heard later and is more exact
+    leaderships.wrote(8, 160.096)  # the event arrives later but has the exact time
     (span,) = leaderships.since(160.0)
     assert (span.name, span.led_at, span.wrote_at) == ("n3", 160.083, 160.096)
     before = leaderships.before(160.0)
@@ -40,7 +40,7 @@ def test_it_forgets_what_is_long_past() -> None:
 
 def test_a_fault_heard_of_after_the_election_is_measured_all_the_same(observed) -> None:
     cluster = observed.cluster
-    said, cluster.say_host = cluster.say_host, lambda: None  # the host's word comes late
+    said, cluster.say_host = cluster.say_host, lambda: None  # delay the host's report
     cluster.order("kill", "n1")
     cluster.step(1.0, writes=2)
     cluster.say_host = said
@@ -53,7 +53,6 @@ def test_a_fault_heard_of_after_the_election_is_measured_all_the_same(observed) 
 
 
 def test_a_cluster_that_comes_back_late_is_measured_all_the_same(observed) -> None:
-    """It read "n2 still leads term 8, writes continued" after 40 s without any node."""
     cluster = observed.cluster
     observed.model.fold(HostSeen(None, "gone"), observed.now)
     for name in cluster.nodes:

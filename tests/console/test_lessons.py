@@ -1,4 +1,4 @@
-"""A lesson under the console, and the keys of slow motion."""
+"""Tests lessons in the console, and the slow motion keys."""
 
 from __future__ import annotations
 

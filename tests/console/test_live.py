@@ -1,4 +1,4 @@
-"""The console on a real cluster: real nodes, real keys, a real terminal."""
+"""Tests the console on a real cluster, both headless and on a terminal."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ restart_policy = { condition = "any", delay = "0s" }
 
 @pytest.fixture(scope="module")
 def live(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
-    """Three managers, a worker and a service of four; each test heals what it broke."""
+    """Three managers, a worker and a service with four replicas. Each test must heal its own faults."""
     real = RealCluster(tmp_path_factory.mktemp("live"))
     real.up(FILE)
     yield real
@@ -57,7 +57,7 @@ def live(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
 
 
 class Console:
-    """A console without a terminal of its own on a real cluster."""
+    """A headless console on a real cluster."""
 
     def __init__(self, app: ConsoleApp, pilot: Any) -> None:
         self.app = app
@@ -68,7 +68,7 @@ class Console:
         return self.app.live_picture()
 
     async def until(self, what: str, holds: Callable[[Any], Any]) -> Any:
-        """Wait for the picture to be so; a slow machine gets its time."""
+        """Wait until `holds(picture)` is truthy, and return its result."""
         deadline = time.monotonic() + PATIENCE_S
         while time.monotonic() < deadline:
             picture = self.picture
@@ -86,7 +86,7 @@ class Console:
 
 
 def on(live: RealCluster, scene: Callable[[Console], Awaitable[None]], *, watch: bool = False) -> None:
-    """Run a scene in a console on the live cluster."""
+    """Run a scene in a headless console once the cluster is healthy."""
     manifest = read_manifest(live.data)
     app = ConsoleApp(manifest, ClusterLink(live.data, role="observer" if watch else "admin"), watch=watch)
 
@@ -192,7 +192,7 @@ def test_with_the_host_stopped_everything_is_still_seen(live: RealCluster) -> No
 
 
 class Terminal:
-    """A real console in a pty."""
+    """A console process on a pseudo-terminal, whose raw output is kept."""
 
     def __init__(self, live: RealCluster, *words: str) -> None:
         main, side = pty.openpty()
@@ -219,7 +219,7 @@ class Terminal:
             if select.select([self.main], [], [], 0.1)[0]:
                 try:
                     self.output += os.read(self.main, 65536)
-                except OSError:  # it has ended
+                except OSError:  # the process has exited
                     assert text in self.output, self.output[-500:]
 
     def ends(self) -> int:
@@ -228,7 +228,7 @@ class Terminal:
         return code
 
 
-LEFT = b"\x1b[?1049l"  # the alternate screen is left
+LEFT = b"\x1b[?1049l"  # the sequence that leaves the alternate screen
 
 
 def test_leaving_says_that_the_cluster_keeps_running(live: RealCluster) -> None:
@@ -266,14 +266,14 @@ def test_a_signal_leaves_the_terminal_clean(live: RealCluster, number: signal.Si
 
 
 def test_a_terminal_that_is_closed_leaves_no_console_behind(live: RealCluster) -> None:
-    """No signal tells it: it is in a session of its own, as behind `nohup`. It finds out by what it writes."""
+    """The process has its own session and gets no SIGHUP, so it must notice that its writes fail."""
     terminal = Terminal(live)
     terminal.until(b"HEALTHY")
     os.close(terminal.main)
     try:
         terminal.process.wait(PATIENCE_S)
     finally:
-        terminal.process.kill()  # else it would stay for ever: that is what this is about
+        terminal.process.kill()  # clean up if the test fails
 
 
 def test_no_cluster_is_one_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -1,4 +1,4 @@
-"""The replicated log as each node holds it, lanes, the buffer and the books of events and output: all by example."""
+"""Example-based tests of the log book, lanes, the event and output books, and the observation buffer."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def lines(first: int, last: int, term: int, commit: int) -> LogLines:
 
 
 def diverged() -> LogBook:
-    """n1 wrote 9 and 10 in term 5 and was cut off; n2 and n3 went on in term 6 and committed."""
+    """Return logs in which n1 appended 9 and 10 in term 5 while cut off, and n2 and n3 committed 9 in term 6."""
     book = LogBook()
     for name, term, last, commit in (("n1", 5, 10, 8), ("n2", 6, 9, 9), ("n3", 6, 9, 8)):
         book.mark(name, term=term, first=1, last=last, commit=commit)
@@ -66,7 +66,7 @@ def test_what_was_not_committed_is_asked_for_again_when_its_node_comes_to_a_new_
     book.mark("n1", term=5, first=1, last=10, commit=9)
     book.mark("n1", term=6, first=1, last=12, commit=12)
     assert sorted(book.nodes["n1"].lines) == [7, 8, 9]
-    book.answer("n1", lines(10, 10, 5, 9))  # an answer that was on its way
+    book.answer("n1", lines(10, 10, 5, 9))  # a response that was already in flight
     assert 10 not in book.nodes["n1"].lines
 
 
@@ -101,21 +101,21 @@ def test_a_log_that_grows_fast_is_shown_from_where_it_can_be_read() -> None:
         book.mark(name, term=2, first=1, last=100, commit=100)
         book.answer(name, lines(90, 100, 2, 100))
     assert book.readable(NODES) == 100
-    book.mark("n3", term=2, first=1, last=90, commit=90)  # it lags, and has told all it has
+    book.mark("n3", term=2, first=1, last=90, commit=90)  # it lags, but all of its entries are fetched
     assert book.readable(NODES) == 100
     book.mark("n1", term=2, first=1, last=300, commit=290)
     book.mark("n2", term=2, first=1, last=290, commit=290)
     assert book.readable(NODES) == 100
     book.answer("n1", lines(200, 300, 2, 290))
-    assert book.readable(NODES) == 100  # n2 is still to tell
+    assert book.readable(NODES) == 100  # n2's entries are not fetched yet
     book.answer("n2", lines(190, 280, 2, 290))
     assert book.readable(NODES) == 280
     book.mark("n1", term=2, first=1, last=9000, commit=9000)
-    assert book.readable(NODES) == 9000  # nobody has told anything for long: show what there is
+    assert book.readable(NODES) == 9000  # the fetched entries are too old to wait for
 
 
 def test_a_log_that_ends_far_behind_is_asked_for_its_own_end_and_holds_nobody_up() -> None:
-    """n3 was cut off while nobody looked at the log: what it never told must not keep the newest from the screen."""
+    """n3 was cut off while the log was hidden, so its last entries were never fetched."""
     book = LogBook()
     for name in NODES:
         book.mark(name, term=2, first=1, last=100, commit=100)
@@ -184,7 +184,7 @@ def test_a_lane_moves_by_whole_cells() -> None:
 
 def test_what_was_before_we_came_is_recalled_and_what_we_saw_is_not_touched() -> None:
     lane = Lane()
-    lane.recall(900.0, NodeCondition.LEADER, 1)  # before anything is known of the node: no lane to put it on
+    lane.recall(900.0, NodeCondition.LEADER, 1)  # ignored, because the node has not been observed yet
     lane.note(1000.0, NodeCondition.FOLLOWER, 3)
     lane.recall(950.0, NodeCondition.LEADER, 2)
     lane.recall(990.0, NodeCondition.FOLLOWER, 3)

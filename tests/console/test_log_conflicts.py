@@ -1,4 +1,4 @@
-"""The log pane where logs differ, and at their uncommitted ends."""
+"""Tests the log pane with diverged logs and uncommitted entries."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The pure fold: what the console says of a cluster, observation by observation."""
+"""Tests the pictures that the model builds from observations."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
 
 
 def test_a_global_service_loses_no_last_replica_with_its_nodes(observed) -> None:
-    """It wants one task a living node, so where no node is left none is missing: the same rule as `commands.framework.effects`."""
+    """A global service needs one task per live node, so with no nodes left it lacks nothing."""
     judged = judge(Order(("kill", *(f"n{number}" for number in range(1, 8)))), observed.model, observed.picture())
     assert judged is not None
     assert judged.effect.last_replicas == ("flaky", "ticker", "web")
@@ -169,7 +169,7 @@ def test_a_node_that_was_just_started_is_no_longer_down(observed) -> None:
     member = observed.cluster.nodes["n4"]
     observed.cluster.now += 1.0
     member.power, member.power_since = type(member.power).RUNNING, observed.cluster.now
-    observed.cluster.say_host()  # the host has started it; it has not said anything yet
+    observed.cluster.say_host()  # the host has started the node, which has not responded yet
     assert observed.picture().node("n4").condition is NodeCondition.ASKING
 
 
@@ -177,7 +177,7 @@ def test_a_node_that_is_heard_again_is_no_longer_called_killed(observed) -> None
     observed.cluster.order("kill", "n4")
     member = observed.cluster.nodes["n4"]
     observed.cluster.now += 1.0
-    member.power = type(member.power).RUNNING  # it speaks before the host has told us
+    member.power = type(member.power).RUNNING  # the node responds before the host reports it
     observed.cluster.say_marks()
     assert observed.picture().node("n4").condition is NodeCondition.FOLLOWER
 
@@ -204,7 +204,7 @@ def test_what_was_lost_with_its_node_is_lost_for_as_long_as_the_node_is_dead(obs
 
 
 def test_tasks_on_a_paused_node_are_not_heard_of_rather_than_stopping(observed) -> None:
-    """The managers gave them up and run others; they cannot know that these have stopped, and they have not."""
+    """The managers have replaced the tasks, but the paused node cannot have stopped them."""
     observed.cluster.order("pause", "n4")
     observed.cluster.step(4.0)
     observed.cluster.count_down("n4")
@@ -215,7 +215,7 @@ def test_tasks_on_a_paused_node_are_not_heard_of_rather_than_stopping(observed) 
         ("web.4", True, 0.0),
     ]
     assert picture.service("web").text == "+1 unreachable on n4"
-    assert [task.name for task in picture.node("n4").tasks] == ["agent.n4", "web.4"]  # shown where they still are
+    assert [task.name for task in picture.node("n4").tasks] == ["agent.n4", "web.4"]  # still listed on their node
     observed.cluster.order("heal")
     assert observed.picture().service("web").text == "1 stopping"
 
@@ -231,7 +231,6 @@ def test_an_update_that_was_paused_says_so(observed) -> None:
 
 
 def test_a_service_whose_work_is_done_is_complete_and_lacks_nothing(observed) -> None:
-    """It was `starting` for ever, and the cluster INCOMPLETE."""
     for task in observed.cluster.tasks.values():
         if task.service_name == "ticker":
             status = attrs.evolve(task.status, state=TaskState.COMPLETE)
@@ -265,7 +264,7 @@ def test_the_reason_of_an_exit_comes_before_the_words_around_it(error: str, shor
 def test_when_all_nodes_go_the_last_to_go_is_not_what_is_told(observed) -> None:
     observed.model.fold(HostSeen(None, "gone"), observed.now)
     for name in observed.cluster.nodes:
-        observed.cluster.now += 0.5  # later than what counts as one step
+        observed.cluster.now += 0.5  # longer than SAME_STEP_S
         observed.model.fold(NodeLost(name, "connection refused", refused=True), observed.now)
         observed.picture()
     assert observed.picture().banner.parts[0].startswith("all nodes ended → ")

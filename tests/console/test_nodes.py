@@ -1,4 +1,4 @@
-"""Nodes that come, go and change their role while the console looks on."""
+"""Tests nodes that join, leave and change their role while the console is open."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def test_a_node_that_joins_is_shown_and_one_that_leaves_is_not():
     assert [node.name for node in model.picture(BEGAN).nodes] == ["n1", "n2", "n3", "n9", "n4"]
     model.fold(NodesSeen(MANIFEST.nodes[1:]), BEGAN)
     assert [node.name for node in model.picture(BEGAN).nodes] == ["n2", "n3", "n4"]
-    model.fold(NodeLost("n1", "a last word"), BEGAN)  # of one that is gone
+    model.fold(NodeLost("n1", "a last word"), BEGAN)  # a late report about a removed node is ignored
 
 
 def test_what_is_known_of_a_node_survives_its_promotion_and_not_its_replacement():

@@ -1,7 +1,6 @@
-"""Never a claim that is not so: the console looks at simulated clusters in trouble, and each thing that it says is held
-against what the simulator knows.
+"""Checks every claim of the console against the simulator's true state, under random faults.
 
-A few seeds at each run; SWARMTUI_ONLOOKER_SEEDS says how many, SWARMTUI_ONLOOKER_SEED which is the first.
+SWARMTUI_ONLOOKER_SEEDS sets the number of seeds, and SWARMTUI_ONLOOKER_SEED the first one.
 """
 
 from __future__ import annotations
@@ -21,14 +20,12 @@ from tests.tiers import slow
 CALM_S = 60.0  # by then every service of a healed cluster has all its tasks
 FIRST = int(os.environ.get("SWARMTUI_ONLOOKER_SEED", "1"))
 SEEDS = int(os.environ.get("SWARMTUI_ONLOOKER_SEEDS", "6"))
-VOTER_REMOVED = 15  # one of those that elected the leader
-BROKEN_CONNECTION = (
-    3092  # a leader's connection breaks and comes back within 15 ms, and it misses its majority for as long
-)
+VOTER_REMOVED = 15  # a seed that removes a voter that elected the leader
+BROKEN_CONNECTION = 3092  # a seed in which a leader loses its majority for 15 ms through a reset connection
 
 
 def parameters(seed: int) -> Parameters:
-    """Trouble of every kind that people make or have: each in about half of the runs."""
+    """Return random parameters that enable each kind of fault in about half of the runs."""
     rng = random.Random(f"looked at {seed}")
 
     def sometimes(rate: float) -> float:
@@ -50,7 +47,7 @@ def parameters(seed: int) -> Parameters:
         fault_s=rng.choice([0.5, 2.0, 4.0]),
         snapshot_entries=rng.choice([40, 1000]),
         changes_rate=0.4 if members_change else 0.0,
-        services=0 if members_change else 2,  # whose machines stay what they are
+        services=0 if members_change else 2,  # services need a fixed set of nodes
         with_store=True,
     )
 
@@ -64,10 +61,10 @@ def test_the_console_says_nothing_that_is_not_so(seed: int) -> None:
     cluster.begin()
     onlooker.begin()
     cluster.run_until(cluster.parameters.duration_s)
-    # To know nothing would be honest, and of no use: of a calm cluster it knows everything.
+    # Reporting "unknown" throughout would pass the checks, so the healed cluster must be fully known.
     cluster.healing.heal()
     onlooker.gaps = False
-    cluster.run_until(cluster.now + 3 * cluster.parameters.options.election_timeout_s)  # a leader may yet give up
+    cluster.run_until(cluster.now + 3 * cluster.parameters.options.election_timeout_s)  # the leader may still step down
     cluster.healing.recover()
     while cluster.parameters.services and cluster.scheduling._missing() and cluster.now < CALM_S:
         cluster.run_until(cluster.now + 0.5)

@@ -1,4 +1,4 @@
-"""The banner when faults overlap or are healed in part, on the scripted cluster."""
+"""Tests the banner when faults overlap or are only partly healed."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def test_faults_of_one_outage_count_from_its_start(observed):
     banner = observed.picture().banner
     assert banner.parts[0].startswith("n3 n4 n5 paused, n1 killed → no quorum")
     assert "no writes for 9.0 s" in banner.parts
-    assert banner.since == cluster.now - 2  # a banner that was put away comes back with the new fault
+    assert banner.since == cluster.now - 2  # so that a dismissed banner reappears for the new fault
     cluster.order("resume", "n3", "n4")
     cluster.step(4)
     cluster.elect([node for node in cluster.managers if node.lives])

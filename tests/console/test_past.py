@@ -1,4 +1,4 @@
-"""Back in time, by the keys."""
+"""Tests the history keys."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from tests.console.scenes import go_on
 
 
 async def press(app, pilot, *keys: str) -> str:
-    """The screen after these keys."""
+    """Press the keys, repaint and return the screen's text."""
     await pilot.press(*keys)
     app.paint()
     await pilot.pause()
@@ -30,7 +30,7 @@ def test_an_election_is_gone_through_afterwards(ui) -> None:
         await go_on(app, cluster, 2)
 
         screen = await press(app, pilot, "escape", "space", "{")
-        assert "n1 killed →" in screen  # the banner of then, though that of now was put away
+        assert "n1 killed →" in screen  # the past banner is shown although the current one was dismissed
         assert "PAST" in screen
         assert "KILLED" in screen
         assert "n3: leads term 8" in screen.splitlines()[0]

@@ -1,4 +1,4 @@
-"""Pictures of the screen, compared as SVG. Look at what changed before accepting it: pytest --snapshot-update."""
+"""Compares screenshots as SVG. Inspect any difference before accepting it with `pytest --snapshot-update`."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SMALL, NORMAL, LARGE = (80, 24), (120, 36), (160, 48)
 
 @pytest.fixture
 def picture(snap_compare: Any) -> Callable[..., None]:
-    """Compare the screen after a minute of calm and then the scene."""
+    """Return a function that runs a scene and compares the screen with its snapshot."""
 
     def compare(scene: Scene, size: tuple[int, int] = SMALL, *, theme: str = "dark", **options: Any) -> None:
         app, cluster = scripted(**options)

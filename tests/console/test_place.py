@@ -1,4 +1,4 @@
-"""A key acts on what one looks at, or on nothing: each scene is one in which it once acted on something else."""
+"""A key acts on the visible selection or on nothing, never on another object."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.console.test_keys import asked, settle, shown, until
 
 
 def add_service(cluster, name: str) -> None:
-    """Somebody else creates it."""
+    """Create a service, as another client would."""
     model = cluster.services[1]
     new = attrs.evolve(model, id=f"{name}id", spec=attrs.evolve(model.spec, name=name))
     cluster.services = (*cluster.services, new)
@@ -90,14 +90,14 @@ def test_three_nodes_are_killed_by_three_keys_with_arrows_between(ui) -> None:
 
 
 def places(app) -> list[str]:
-    """The titles that are filled: where keys act."""
+    """Return the highlighted titles, which mark where keys act."""
     lines = [line for widget in app.cluster.query(LineWidget) if widget.display for line in widget._lines]
     return [text.strip() for line in lines for text, ink in line if ink == "title-focus"]
 
 
 def test_what_is_said_in_between_can_be_read_on_a_terminal_that_speaks_ascii_only(ui) -> None:
     async def scene(app, cluster, pilot):
-        app.cluster.nodes.chosen, app.cluster.nodes._followed = "n9", False  # which has gone since
+        app.cluster.nodes.chosen, app.cluster.nodes._followed = "n9", False  # a node that no longer exists
         app.paint()
         await pilot.press("K")
         await settle(app, pilot)
@@ -116,7 +116,7 @@ def test_one_title_is_filled_whatever_has_the_focus(ui) -> None:
                 await pilot.press(key)
                 await settle(app, pilot)
                 assert len(places(app)) == 1, (size, key, places(app))
-            app.cluster.set_focus(None)  # as when the terminal itself loses it
+            app.cluster.set_focus(None)  # as when the terminal loses the focus
             await settle(app, pilot)
             assert places(app)
         await pilot.press("0")
@@ -160,7 +160,7 @@ def test_a_held_view_asks_before_it_kills_what_it_shows(ui) -> None:
 
 
 def test_who_answers_late_is_asked_what_has_become_of_the_question(ui) -> None:
-    """Ticker's last task was all that was at stake; two managers died while somebody thought it over."""
+    """The first question is only about ticker's last task. Two managers die while it is open."""
 
     async def scene(app, cluster, pilot):
         cluster.place("ticker", 1, "n3", cluster.now)
@@ -202,7 +202,6 @@ def test_read_only_is_said_and_what_is_typed_is_text(ui) -> None:
 
 
 def test_a_name_that_a_node_has_too_is_not_left_to_luck(observed) -> None:
-    """With a service called n1, K on the service killed the node."""
     add_service(observed.cluster, "n1")
     picture = observed.picture()
     assert order_for("kill", Target("service", "n1", "n1id"), picture).words == ("kill", "service/n1")
@@ -225,7 +224,6 @@ def test_nothing_is_asked_where_nothing_is_at_stake(observed) -> None:
 
 
 def test_the_keys_name_what_carries_the_cursor_from_the_first_picture_on(ui) -> None:
-    """The cursor had gone to the leader, and the line below still said n1."""
 
     async def scene(app, cluster, pilot):
         app.cluster.nodes.chosen, app.cluster.nodes._followed = "n4", True

@@ -1,4 +1,4 @@
-"""The check of every frame finds each kind of false statement, in the text that the console really draws."""
+"""Tests that `raft_rules` detects each kind of false statement in text that the console really draws."""
 
 from __future__ import annotations
 

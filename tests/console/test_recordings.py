@@ -1,4 +1,4 @@
-"""Recordings: the same pictures again, whatever became of the file's end, and nothing secret."""
+"""Recordings reproduce the console's pictures, survive truncation and contain no secrets."""
 
 from __future__ import annotations
 

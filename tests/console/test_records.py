@@ -1,4 +1,4 @@
-"""Records from several managers, of whom some know less: the newest of each stays, in whatever order they are told."""
+"""The record book keeps the newest state when it is fed by managers that lag by different amounts."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def service(name: str, version: int) -> Service:
 
 
 def state_at(history: list[tuple[str, bool]], index: int) -> dict[str, int]:
-    """What there is after so many steps: versions by name. A step writes a service or removes it."""
+    """Return each service's version after `index` steps. A step writes or removes one service."""
     state: dict[str, int] = {}
     for version, (name, is_there) in enumerate(history[:index], 1):
         if is_there:
@@ -29,7 +29,7 @@ def state_at(history: list[tuple[str, bool]], index: int) -> dict[str, int]:
 
 @given(st.lists(st.tuples(st.sampled_from("abcd"), st.booleans()), max_size=12), st.data())
 def test_who_knows_less_takes_nothing_back(history: list[tuple[str, bool]], data) -> None:
-    """One manager after the other: each tells first what there is, then what changes, from wherever it is by then."""
+    """Each manager in turn sends its full state at a random index, and then some changes."""
     book, newest = RecordBook(), 0
     for _ in range(data.draw(st.integers(1, 4))):
         at = data.draw(st.integers(0, len(history)))
@@ -66,7 +66,7 @@ def test_records_are_read_from_who_leads_with_a_quorum() -> None:
     marks = {"n1": mark("n1", 7, 90), "n2": mark("n2", 8, 80, leads=True), "n3": mark("n3", 8, 80)}
     assert best_source(marks) == "n2"
     assert best_source({}) == ""
-    assert is_worth_leaving(marks["n1"], marks["n2"])  # it is on the wrong side
+    assert is_worth_leaving(marks["n1"], marks["n2"])  # n1 is on the minority side
     assert not is_worth_leaving(marks["n3"], marks["n2"])
     assert is_worth_leaving(mark("n3", 8, 79), marks["n2"])  # a follower that is cut off keeps its term
     assert is_worth_leaving(None, marks["n2"])

@@ -1,4 +1,4 @@
-"""Filters with patterns, search, selections and the clipboard, and the spec on a service's page."""
+"""Tests filters, search, selections, the clipboard and the spec on a service's page."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""Opening fast: garbage is looked for again once the first frame is there, whatever became of the console."""
+"""Tests the fast start: deferred garbage collection, the lazy backend and deferred imports."""
 
 import asyncio
 import gc

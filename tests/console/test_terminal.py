@@ -1,4 +1,4 @@
-"""Whose the terminal is: shells beside tasks and in containers."""
+"""Tests lending the terminal to a shell in a task's environment or container."""
 
 import pytest
 

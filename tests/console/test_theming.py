@@ -1,4 +1,4 @@
-"""Themes as data: all that are shipped can be used and read, and a broken one is said and left out."""
+"""All built-in themes are valid and legible, and an invalid theme is reported and skipped."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ READ_AT_ONCE = ("role-leader", "role-follower", "role-candidate", "role-down", "
 
 
 def contrast(one: str, other: str) -> float:
-    """The contrast ratio of WCAG 2."""
+    """Return the WCAG 2 contrast ratio."""
 
     def luminance(colour: str) -> float:
         parts = [value / 255 for value in Color.parse(colour).rgb]
@@ -69,7 +69,7 @@ def test_what_must_be_read_has_contrast(name: str) -> None:
 
 @pytest.mark.parametrize("name", sorted(SHIPPED))
 def test_what_is_read_has_contrast_on_every_ground_that_it_stands_on(name: str) -> None:
-    """The row that keys act upon, the bars at top and bottom, the banner, and the filled cells of the log."""
+    """Covers the cursor row, the header, the key bar, dialogs and the log's filled cells."""
     theme = next(theme for theme in load_themes().themes if theme.name == name)
     values = theme.variables
     wanted = 7.0 if name in ("paper", "high-contrast") else 4.5
@@ -88,12 +88,12 @@ def test_what_is_read_has_contrast_on_every_ground_that_it_stands_on(name: str) 
     for number in range(6):
         cell = Color.parse(theme.background).blend(Color.parse(values[f"term-{number}"]), CELL_STRENGTH).hex
         assert contrast(theme.foreground, cell) >= wanted, number
-        assert contrast(cell, theme.background) >= 1.4, number  # filled is told from bare
+        assert contrast(cell, theme.background) >= 1.4, number  # a filled cell must differ from an empty one
 
 
 @pytest.mark.parametrize("name", sorted(SHIPPED))
 def test_red_yellow_and_green_mean_states_and_nothing_else(name: str) -> None:
-    """A class took a healthy majority for the broken side, for its term was painted red."""
+    """A term or service drawn in red would be mistaken for a failure."""
     theme = next(theme for theme in load_themes().themes if theme.name == name)
     kept = {key: value for key, value in theme.variables.items() if key.startswith(("term-", "service-"))}
     for key, value in {**kept, "primary": str(theme.primary), "accent": str(theme.accent)}.items():
@@ -157,7 +157,7 @@ def test_a_file_that_cannot_be_used_says_why_and_where(
 
 
 def test_a_pipe_among_a_users_themes_is_said_and_left_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """No program writes to it: the console waited for good."""
+    """Opening a pipe that has no writer would block the console forever."""
     (tmp_path / "swarmtui" / "themes").mkdir(parents=True)
     os.mkfifo(tmp_path / "swarmtui" / "themes" / "mine.toml")
     monkeypatch.setattr("swarmtui.console.theming.platformdirs.user_config_path", lambda name: tmp_path / name)

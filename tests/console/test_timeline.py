@@ -1,4 +1,4 @@
-"""For any stream of observations, the state reached by going back is the state folded from the start."""
+"""For any stream of observations, seeking to a moment gives the same state as folding from the start."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ ACTS = st.lists(st.tuples(VERBS, NODES, st.sampled_from([0.0, 0.01, 0.7, 3.0, 40
 
 
 def stream_of(acts: Iterable[tuple[str, str, float]]) -> list[Dated]:
-    """What a console observes of these acts, each followed by a pause."""
+    """Return the observations that these (verb, node, pause in seconds) actions produce."""
     cluster, stream = FakeCluster(), []
     cluster.start(lambda observation: stream.append((cluster.now, observation)))
     cluster.open()
@@ -40,7 +40,7 @@ def stream_of(acts: Iterable[tuple[str, str, float]]) -> list[Dated]:
         elif verb == "log":
             cluster.ask_log(node, cluster.nodes[node].last - 3, cluster.nodes[node].last)
         else:
-            with contextlib.suppress(ZeroDivisionError):  # the script has no node left for the tasks
+            with contextlib.suppress(ZeroDivisionError):  # no node is left for the tasks
                 cluster.order(verb, node)
         cluster.step(seconds, writes=1)
     return stream

@@ -1,4 +1,4 @@
-"""What the console says is so: each test is something that it once said, and that was not."""
+"""Regression tests for states that the console must not misreport."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ WHY = "task: non-zero exit (1): KeyError: 'database'"
 
 
 def cut_off(observed, *names: str) -> None:
-    """The network is cut, and nobody has noticed yet but the host that did it."""
+    """Partition these nodes off without an election, so that only the host reports it."""
     cluster = observed.cluster
     for name in names:
         cluster.nodes[name].side = 1
@@ -29,7 +29,6 @@ def cut_off(observed, *names: str) -> None:
 
 
 def test_a_leader_that_is_cut_off_with_a_minority_leads_nobody(observed) -> None:
-    """For four seconds it was HEALTHY: "n1 still leads, writes continued"."""
     for name, left in (("n3", 2.3), ("n4", 3.1), ("n5", 3.9)):
         observed.cluster.nodes[name].timer = left
     observed.cluster.say_marks()
@@ -67,7 +66,7 @@ def test_a_leader_that_says_itself_that_it_hears_too_few_is_believed(observed) -
 
 
 def test_a_manager_that_was_promoted_again_is_heard_under_its_new_number(observed) -> None:
-    """It is a new member of the consensus, and was counted as missing for ever."""
+    """A node that is promoted again gets a new Raft member ID."""
     cluster = observed.cluster
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id.1", "n3id", "n4id", "n5id"))
     observed.model.fold(MarkSeen("n1", mark), observed.now)
@@ -75,7 +74,6 @@ def test_a_manager_that_was_promoted_again_is_heard_under_its_new_number(observe
 
 
 def test_a_service_that_crashes_is_crashing_also_while_it_runs(observed) -> None:
-    """It read `1 / 1 ● running` three seconds out of four, under a large green HEALTHY."""
     for _ in range(9):
         observed.cluster.step(4.0)
         task = next(
@@ -87,7 +85,7 @@ def test_a_service_that_crashes_is_crashing_also_while_it_runs(observed) -> None
         observed.cluster.place("ticker", 1, "n7", observed.now)
         observed.cluster.say_records(reset=True)
         for ended in [t for t in observed.cluster.tasks.values() if t.status.state is TaskState.FAILED][:-3]:
-            del observed.cluster.tasks[ended.id]  # the managers keep the last few only
+            del observed.cluster.tasks[ended.id]  # the managers keep only the last few
     observed.cluster.step(4.0)
     picture = observed.picture()
     ticker = picture.service("ticker")

@@ -1,4 +1,4 @@
-"""A write that has to wait for a leader says so at once."""
+"""A write that has to wait for a leader shows a notification immediately."""
 
 from __future__ import annotations
 

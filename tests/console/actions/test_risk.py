@@ -1,4 +1,4 @@
-"""One arithmetic of risk for keys and words: what is asked before an order, whoever gives it and however."""
+"""Tests the prediction of a command's effect, which keys and typed commands share."""
 
 from __future__ import annotations
 

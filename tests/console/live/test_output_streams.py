@@ -1,4 +1,4 @@
-"""The console shows each line of a task once, however its node divides the lines into answers."""
+"""The console shows each output line once, however the node divides the lines into responses."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarmtui.wire.task_calls import OutputLine, OutputLines
 
 
 class Node:
-    """Sends two lines per answer. The first connection breaks after `breaks_after` lines."""
+    """Sends two lines per response. The first connection breaks after `breaks_after` lines."""
 
     def __init__(self, lines, breaks_after):
         self.lines, self.breaks_after = lines, breaks_after

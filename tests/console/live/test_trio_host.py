@@ -1,4 +1,4 @@
-"""trio as a guest on asyncio: what is handed over, what is awaited, and that leaving never hangs."""
+"""Tests trio as a guest on asyncio: calls, errors and shutdown."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 
 
 def hosted(scene: Any) -> list[BaseException | None]:
-    """Run scene(host) in asyncio with a fresh host; what `ended` was called with."""
+    """Run `scene(host)` in asyncio with a new host, and return the arguments of its `ended` callback."""
     endings: list[BaseException | None] = []
 
     async def main() -> None:
@@ -67,7 +67,7 @@ def test_asking_brings_back_values_and_errors() -> None:
         assert await host.ask(seven) == 7
         with pytest.raises(ValueError, match="no"):
             await host.ask(fail)
-        assert await host.ask(seven) == 7  # one failure ends nothing
+        assert await host.ask(seven) == 7  # a failed call does not end the run
 
     assert hosted(scene) == [None]
 

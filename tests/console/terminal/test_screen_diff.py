@@ -1,4 +1,4 @@
-"""Only changed cells are sent, and a terminal shows the same for it."""
+"""Only changed cells are sent, and the terminal shows the same as with the full output."""
 
 import pyte
 from hypothesis import given, settings

@@ -1,4 +1,4 @@
-"""The screen saved as a picture and as text."""
+"""Tests saving the screen as SVG and as text."""
 
 from xml.etree import ElementTree
 
@@ -29,4 +29,4 @@ def test_a_key_saves_picture_and_text_and_overwrites_nothing(ui, tmp_path, monke
 
 
 def test_a_name_that_cannot_even_be_looked_up_is_left_for_the_write_to_refuse():
-    assert len(free_names("x" * 300, 0.0)) == 2  # as in another user's home, after `su`
+    assert len(free_names("x" * 300, 0.0)) == 2  # an unreadable directory fails in the same way
