@@ -33,7 +33,7 @@ acts = st.one_of(
 
 @settings(max_examples=60, deadline=None)
 @given(st.lists(st.tuples(acts, st.floats(0.01, 5.0), st.booleans()), max_size=12))
-def test_any_play_gives_pictures_whose_arithmetic_holds(script) -> None:
+def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
     cluster = FakeCluster()
     model = Model(cluster.manifest)
     cluster.start(lambda observation: model.fold(observation, cluster.now))
@@ -72,7 +72,7 @@ def test_the_largest_side_is_what_a_naive_count_finds(size: int, data) -> None:
 
 
 @given(st.integers(1, 9), st.integers(0, 9), st.booleans())
-def test_the_word_and_the_sentence_never_contradict_one_another(voters: int, up: int, held: bool) -> None:
+def test_the_health_label_agrees_with_the_quorum_sentence(voters: int, up: int, held: bool) -> None:
     quorum = Quorum(voters, min(up, voters), held)
     text = f"{quorum.word} {quorum.sentence}"
     assert ("no writes" in text) == (quorum.up < quorum.needed or not held)
@@ -94,7 +94,7 @@ def test_a_lane_has_as_many_cells_as_are_asked_for(changes, width: int, now: flo
 
 
 @given(st.text(), st.integers(0, 40))
-def test_a_field_is_exactly_as_wide_as_it_is(text: str, width: int) -> None:
+def test_fitted_text_has_exactly_the_requested_width(text: str, width: int) -> None:
     from rich.cells import cell_len
 
     clean = "".join(letter for letter in text if letter.isprintable())
@@ -160,7 +160,7 @@ KEYS += [
 
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.soak
-def test_a_monkey_at_the_keys_breaks_nothing(ui, seed: int) -> None:
+def test_random_keys_do_not_crash_the_console(ui, seed: int) -> None:
     dice = random.Random(seed)
 
     async def scene(app, cluster, pilot):

@@ -20,7 +20,7 @@ from swarmtui.interpreter.answer import Answer
 from tests.console.test_keys import asked, settle, shown, until
 
 
-def test_the_log_goes_on_after_a_cut_that_happened_while_nobody_looked_at_it(ui) -> None:
+def test_the_log_is_current_after_a_partition_while_it_was_hidden(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2")  # hides the log
         for _ in range(20):
@@ -35,7 +35,7 @@ def test_the_log_goes_on_after_a_cut_that_happened_while_nobody_looked_at_it(ui)
     ui(scene)
 
 
-def test_a_page_of_details_goes_on_while_it_is_open(ui) -> None:
+def test_an_open_detail_page_is_refreshed(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("enter")
         await asked(app, pilot, TextPage)
@@ -52,7 +52,7 @@ def test_a_page_of_details_goes_on_while_it_is_open(ui) -> None:
     ui(scene)
 
 
-def test_the_help_fits_the_width_of_a_classroom_and_says_that_there_is_more(ui) -> None:
+def test_the_help_fits_80_columns_and_offers_scrolling(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("question_mark")
         await asked(app, pilot, TextPage)
@@ -77,7 +77,7 @@ def test_three_broken_nodes_are_all_named_on_a_narrow_screen(ui) -> None:
     ui(scene, size=(80, 24))
 
 
-def test_a_long_filter_is_cut_and_never_silent(ui) -> None:
+def test_a_long_filter_is_truncated_but_still_shown(ui) -> None:
     async def scene(app, cluster, pilot):
         for size in ((80, 24), (60, 20)):
             await pilot.resize_terminal(*size)
@@ -91,7 +91,7 @@ def test_a_long_filter_is_cut_and_never_silent(ui) -> None:
     ui(scene)
 
 
-def test_a_filter_is_told_also_beside_the_last_order(ui) -> None:
+def test_the_filter_and_the_last_command_are_both_shown(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("5", "slash", *"web", "enter", "0", "down", "K")
         await settle(app, pilot)
@@ -112,7 +112,7 @@ def test_a_click_on_the_name_of_a_hidden_pane_shows_it(ui) -> None:
     ui(scene, size=(60, 20))
 
 
-def test_the_chosen_row_is_marked_by_a_sign_and_not_by_its_ground_alone(ui) -> None:
+def test_the_selected_row_has_a_pointer_only_in_the_focused_pane(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("3", "down", "down")
         await settle(app, pilot)
@@ -137,7 +137,7 @@ def test_every_key_in_the_bar_is_whole_on_the_narrowest_screen(ui) -> None:
     ui(scene, size=(60, 20))
 
 
-def test_an_order_that_nobody_carries_out_yet_stays_on_the_screen(ui) -> None:
+def test_a_command_is_echoed_for_as_long_as_it_runs(ui) -> None:
     async def scene(app, cluster, pilot):
         waiting = asyncio.Event()
 
@@ -161,7 +161,7 @@ def test_an_order_that_nobody_carries_out_yet_stays_on_the_screen(ui) -> None:
 
 
 @pytest.mark.parametrize("size", [(60, 20), (80, 24), (160, 48)])
-def test_a_long_name_of_a_cluster_leaves_room_for_health_and_for_whether_this_is_live(ui, size) -> None:
+def test_a_long_cluster_name_leaves_room_for_the_header_status(ui, size) -> None:
     async def scene(app, cluster, pilot):
         app.model.manifest = attrs.evolve(app.model.manifest, name="a-name-of-forty-letters-that-goes-on-and")
         for key, said in (("", "LIVE"), ("space", "HELD")):
@@ -191,7 +191,7 @@ def test_a_long_name_of_a_cluster_leaves_room_for_health_and_for_whether_this_is
         ("日本語 ünï", "日本語 ünï"),
     ],
 )
-def test_what_a_task_wrote_for_a_terminal_is_read_as_text(written: str, shown_as: str) -> None:
+def test_escape_sequences_are_stripped_from_task_output(written: str, shown_as: str) -> None:
     assert one_line(written) == shown_as
 
 
@@ -211,7 +211,7 @@ def test_a_long_name_of_a_task_keeps_its_slot(name: str, width: int, fitted: str
     assert cell_len(fit_name(name, width)) <= width
 
 
-def test_the_rest_of_a_long_row_is_a_key_away(ui) -> None:
+def test_arrow_keys_scroll_a_long_row_sideways(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.event("n1", "refused", "n1 refused n4: " + "why " * 30 + "that is the end")
         await pilot.press("5")
@@ -250,7 +250,7 @@ def test_in_a_new_epoch_indexes_and_terms_show_the_digits_that_differ() -> None:
     assert texts[0].count("…211 ") == 6
 
 
-def test_after_a_typed_command_keys_go_on_where_one_was_or_where_it_led(ui) -> None:
+def test_the_focus_is_restored_after_a_typed_command_unless_it_opened_a_pane(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("3", "down", "colon", *"status", "enter")
         await settle(app, pilot)
@@ -266,7 +266,7 @@ def test_after_a_typed_command_keys_go_on_where_one_was_or_where_it_led(ui) -> N
 
 
 @pytest.mark.parametrize("size", [(60, 16), (80, 24)])
-def test_a_question_about_many_services_keeps_its_answers_in_sight(ui, size) -> None:
+def test_a_confirmation_about_many_services_keeps_its_buttons_visible(ui, size) -> None:
     async def scene(app, cluster, pilot):
         picture = app.live_picture()
         endings = tuple(Ending(f"service-{number}", 1, 1) for number in range(12))
@@ -283,7 +283,7 @@ def test_a_question_about_many_services_keeps_its_answers_in_sight(ui, size) -> 
     ui(scene, size=size)
 
 
-def test_what_went_wrong_is_told_as_text_and_at_a_length_that_can_be_read(ui) -> None:
+def test_an_error_is_shortened_and_not_parsed_as_markup(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["kill [/] [bold"] = Answer(1, error="no such node, task or service: [/] [bold, " + "n1, " * 500)
         await pilot.press("colon", *"kill [/] [bold", "enter")
@@ -304,7 +304,7 @@ def test_what_went_wrong_is_told_as_text_and_at_a_length_that_can_be_read(ui) ->
     ui(scene, toasts=True)
 
 
-def test_words_in_brackets_are_words_in_every_title(ui) -> None:
+def test_titles_are_not_parsed_as_markup(ui) -> None:
     """A title that was parsed as invalid markup would crash the console."""
 
     async def scene(app, cluster, pilot):
@@ -321,7 +321,7 @@ def test_words_in_brackets_are_words_in_every_title(ui) -> None:
     ui(scene, toasts=True)
 
 
-def test_no_escape_sequence_of_an_answer_reaches_the_terminal(ui) -> None:
+def test_escape_sequences_are_stripped_from_command_output(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["kv get a"] = Answer(0, ("\x1b[2J\x1b[Hone", "\x1b]0;title\x07two\x00"))
         await pilot.press("colon", *"kv get a", "enter")
@@ -335,7 +335,7 @@ def test_no_escape_sequence_of_an_answer_reaches_the_terminal(ui) -> None:
     ui(scene, toasts=True)
 
 
-def test_the_next_command_is_typed_over_the_page_of_the_one_before(ui) -> None:
+def test_colon_closes_an_output_page_and_starts_the_next_command(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["ps"] = Answer(0, ("one", "two", "three"))
         await pilot.press("colon", *"ps", "enter")

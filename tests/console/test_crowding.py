@@ -21,7 +21,7 @@ async def seen(app, pilot, *keys):
     return screen_text(app)
 
 
-def test_tasks_that_ended_well_give_way_to_the_living(ui):
+def test_completed_tasks_are_hidden_when_rows_are_scarce(ui):
     jobs = Jobs(ReplicatedJobMode(30, 2))
     jobs.run(12.5)
 
@@ -58,7 +58,7 @@ def test_slow_motion_does_not_hide_a_partition(ui):
     ui(scene)
 
 
-def test_an_answer_does_not_cover_the_head_when_a_dialog_opens(ui):
+def test_a_notification_does_not_cover_the_header_when_a_dialog_opens(ui):
     async def scene(app, cluster, pilot):
         app.notify("an old answer")
         await seen(app, pilot)
@@ -68,7 +68,7 @@ def test_an_answer_does_not_cover_the_head_when_a_dialog_opens(ui):
 
 
 @pytest.mark.parametrize("what", ["update paused", "rollback paused", "update rolled back"])
-def test_the_reason_of_a_failed_update_comes_early(what):
+def test_a_failed_updates_message_is_shortened_to_its_reason(what):
     message = f"{what} due to failure or early termination of task web.1: task: non-zero exit (1): KeyError"
     assert brief(message) == f"{what}: web.1: exit 1: KeyError"
 

@@ -28,7 +28,7 @@ command = ["sh", "-c", "while :; do echo job done; sleep 1; done"]
 """
 
 
-def test_deploy_a_bad_version_read_why_go_back_scale_and_look_inside(tmp_path):
+def test_a_bad_deploy_is_diagnosed_and_rolled_back_without_leaving_the_console(tmp_path):
     cluster, port = RealCluster(tmp_path), free_port()
     file = cluster.directory / "cluster.toml"
     file.write_text(FILE.format(version="v1", port=port))

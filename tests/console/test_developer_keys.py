@@ -91,7 +91,7 @@ def test_a_crashed_program_is_started_from_its_last_output_which_then_follows_it
     ui(scene, toasts=True)
 
 
-def test_the_answer_of_up_has_its_notes_without_its_progress():
+def test_the_result_of_up_keeps_its_notes_and_drops_its_progress_lines():
     states = ("starting", "ready", "waiting", "pulling", "updating", "running", "healthy", "completed", "no tasks")
     stream = io.StringIO()
     progress = PlainProgress(stream)
@@ -103,7 +103,7 @@ def test_the_answer_of_up_has_its_notes_without_its_progress():
     assert answer.error == notes
 
 
-def test_output_wraps_fills_the_screen_and_stays_where_it_is_read(ui):
+def test_output_wraps_and_keeps_its_position_when_not_following(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
         assert "LEADER" not in await see(app, pilot, "GET / 200")
@@ -145,7 +145,7 @@ def test_up_chooses_the_newest_event_though_the_pane_was_not_drawn_yet(ui):
     ui(scene)
 
 
-def test_own_keys_take_the_place_of_built_in_ones(ui, tmp_path):
+def test_custom_keys_replace_built_in_ones(ui, tmp_path):
     (tmp_path / "config/swarmtui").mkdir(parents=True)
     (tmp_path / "config/swarmtui/keys.toml").write_text(
         'K = ""\nP = ""\n"!" = "node.drain"\nF8 = { command = "ps $NODE", label = "mine" }\nx = { command = "ps $SERVICE" }'
@@ -177,19 +177,19 @@ def test_own_keys_take_the_place_of_built_in_ones(ui, tmp_path):
         ('x = { command = "ps \'" }', "No closing quotation"),
     ],
 )
-def test_a_wrong_entry_is_named_and_the_others_hold(entry, problem):
+def test_an_invalid_binding_is_reported_and_the_others_are_kept(entry, problem):
     keys, (said,) = parse_own_keys(f'd = "view.detail"\n{entry}')
     assert [key.key for key in keys] == ["d"]
     assert problem in said
 
 
-def test_deploying_again_means_the_project_of_the_first_up():
+def test_redeploying_uses_the_project_arguments_of_the_first_up():
     first = parse(["up", "--env-file", "test.env", "--profile", "debug", "--reset", "web", "web"])
     options = UpOptions.from_arguments(first.arguments)
     assert options.project_words == ("--env-file=test.env", "--profile=debug", "web")
 
 
-def test_no_key_is_given_twice():
+def test_no_key_or_alias_is_bound_twice():
     keys = [*(key.key for key in KEYS), *ALIASES]
     assert len(set(keys)) == len(keys)
 
@@ -204,7 +204,7 @@ def test_no_key_is_given_twice():
         ("kill --help", ["Options:"], ["Options:"]),
     ],
 )
-def test_answers_are_sentences(words, lines, said):
+def test_bare_command_output_becomes_a_sentence(words, lines, said):
     assert sentences(words.split(), lines) == said
 
 

@@ -132,7 +132,7 @@ def test_a_task_that_moves_is_not_blamed_on_an_older_failure(console, fake_swarm
     console(scene)
 
 
-def test_a_manager_without_a_reported_address_and_a_pending_promotion(console, fake_swarm):
+def test_a_pending_promotion_and_a_managers_fallback_address_are_shown(console, fake_swarm):
     async def scene(screen):
         with fake_swarm.changed:
             fake_swarm.find("nodes", "n1")["Status"]["Addr"] = "0.0.0.0"
@@ -143,7 +143,7 @@ def test_a_manager_without_a_reported_address_and_a_pending_promotion(console, f
 
 
 @pytest.mark.parametrize(("fault", "word"), [("lose_leader", "NO LEADER"), ("disconnect", "NO CONNECTION")])
-def test_the_last_picture_stays_and_keys_answer(console, fake_swarm, fault, word):
+def test_the_last_picture_stays_and_keys_work_during_an_outage(console, fake_swarm, fault, word):
     async def scene(screen):
         getattr(fake_swarm, fault)()
         text = await screen.shows(word, "solo", "4/4")

@@ -81,7 +81,7 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
     ui(scene)
 
 
-def test_a_wall_parts_the_sides_and_the_place_where_the_logs_part_stays_in_sight(ui) -> None:
+def test_a_partition_shows_a_wall_and_the_index_where_the_logs_diverge(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.order("partition", "n1", "n4")
         lines = await after(app, cluster, pilot, 40)
@@ -91,7 +91,7 @@ def test_a_wall_parts_the_sides_and_the_place_where_the_logs_part_stays_in_sight
     ui(scene)
 
 
-def test_a_node_that_catches_up_does_not_turn_the_log_back(ui) -> None:
+def test_a_node_that_catches_up_does_not_scroll_the_log_back(ui) -> None:
     async def scene(app, cluster, pilot):
         await after(app, cluster, pilot)
         cluster.order("kill", "n5")
@@ -119,7 +119,7 @@ def test_panes_that_a_wider_window_reveals_are_current(ui) -> None:
     ui(scene, size=(160, 48))
 
 
-def test_a_service_in_trouble_is_told_beside_a_fault_at_80x24(ui) -> None:
+def test_a_service_in_trouble_is_shown_beside_a_fault_at_80x24(ui) -> None:
     async def scene(app, cluster, pilot):
         await troubled(app, cluster, pilot)
         await after(app, cluster, pilot)
@@ -204,7 +204,7 @@ def test_repeated_events_share_a_row_until_the_user_scrolls(ui) -> None:
     ui(scene)
 
 
-def test_a_task_has_one_row_of_events_which_its_own_node_reported() -> None:
+def test_a_tasks_events_are_merged_into_its_latest_report() -> None:
     steps = [
         ("n1", "assigned", "a", {"recorded": "assigned"}),
         ("n2", "started", "a", {"state": "running"}),
@@ -218,7 +218,7 @@ def test_a_task_has_one_row_of_events_which_its_own_node_reported() -> None:
     assert folded(events, 10) == ([events[1], events[4]], {})
 
 
-def test_tasks_that_may_run_or_are_lost_are_named_so(observed) -> None:
+def test_cards_label_unknown_and_lost_tasks(observed) -> None:
     cluster = observed.cluster
     cluster.order("partition", "n2")
     cluster.count_down("n2")
@@ -231,7 +231,7 @@ def test_tasks_that_may_run_or_are_lost_are_named_so(observed) -> None:
     assert words["n5"].startswith("agent, web")
 
 
-def test_nothing_is_said_to_run_on_a_node_that_cannot_be_heard(observed) -> None:
+def test_tasks_on_a_silent_node_are_unknown(observed) -> None:
     observed.cluster.silent.add("n2")
     observed.cluster.step(10.0)
     picture = observed.picture()
@@ -242,7 +242,7 @@ def test_nothing_is_said_to_run_on_a_node_that_cannot_be_heard(observed) -> None
     ]
 
 
-def test_a_task_that_does_not_run_yet_is_not_said_to_run(observed) -> None:
+def test_a_starting_task_is_not_shown_as_running(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now, TaskState.READY)
     observed.cluster.say_records()
     picture = observed.picture()
@@ -282,7 +282,7 @@ def test_a_global_service_names_every_dead_node(observed) -> None:
     assert observed.picture().service("agent").text == "lost with n1 n2 n3"
 
 
-def test_a_pre_vote_is_told_in_plain_words(observed) -> None:
+def test_a_card_describes_a_pre_vote_in_plain_words(observed) -> None:
     observed.cluster.order("partition", "n2")
     picture = observed.picture()
     node = attrs.evolve(picture.node("n2"), condition=NodeCondition.PRE_CANDIDATE)
@@ -344,7 +344,7 @@ def test_tables_are_sorted_by_keys(ui) -> None:
     ui(scene)
 
 
-def test_a_defect_behind_a_key_is_reported(ui) -> None:
+def test_an_exception_in_a_command_is_reported_as_an_internal_error(ui) -> None:
     async def scene(app, cluster, pilot):
         async def broken(words):
             raise KeyError("n1")
@@ -368,7 +368,7 @@ def test_one_command_is_one_incident_however_long_it_takes(observed, order: str,
     assert observed.picture().banner.cause == cause
 
 
-def test_an_entry_is_not_drawn_committed_on_the_few_nodes_that_the_console_hears(observed) -> None:
+def test_unreachable_nodes_are_not_drawn_as_missing_a_committed_entry(observed) -> None:
     cluster, model = observed.cluster, observed.model
     for name in ("n3", "n4"):
         cluster.say(NodeLost(name, "connection closed"))

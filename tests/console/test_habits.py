@@ -33,7 +33,7 @@ def test_a_service_has_one_colour_in_badge_and_row(ui):
     ui(scene)
 
 
-def test_ctrl_c_gives_up_a_typed_line_and_fg_paints_all_again(ui):
+def test_ctrl_c_cancels_the_input_line_and_fg_repaints_everything(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("slash", "x", "ctrl+c")
         assert not app.cluster.command_line.display
@@ -49,13 +49,13 @@ def test_ctrl_c_gives_up_a_typed_line_and_fg_paints_all_again(ui):
 
 
 @pytest.mark.parametrize(("printed", "shown"), [("10%\r50%\r\x1b[32m100%", "100%"), ("a\tb\r", "a    b")])
-def test_a_progress_bar_is_shown_as_it_ended(printed, shown):
+def test_a_progress_bar_shows_its_final_state(printed, shown):
     book = OutputBook()
     book.add(OutputLines(task_id="t", lines=(OutputLine(time=1.0, stream="stdout", text=printed),)))
     assert book.rows[0].text == shown
 
 
-def test_stopping_a_service_is_asked_and_the_question_follows_a_resize(ui):
+def test_stopping_a_service_opens_a_confirmation_that_stays_centred(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("v", "end", "S")
         assert "R starts it again" in await see(app, pilot, "web: 5 of 5 running becomes 0")

@@ -38,7 +38,7 @@ def test_a_click_on_a_title_sorts_then_reverses_then_restores(ui) -> None:
 
 
 @pytest.mark.parametrize("number", [2, 3])
-def test_every_title_sorts(ui, number: int) -> None:
+def test_every_column_can_be_sorted(ui, number: int) -> None:
     async def scene(app, cluster, pilot):
         pane, view = app.cluster.panes[number], app.view()
         count = pane.load(view)

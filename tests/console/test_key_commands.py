@@ -11,7 +11,7 @@ from swarmtui.objects.records import Service
 from tests.commands.fakes import FakeCluster
 
 
-async def test_a_variable_of_the_shell_that_the_console_runs_in(
+async def test_env_without_a_value_is_read_from_the_consoles_environment(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cluster = FakeCluster(tmp_path / ".swarmtui")
@@ -24,7 +24,7 @@ async def test_a_variable_of_the_shell_that_the_console_runs_in(
     assert service.spec.task_template.container_spec.env == ("FOO=from the shell",)
 
 
-def test_a_demotion_that_loses_the_quorum_is_asked_with_its_reason(observed) -> None:
+def test_a_demotion_that_loses_the_quorum_asks_for_confirmation_with_the_reason(observed) -> None:
     effect = Effect("2 managers would be left, 2 of them needed, 1 answer: no quorum", loses_quorum=True)
     question = question_for(Order(("node", "demote", "n1")), effect, observed.picture())
     assert question is not None

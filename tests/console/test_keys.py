@@ -55,7 +55,7 @@ def test_no_key_has_two_meanings() -> None:
         ("D", ("drain", "n4")),
     ],
 )
-def test_change_keys_run_the_words_of_the_command_line(ui, key, words) -> None:
+def test_change_keys_run_and_echo_their_command(ui, key, words) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("down", "down", "down", key)
         await settle(app, pilot)
@@ -65,7 +65,7 @@ def test_change_keys_run_the_words_of_the_command_line(ui, key, words) -> None:
     ui(scene)
 
 
-def test_keys_turn_around_on_a_node_that_was_broken(ui) -> None:
+def test_change_keys_toggle_with_the_nodes_state(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("down", "down", "down", "P")
         await settle(app, pilot)
@@ -93,7 +93,7 @@ def test_keys_turn_around_on_a_node_that_was_broken(ui) -> None:
     ui(scene)
 
 
-def test_undo_and_heal_only_where_something_is_broken(ui) -> None:
+def test_undo_and_heal_run_only_if_there_is_a_fault(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("u", "H")
         await settle(app, pilot)
@@ -111,7 +111,7 @@ def test_undo_and_heal_only_where_something_is_broken(ui) -> None:
     ui(scene)
 
 
-def test_losing_the_quorum_is_asked_with_the_arithmetic_and_the_focus_on_no(ui) -> None:
+def test_losing_the_quorum_asks_for_confirmation_and_defaults_to_no(ui) -> None:
     async def scene(app, cluster, pilot):
         for name in ("n4", "n5"):
             cluster.order("kill", name)
@@ -137,7 +137,7 @@ def test_losing_the_quorum_is_asked_with_the_arithmetic_and_the_focus_on_no(ui) 
     ui(scene)
 
 
-def test_a_last_replica_is_asked_for(ui) -> None:
+def test_stopping_the_last_replica_asks_for_confirmation(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("end", "K")  # n7 has ticker's only task
         await asked(app, pilot, Confirm)
@@ -149,7 +149,7 @@ def test_a_last_replica_is_asked_for(ui) -> None:
     ui(scene)
 
 
-def test_a_harmless_step_is_never_asked(ui) -> None:
+def test_a_harmless_command_needs_no_confirmation(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("K")
         await settle(app, pilot)
@@ -159,7 +159,7 @@ def test_a_harmless_step_is_never_asked(ui) -> None:
     ui(scene)
 
 
-def test_partition_shows_both_sides_and_asks_before_it_loses_the_quorum(ui) -> None:
+def test_the_partition_dialog_runs_the_command_and_both_sides_are_shown(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("X")
         await asked(app, pilot, Partition)
@@ -197,7 +197,7 @@ def test_output_of_a_node_is_merged_and_marked(ui) -> None:
     ui(scene)
 
 
-def test_a_services_new_task_is_listened_to_as_well(ui) -> None:
+def test_a_services_new_task_is_followed_too(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2", "end", "l")
         await settle(app, pilot)
@@ -212,7 +212,7 @@ def test_a_services_new_task_is_listened_to_as_well(ui) -> None:
     ui(scene)
 
 
-def test_enter_tells_all_that_is_known(ui) -> None:
+def test_enter_opens_the_details_of_a_node_task_or_service(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("enter")
         await asked(app, pilot, TextPage)
@@ -228,7 +228,7 @@ def test_enter_tells_all_that_is_known(ui) -> None:
     ui(scene)
 
 
-def test_hold_stands_still_while_the_cluster_runs_on(ui) -> None:
+def test_a_held_view_does_not_change_with_the_cluster(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("space")
         cluster.order("kill", "n4")
@@ -261,7 +261,7 @@ def test_a_held_view_is_not_healthy_once_no_node_answers(ui) -> None:
     ui(scene)
 
 
-def test_orders_are_judged_by_the_living_cluster_not_by_the_held_view(ui) -> None:
+def test_risk_is_assessed_on_the_live_cluster_not_the_held_view(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("space")
         for name in ("n4", "n5"):
@@ -346,14 +346,14 @@ def test_the_command_line_runs_commands_and_shows_what_they_print(ui) -> None:
         ("theme p", "theme paper"),
     ],
 )
-def test_words_are_completed(observed, value, meant) -> None:
+def test_commands_and_arguments_are_completed(observed, value, meant) -> None:
     assert (
         asyncio.run(Completer(observed.cluster, observed.picture(), {"theme": ["paper"]}).get_suggestion(value))
         == meant
     )
 
 
-def test_tab_takes_what_is_proposed(ui) -> None:
+def test_tab_accepts_the_suggestion(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("colon", *"ser")
         await pilot.pause()
@@ -365,7 +365,7 @@ def test_tab_takes_what_is_proposed(ui) -> None:
     ui(scene)
 
 
-def test_a_typed_step_that_loses_the_quorum_is_asked_too(ui) -> None:
+def test_a_typed_command_that_loses_the_quorum_asks_for_confirmation(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("colon", *"kill n1 n2 n3", "enter")
         await asked(app, pilot, Confirm)
@@ -403,7 +403,7 @@ def test_a_command_that_fails_says_why(ui) -> None:
     ui(scene)
 
 
-def test_while_a_question_is_open_no_other_key_acts(ui) -> None:
+def test_change_keys_are_ignored_while_a_dialog_is_open(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("question_mark")
         await asked(app, pilot, TextPage)
@@ -418,7 +418,7 @@ def test_while_a_question_is_open_no_other_key_acts(ui) -> None:
     ui(scene)
 
 
-def test_watching_only_hides_what_changes(ui) -> None:
+def test_a_read_only_console_hides_and_ignores_change_keys(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("K", "u", "X", "colon")
         await pilot.pause()
@@ -430,7 +430,7 @@ def test_watching_only_hides_what_changes(ui) -> None:
     ui(scene, watch=True)
 
 
-def test_leaving_ends_the_application(ui) -> None:
+def test_q_exits_with_code_0(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("q")
         await pilot.pause()
@@ -457,7 +457,7 @@ def test_a_small_window_says_how_large_it_must_be(ui) -> None:
     ui(scene)
 
 
-def test_ascii_only_where_the_terminal_can_do_no_more(ui) -> None:
+def test_ascii_mode_draws_only_ascii(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.order("kill", "n1")
         cluster.step(1.0, writes=1)
@@ -468,7 +468,7 @@ def test_ascii_only_where_the_terminal_can_do_no_more(ui) -> None:
     ui(scene, ascii_only=True)
 
 
-def test_what_is_typed_fast_after_a_colon_is_text_and_no_order(ui) -> None:
+def test_keys_typed_fast_after_a_colon_are_text(ui) -> None:
     async def scene(app, cluster, pilot):
         for key in (":", "K", "D", "t", "q"):
             app.post_message(events.Key(key if key != ":" else "colon", key))
@@ -481,7 +481,7 @@ def test_what_is_typed_fast_after_a_colon_is_text_and_no_order(ui) -> None:
 
 
 @pytest.mark.parametrize("leave", ["n", "escape"])
-def test_a_command_typed_fast_after_a_no_is_text_and_no_order(ui, leave: str) -> None:
+def test_keys_typed_fast_after_declining_a_confirmation_are_text(ui, leave: str) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("colon", *"service rm web", "enter")
         await asked(app, pilot, Confirm)
@@ -495,7 +495,7 @@ def test_a_command_typed_fast_after_a_no_is_text_and_no_order(ui, leave: str) ->
     ui(scene)
 
 
-def test_a_pane_and_a_key_pressed_fast_act_on_what_is_chosen_there(ui) -> None:
+def test_a_key_right_after_a_pane_switch_acts_on_the_new_pane(ui) -> None:
     async def scene(app, cluster, pilot):
         for key in ("3", "K"):
             app.post_message(events.Key(key, key))
@@ -505,7 +505,7 @@ def test_a_pane_and_a_key_pressed_fast_act_on_what_is_chosen_there(ui) -> None:
     ui(scene)
 
 
-def test_an_order_pressed_fast_behind_an_arrow_acts_on_the_row_it_leads_to(ui) -> None:
+def test_a_key_right_after_an_arrow_acts_on_the_new_row(ui) -> None:
     async def scene(app, cluster, pilot):
         for key in ("down", "down", "K"):
             app.post_message(events.Key(key, None))
@@ -531,7 +531,7 @@ def test_a_click_chooses_a_task_also_after_another_was_chosen(ui) -> None:
     ui(scene)
 
 
-def test_tab_and_an_order_pressed_fast_act_where_tab_leads(ui) -> None:
+def test_a_key_right_after_tab_acts_on_the_new_pane(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("3", "0")
         for key in ("tab", "K"):

@@ -6,7 +6,7 @@ from swarmtui.console.model.leaderships import LEADERSHIPS_MAX, Leaderships
 from swarmtui.console.model.observations import HostSeen, NodeLost
 
 
-def test_the_first_commit_of_a_term_is_when_writes_went_on() -> None:
+def test_writes_resume_at_the_first_commit_of_a_term() -> None:
     leaderships = Leaderships()
     leaderships.led("n1", 7, 100.0)
     leaderships.committed(148)
@@ -22,7 +22,7 @@ def test_the_first_commit_of_a_term_is_when_writes_went_on() -> None:
     assert before.name == "n1"
 
 
-def test_an_old_leader_that_still_says_so_changes_nothing() -> None:
+def test_a_stale_leaders_claim_is_ignored() -> None:
     leaderships = Leaderships()
     leaderships.led("n1", 7, 100.0)
     leaderships.led("n3", 8, 160.0)
@@ -30,7 +30,7 @@ def test_an_old_leader_that_still_says_so_changes_nothing() -> None:
     assert [span.name for span in leaderships.since(150.0)] == ["n3"]
 
 
-def test_it_forgets_what_is_long_past() -> None:
+def test_only_the_latest_leaderships_are_kept() -> None:
     leaderships = Leaderships()
     for term in range(1, 200):
         leaderships.led("n1", term, float(term))
@@ -38,7 +38,7 @@ def test_it_forgets_what_is_long_past() -> None:
     assert leaderships.before(0.0) is None
 
 
-def test_a_fault_heard_of_after_the_election_is_measured_all_the_same(observed) -> None:
+def test_a_fault_reported_after_the_election_is_still_measured(observed) -> None:
     cluster = observed.cluster
     said, cluster.say_host = cluster.say_host, lambda: None  # delay the host's report
     cluster.order("kill", "n1")
@@ -52,7 +52,7 @@ def test_a_fault_heard_of_after_the_election_is_measured_all_the_same(observed) 
     )
 
 
-def test_a_cluster_that_comes_back_late_is_measured_all_the_same(observed) -> None:
+def test_an_outage_of_all_nodes_is_measured_when_they_return(observed) -> None:
     cluster = observed.cluster
     observed.model.fold(HostSeen(None, "gone"), observed.now)
     for name in cluster.nodes:

@@ -21,7 +21,7 @@ from swarmtui.interpreter.answer import Answer
 from tests.console.fake_cluster import FakeCluster
 
 
-def test_a_lesson_by_its_keys():
+def test_a_lesson_is_played_to_its_end_with_keys():
     cluster, lesson, player = FakeCluster(), find_lesson("kill-leader", Path()), Player(AsyncMock())
     cluster.run = AsyncMock(return_value=Answer(0))
     player.figures = {"leader": "n4", "term": "3"}

@@ -124,7 +124,7 @@ def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> N
     on(live, scene)
 
 
-def test_every_nodes_own_log_is_asked_for_and_shown(live: RealCluster) -> None:
+def test_every_managers_log_is_fetched(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         def all_told(picture: Any) -> bool:
             book = console.app.model.log
@@ -136,7 +136,7 @@ def test_every_nodes_own_log_is_asked_for_and_shown(live: RealCluster) -> None:
     on(live, scene)
 
 
-def test_what_tasks_print_is_followed(live: RealCluster) -> None:
+def test_task_output_is_followed(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         await console.pilot.press("2", "l")
         await console.until(
@@ -149,7 +149,7 @@ def test_what_tasks_print_is_followed(live: RealCluster) -> None:
     on(live, scene)
 
 
-def test_a_command_is_run_with_the_words_of_the_command_line(live: RealCluster) -> None:
+def test_typed_commands_run_on_the_cluster(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         for replicas in (3, 4):
             await console.pilot.press("colon", *f"service scale web={replicas}", "enter")
@@ -167,7 +167,7 @@ def test_a_command_is_run_with_the_words_of_the_command_line(live: RealCluster) 
     on(live, scene)
 
 
-def test_who_only_watches_sees_everything_and_changes_nothing(live: RealCluster) -> None:
+def test_an_observer_sees_the_host_but_cannot_kill_a_node(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         await console.until("the host", lambda p: p.host_answers)
         answer = await console.app.backend.run(("kill", "n1"))
@@ -177,7 +177,7 @@ def test_who_only_watches_sees_everything_and_changes_nothing(live: RealCluster)
     on(live, scene, watch=True)
 
 
-def test_with_the_host_stopped_everything_is_still_seen(live: RealCluster) -> None:
+def test_the_console_stays_live_while_the_host_is_stopped(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         os.kill(live.host_pid(), signal.SIGSTOP)
         try:
@@ -276,6 +276,6 @@ def test_a_terminal_that_is_closed_leaves_no_console_behind(live: RealCluster) -
         terminal.process.kill()  # clean up if the test fails
 
 
-def test_no_cluster_is_one_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_opening_without_a_cluster_exits_with_a_hint(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert open_console(tmp_path / ".swarmtui") == 4
     assert "create a cluster with swarmtui up" in capsys.readouterr().err

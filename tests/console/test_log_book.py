@@ -39,7 +39,7 @@ def diverged() -> LogBook:
     return book
 
 
-def test_every_cell_tells_that_nodes_own_term_and_own_commit() -> None:
+def test_each_cell_shows_its_own_nodes_term_and_commit() -> None:
     rows = diverged().rows(NODES, NODES, "n2", 10, 4)
     assert [row.index for row in rows] == [10, 9, 8, 7]
     nine = rows[1]
@@ -58,7 +58,7 @@ def test_an_overwritten_tail_is_forgotten() -> None:
     assert book.missing(NODES, 9, 3) == [("n1", 9, 9)]
 
 
-def test_what_was_not_committed_is_asked_for_again_when_its_node_comes_to_a_new_term() -> None:
+def test_uncommitted_entries_are_discarded_when_the_term_changes() -> None:
     """A tail may be overwritten and grow past its old end between two marks."""
     book = LogBook()
     book.mark("n1", term=5, first=1, last=10, commit=8)
@@ -70,7 +70,7 @@ def test_what_was_not_committed_is_asked_for_again_when_its_node_comes_to_a_new_
     assert 10 not in book.nodes["n1"].lines
 
 
-def test_a_committed_row_tells_nobodys_entry_who_does_not_know_it_to_be_committed() -> None:
+def test_a_committed_row_shows_only_a_copy_known_to_be_committed() -> None:
     book = LogBook()
     book.mark("n1", term=5, first=1, last=10, commit=8)
     book.mark("n2", term=6, first=1, last=10, commit=10)
@@ -83,7 +83,7 @@ def test_a_committed_row_tells_nobodys_entry_who_does_not_know_it_to_be_committe
     assert [(row.index, row.note) for row in book.conflicts(NODES, "n2")] == [(10, "only on n1")]
 
 
-def test_only_what_is_in_sight_and_unknown_is_asked_for() -> None:
+def test_only_visible_unknown_entries_are_requested() -> None:
     book = LogBook()
     book.mark("n1", term=2, first=50, last=1000, commit=1000)
     book.mark("n2", term=2, first=1, last=995, commit=995)
@@ -95,7 +95,7 @@ def test_only_what_is_in_sight_and_unknown_is_asked_for() -> None:
     assert last - first + 1 == LOG_RANGE_MAX
 
 
-def test_a_log_that_grows_fast_is_shown_from_where_it_can_be_read() -> None:
+def test_a_fast_growing_log_is_shown_up_to_the_last_fetched_entry() -> None:
     book = LogBook()
     for name in NODES:
         book.mark(name, term=2, first=1, last=100, commit=100)
@@ -114,7 +114,7 @@ def test_a_log_that_grows_fast_is_shown_from_where_it_can_be_read() -> None:
     assert book.readable(NODES) == 9000  # the fetched entries are too old to wait for
 
 
-def test_a_log_that_ends_far_behind_is_asked_for_its_own_end_and_holds_nobody_up() -> None:
+def test_a_lagging_log_has_its_own_end_fetched_and_does_not_stall_the_view() -> None:
     """n3 was cut off while the log was hidden, so its last entries were never fetched."""
     book = LogBook()
     for name in NODES:
@@ -129,14 +129,14 @@ def test_a_log_that_ends_far_behind_is_asked_for_its_own_end_and_holds_nobody_up
     assert book.readable(NODES) == 600
 
 
-def test_what_lies_in_a_snapshot_is_a_block() -> None:
+def test_an_entry_in_a_snapshot_is_shown_as_compacted() -> None:
     book = LogBook()
     book.mark("n1", term=2, first=50, last=60, commit=60)
     book.mark("n2", term=2, first=1, last=60, commit=60)
     assert [cell.state for cell in book.rows(("n1", "n2"), ("n1", "n2"), "n1", 49, 1)[0].cells] == ["compacted", "held"]
 
 
-def test_a_copy_stands_still() -> None:
+def test_a_copy_of_the_log_book_is_independent() -> None:
     book = diverged()
     copy = book.copy()
     book.mark("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
@@ -144,7 +144,7 @@ def test_a_copy_stands_still() -> None:
     assert copy.nodes["n1"].lines[9][0] == 5
 
 
-def test_a_lane_has_no_hole_where_the_console_came() -> None:
+def test_a_lane_has_no_gap_while_the_console_connects() -> None:
     lane = Lane()
     lane.note(1030.0, NodeCondition.ASKING, 0)
     lane.recall(1001.0, NodeCondition.FOLLOWER, 7)
@@ -153,7 +153,7 @@ def test_a_lane_has_no_hole_where_the_console_came() -> None:
     assert {cell.condition for cell in cells[2:]} == {NodeCondition.FOLLOWER}
 
 
-def test_a_node_that_was_dead_before_the_console_came_did_not_die_then() -> None:
+def test_a_death_before_the_console_opened_keeps_its_time() -> None:
     lane = Lane()
     lane.note(1050.0, NodeCondition.KILLED, 0)
     lane.recall(1010.0, NodeCondition.KILLED, 7)
@@ -182,7 +182,7 @@ def test_a_lane_moves_by_whole_cells() -> None:
     assert lane_cells(lane.changes, 1062.1, 30)[:-1] == before[1:]
 
 
-def test_what_was_before_we_came_is_recalled_and_what_we_saw_is_not_touched() -> None:
+def test_a_lane_is_backfilled_only_before_the_first_observation() -> None:
     lane = Lane()
     lane.recall(900.0, NodeCondition.LEADER, 1)  # ignored, because the node has not been observed yet
     lane.note(1000.0, NodeCondition.FOLLOWER, 3)
@@ -192,7 +192,7 @@ def test_what_was_before_we_came_is_recalled_and_what_we_saw_is_not_touched() ->
     assert [(moment, term) for moment, _, term in lane.changes] == [(950.0, 2), (990.0, 3), (1000.0, 3)]
 
 
-def test_a_lane_forgets_what_is_long_gone() -> None:
+def test_a_lane_drops_old_changes() -> None:
     lane = Lane()
     for second in range(5000):
         lane.note(float(second), NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)
@@ -204,7 +204,7 @@ def event(seq: int, time: float, text: str = "x", kind: str = "task") -> Event:
     return Event(time, "n1", seq, kind, text)
 
 
-def test_events_of_several_nodes_stand_in_the_order_of_time() -> None:
+def test_events_are_sorted_by_time() -> None:
     book = EventBook()
     for seq, time in enumerate((1.0, 3.0, 2.0, 4.0)):
         book.add(event(seq, time))
@@ -219,7 +219,7 @@ def test_events_are_bounded_and_counted() -> None:
     assert book.count == EVENTS_MAX + 100
 
 
-def test_a_filter_wants_all_words() -> None:
+def test_a_filter_requires_all_words() -> None:
     events = [event(1, 1.0, "n3 leads term 8", "election"), event(2, 2.0, "n2 leads term 9", "election"), event(3, 3.0)]
     assert [e.seq for e in matching(events, "election term 8", 10)] == [1]
     assert [e.seq for e in matching(events, "LEADS", 1)] == [2]
@@ -235,7 +235,7 @@ def test_output_of_several_tasks_is_merged_by_time() -> None:
     assert [row.label for row in book.rows] == ["web.1@n1", "b", "web.1@n1"]
 
 
-def test_a_line_in_pieces_says_that_it_goes_on() -> None:
+def test_a_partial_line_is_marked_and_later_completed() -> None:
     book = OutputBook()
     pieces = (OutputLine(1.0, "stdout", "\x1b[36mlong", partial=True), OutputLine(1.0, "stdout", " line"))
     book.add(OutputLines("a", pieces[:1]))
@@ -251,7 +251,7 @@ def test_an_endless_line_is_split_without_loss() -> None:
     assert [row.text.count("x") // 16384 for row in book.rows] == [4, 4, 1]
 
 
-def test_a_flood_sheds_overtaken_marks_first_and_says_how_many() -> None:
+def test_a_full_buffer_drops_superseded_marks_first_and_counts_them() -> None:
     cluster = FakeCluster()
     model, buffer = Model(cluster.manifest), Buffer()
     cluster.start(lambda observation: buffer.put(observation, cluster.now))

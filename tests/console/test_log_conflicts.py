@@ -43,7 +43,7 @@ def test_uncommitted_entries_stay_known_during_an_election():
     assert sorted(book.nodes["n1"].lines) == [8]
 
 
-def test_the_loser_is_struck_out_and_the_cursor_stays_on_its_entry(ui):
+def test_an_overwritten_entry_is_struck_out_and_the_cursor_stays_in_place(ui):
     async def scene(app, cluster, pilot):
         grid, last = app.cluster.log_grid, app.model.log.last
         await pilot.press("1", "up")

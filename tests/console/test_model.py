@@ -23,7 +23,7 @@ from swarmtui.util.durations import elapsed, measured
 from tests.console.scenes import project_header
 
 
-def test_the_model_knows_neither_textual_nor_trio_nor_a_clock() -> None:
+def test_the_model_imports_no_ui_async_or_io_library() -> None:
     forbidden = {"textual", "trio", "asyncio", "rich", "random", "socket", "threading"}
     for file in Path(swarmtui.console.model.__file__).parent.glob("*.py"):
         for node in ast.walk(ast.parse(file.read_text())):
@@ -46,7 +46,9 @@ def test_the_model_knows_neither_textual_nor_trio_nor_a_clock() -> None:
         (1, 1, True, "HEALTHY", "1 of 1 up, 1 needed: one more failure stops writes"),
     ],
 )
-def test_the_words_of_health_and_their_arithmetic(voters: int, up: int, held: bool, word: str, sentence: str) -> None:
+def test_each_quorum_state_has_its_label_and_sentence(
+    voters: int, up: int, held: bool, word: str, sentence: str
+) -> None:
     quorum = Quorum(voters, up, held)
     assert (quorum.word, quorum.sentence) == (word, sentence)
 
@@ -62,12 +64,12 @@ def test_a_cut_counts_only_the_largest_side() -> None:
     ("seconds", "text"),
     [(0.0831, "83 ms"), (0.0001, "1 ms"), (0.61, "0.6 s"), (9.96, "10 s"), (31, "31 s"), (185, "3m05s")],
 )
-def test_measured_figures_carry_no_more_digits_than_one_reads(seconds: float, text: str) -> None:
+def test_measured_durations_are_rounded(seconds: float, text: str) -> None:
     assert measured(seconds) == text
 
 
 @pytest.mark.parametrize(("seconds", "text"), [(4, "4s"), (134, "2m14s"), (11_520, "3h12m"), (442_800, "5d03h")])
-def test_how_long_something_has_been_so(seconds: float, text: str) -> None:
+def test_elapsed_times_use_at_most_two_units(seconds: float, text: str) -> None:
     assert elapsed(seconds) == text
 
 
@@ -149,7 +151,7 @@ def test_in_a_partition_both_sides_are_seen(observed) -> None:
     assert picture.quorum.word == "AT RISK"
 
 
-def test_silence_is_no_death(observed) -> None:
+def test_a_silent_node_is_not_shown_as_dead(observed) -> None:
     observed.cluster.silent.add("n4")
     for _ in range(6):
         observed.cluster.step(0.6)
@@ -182,7 +184,7 @@ def test_a_node_that_is_heard_again_is_no_longer_called_killed(observed) -> None
     assert observed.picture().node("n4").condition is NodeCondition.FOLLOWER
 
 
-def test_all_silent_is_stale_since_the_last_was_heard(observed) -> None:
+def test_the_picture_is_stale_when_all_nodes_are_silent(observed) -> None:
     last_heard = observed.now
     observed.cluster.silent.update(observed.cluster.nodes)
     for _ in range(10):
@@ -194,7 +196,7 @@ def test_all_silent_is_stale_since_the_last_was_heard(observed) -> None:
     assert picture.services  # the last known state is still shown
 
 
-def test_what_was_lost_with_its_node_is_lost_for_as_long_as_the_node_is_dead(observed) -> None:
+def test_tasks_on_a_dead_node_are_lost_since_its_death(observed) -> None:
     died = observed.now
     observed.cluster.order("kill", "n4")
     observed.cluster.step(3.0)
@@ -203,7 +205,7 @@ def test_what_was_lost_with_its_node_is_lost_for_as_long_as_the_node_is_dead(obs
     assert {task.since for task in lost} == {died}
 
 
-def test_tasks_on_a_paused_node_are_not_heard_of_rather_than_stopping(observed) -> None:
+def test_replaced_tasks_on_a_paused_node_are_unknown_rather_than_stopping(observed) -> None:
     """The managers have replaced the tasks, but the paused node cannot have stopped them."""
     observed.cluster.order("pause", "n4")
     observed.cluster.step(4.0)
@@ -230,7 +232,7 @@ def test_an_update_that_was_paused_says_so(observed) -> None:
     assert (str(picture.headline), picture.service("web").text) == ("web UPDATE PAUSED", message)
 
 
-def test_a_service_whose_work_is_done_is_complete_and_lacks_nothing(observed) -> None:
+def test_a_service_whose_tasks_completed_is_complete(observed) -> None:
     for task in observed.cluster.tasks.values():
         if task.service_name == "ticker":
             status = attrs.evolve(task.status, state=TaskState.COMPLETE)
@@ -242,7 +244,7 @@ def test_a_service_whose_work_is_done_is_complete_and_lacks_nothing(observed) ->
     assert "3 running · 1 complete" in project_header(observed)
 
 
-def test_a_task_that_was_given_up_before_it_had_a_node_keeps_no_service_from_running(observed) -> None:
+def test_a_task_shut_down_before_assignment_does_not_count_as_stopping(observed) -> None:
     task = observed.cluster.place("web", 6, "", observed.now, TaskState.PENDING)
     observed.cluster.tasks[task.id] = attrs.evolve(task, desired_state=TaskState.SHUTDOWN)
     observed.cluster.say_records()
@@ -257,11 +259,11 @@ def test_a_task_that_was_given_up_before_it_had_a_node_keeps_no_service_from_run
         ("no suitable node (1 node not ready)", "no node fits: 1 node not ready"),
     ],
 )
-def test_the_reason_of_an_exit_comes_before_the_words_around_it(error: str, short: str) -> None:
+def test_errors_are_shortened_to_their_reason(error: str, short: str) -> None:
     assert brief(error) == short
 
 
-def test_when_all_nodes_go_the_last_to_go_is_not_what_is_told(observed) -> None:
+def test_the_banner_says_all_nodes_when_the_last_one_dies(observed) -> None:
     observed.model.fold(HostSeen(None, "gone"), observed.now)
     for name in observed.cluster.nodes:
         observed.cluster.now += 0.5  # longer than SAME_STEP_S

@@ -55,7 +55,7 @@ def parameters(seed: int) -> Parameters:
 @pytest.mark.parametrize(
     "seed", [FIRST, FIRST + 1, *slow(*range(FIRST + 2, FIRST + SEEDS)), BROKEN_CONNECTION, *slow(VOTER_REMOVED)]
 )
-def test_the_console_says_nothing_that_is_not_so(seed: int) -> None:
+def test_the_console_makes_no_false_claim_under_random_faults(seed: int) -> None:
     cluster = SimulatedCluster(seed, parameters(seed))
     onlooker = Onlooker(cluster, has_host=seed % 2 == 0, late_s=[0.005, 0.15][seed // 2 % 2])
     cluster.begin()

@@ -28,14 +28,14 @@ def test_faults_of_one_outage_count_from_its_start(observed):
     assert "writes stopped for 13 s" in observed.picture().banner.parts
 
 
-def test_a_fault_after_writes_went_on_counts_from_itself(observed):
+def test_a_fault_after_writes_resumed_is_measured_separately(observed):
     observed.cluster.order("kill", "n1")
     observed.cluster.step(7)
     observed.cluster.order("kill", "n3")
     assert re.fullmatch(r"n3 killed → n2 leads term 9 after \d+ ms", observed.picture().banner.parts[0])
 
 
-def test_a_node_that_voted_was_back_by_then(observed):
+def test_a_restarted_node_counts_as_back_once_it_has_voted(observed):
     cluster = observed.cluster
     cluster.order("kill", "n3", "n4", "n1")
     cluster.step(5)
@@ -82,7 +82,7 @@ def test_the_graph_shows_an_outage_up_to_now_after_a_leader_came_and_went(observ
     assert not seconds_of(observed.picture())[-1].is_outage
 
 
-def test_what_happened_leaves_out_whole_steps_and_cuts_none(observed):
+def test_the_story_drops_whole_steps_and_truncates_none(observed):
     observed.cluster.order("kill", "n1")
     observed.cluster.step(2.0)
     picture, model = observed.picture(), observed.model
@@ -96,7 +96,7 @@ def test_what_happened_leaves_out_whole_steps_and_cuts_none(observed):
     assert told.endswith("voted for it")
 
 
-def test_what_happened_says_why_a_replacement_waits_for_a_volume(observed):
+def test_the_story_says_why_a_replacement_waits_for_a_volume(observed):
     observed.cluster.order("pause", "n3")
     observed.cluster.step(7)
     picture = observed.picture()

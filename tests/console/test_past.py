@@ -21,7 +21,7 @@ async def enter(app, pilot, sign: str, text: str) -> str:
     return await press(app, pilot, "enter")
 
 
-def test_an_election_is_gone_through_afterwards(ui) -> None:
+def test_history_keys_step_through_a_past_election(ui) -> None:
     async def scene(app, cluster, pilot) -> None:
         await go_on(app, cluster, 7)
         cluster.order("kill", "n1")

@@ -22,7 +22,7 @@ def add_service(cluster, name: str) -> None:
     cluster.say_records()
 
 
-def test_the_selection_stays_on_its_service_when_another_comes(ui) -> None:
+def test_the_selection_stays_on_its_service_when_another_is_added(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2", "down", "down")
         assert app.cluster.target.name == "ticker"
@@ -34,7 +34,7 @@ def test_the_selection_stays_on_its_service_when_another_comes(ui) -> None:
     ui(scene)
 
 
-def test_no_key_meets_the_neighbour_of_what_has_gone(ui) -> None:
+def test_a_key_is_ignored_if_the_selected_service_has_disappeared(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2", "down")
         cluster.services = tuple(service for service in cluster.services if service.name != "flaky")
@@ -53,7 +53,7 @@ def test_no_key_meets_the_neighbour_of_what_has_gone(ui) -> None:
     ui(scene, toasts=True)
 
 
-def test_in_the_output_of_a_service_keys_are_that_services(ui) -> None:
+def test_keys_in_the_output_pane_act_on_the_followed_service(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2", "end", "l")
         await settle(app, pilot)
@@ -64,7 +64,7 @@ def test_in_the_output_of_a_service_keys_are_that_services(ui) -> None:
     ui(scene)
 
 
-def test_where_nothing_is_chosen_change_keys_do_nothing(ui) -> None:
+def test_change_keys_do_nothing_without_a_selection(ui) -> None:
     async def scene(app, cluster, pilot):
         for pane in ("1", "5"):
             await pilot.press(pane, "K", "down", "K", "X", "l", "enter")
@@ -80,7 +80,7 @@ def test_where_nothing_is_chosen_change_keys_do_nothing(ui) -> None:
     ui(scene)
 
 
-def test_three_nodes_are_killed_by_three_keys_with_arrows_between(ui) -> None:
+def test_kills_with_arrows_between_them_hit_different_nodes(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("down", "K", "down", "down", "K")
         await settle(app, pilot)
@@ -95,7 +95,7 @@ def places(app) -> list[str]:
     return [text.strip() for line in lines for text, ink in line if ink == "title-focus"]
 
 
-def test_what_is_said_in_between_can_be_read_on_a_terminal_that_speaks_ascii_only(ui) -> None:
+def test_notifications_are_converted_in_ascii_mode(ui) -> None:
     async def scene(app, cluster, pilot):
         app.cluster.nodes.chosen, app.cluster.nodes._followed = "n9", False  # a node that no longer exists
         app.paint()
@@ -108,7 +108,7 @@ def test_what_is_said_in_between_can_be_read_on_a_terminal_that_speaks_ascii_onl
     ui(scene, ascii_only=True, toasts=True)
 
 
-def test_one_title_is_filled_whatever_has_the_focus(ui) -> None:
+def test_exactly_one_title_is_highlighted_whatever_has_the_focus(ui) -> None:
     async def scene(app, cluster, pilot):
         for size in ((80, 24), (160, 48)):
             await pilot.resize_terminal(*size)
@@ -159,7 +159,7 @@ def test_a_held_view_asks_before_it_kills_what_it_shows(ui) -> None:
     ui(scene)
 
 
-def test_who_answers_late_is_asked_what_has_become_of_the_question(ui) -> None:
+def test_a_confirmation_is_repeated_if_the_risk_has_changed(ui) -> None:
     """The first question is only about ticker's last task. Two managers die while it is open."""
 
     async def scene(app, cluster, pilot):
@@ -184,7 +184,7 @@ def test_who_answers_late_is_asked_what_has_become_of_the_question(ui) -> None:
     ui(scene)
 
 
-def test_read_only_is_said_and_what_is_typed_is_text(ui) -> None:
+def test_a_read_only_console_refuses_typed_changes_and_runs_reads(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["ps"] = Answer(0, ("one", "two"))
         await pilot.press("colon")
@@ -201,7 +201,7 @@ def test_read_only_is_said_and_what_is_typed_is_text(ui) -> None:
     ui(scene, watch=True, toasts=True)
 
 
-def test_a_name_that_a_node_has_too_is_not_left_to_luck(observed) -> None:
+def test_a_name_shared_by_a_node_and_a_service_gets_a_prefix(observed) -> None:
     add_service(observed.cluster, "n1")
     picture = observed.picture()
     assert order_for("kill", Target("service", "n1", "n1id"), picture).words == ("kill", "service/n1")
@@ -209,7 +209,7 @@ def test_a_name_that_a_node_has_too_is_not_left_to_luck(observed) -> None:
     assert order_for("kill", Target("service", "web", "webid"), picture).words == ("kill", "web")
 
 
-def test_an_attempt_that_is_over_does_not_stand_for_the_one_after_it(observed) -> None:
+def test_a_key_on_an_exited_task_does_not_hit_its_replacement(observed) -> None:
     flaky = next(task for task in observed.cluster.tasks.values() if task.service_name == "flaky")
     observed.cluster.change(flaky, TaskState.FAILED, "task: non-zero exit (1)")
     observed.cluster.place("flaky", 1, "n3", observed.now)
@@ -218,12 +218,12 @@ def test_an_attempt_that_is_over_does_not_stand_for_the_one_after_it(observed) -
     assert refused.reason == "this attempt of flaky.1 has exited; select the current one in Tasks (3)"
 
 
-def test_nothing_is_asked_where_nothing_is_at_stake(observed) -> None:
+def test_a_harmless_effect_has_no_question(observed) -> None:
     order = order_for("kill", Target("node", "n4"), observed.picture())
     assert question_for(order, Effect(), observed.picture()) is None
 
 
-def test_the_keys_name_what_carries_the_cursor_from_the_first_picture_on(ui) -> None:
+def test_the_key_bar_names_the_automatically_selected_leader(ui) -> None:
 
     async def scene(app, cluster, pilot):
         app.cluster.nodes.chosen, app.cluster.nodes._followed = "n4", True

@@ -63,7 +63,7 @@ def test_a_replay_shows_what_the_console_showed(tmp_path_factory, acts) -> None:
         assert seen(replay.timeline.at(moment)[0], moment) == seen(live.at(moment)[0], moment)
 
 
-def test_a_recording_that_starts_late_opens_with_how_things_stand(tmp_path: Path) -> None:
+def test_a_recording_that_starts_late_opens_with_the_current_state(tmp_path: Path) -> None:
     stream = stream_of([("kill", "n1", 1.0), ("silence", "n4", 40.0)])
     shown = whole(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().picture
     live = folded(stream).picture(stream[-1][0])
@@ -74,7 +74,7 @@ def test_a_recording_that_starts_late_opens_with_how_things_stand(tmp_path: Path
 
 @settings(max_examples=40, deadline=None)
 @given(st.data(), st.sampled_from([b"", bytes(600), b"\xff" * 9]))
-def test_cut_off_anywhere_it_holds_all_that_was_written_whole(tmp_path_factory, data, rest: bytes) -> None:
+def test_a_truncated_recording_keeps_every_complete_event(tmp_path_factory, data, rest: bytes) -> None:
     path = tmp_path_factory.mktemp("r") / "a.rec"
     stream = [told(second, f"event {second}") for second in range(1, 9)]
     writer, sizes = RecordingWriter(path, MANIFEST, 1.0), []
@@ -90,7 +90,7 @@ def test_cut_off_anywhere_it_holds_all_that_was_written_whole(tmp_path_factory, 
     assert "last complete event" in reader.damage
 
 
-def test_a_changed_byte_is_not_taken_for_a_cut(tmp_path: Path) -> None:
+def test_corruption_is_distinguished_from_truncation(tmp_path: Path) -> None:
     path = record(tmp_path / "a.rec", [told(1, "n1 leads")]).path
     stored = gzip.compress(gzip.decompress(path.read_bytes()), 0)
     for content, is_doubted in ((stored[:-9], False), (stored.replace(b"n1 leads", b"n3 leads"), True)):
@@ -144,7 +144,7 @@ def test_another_file_is_neither_opened_nor_overwritten(tmp_path: Path, content:
         RecordingWriter(path, MANIFEST, 1.0)
 
 
-def test_one_that_is_too_long_for_memory_plays_to_its_end_and_opens_anywhere(tmp_path: Path, monkeypatch) -> None:
+def test_a_recording_too_long_for_memory_plays_to_its_end_and_opens_anywhere(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(timeline_module, "TIMELINE_BYTES_MAX", 150_000)
     monkeypatch.setattr(timeline_module, "CHUNK_WEIGHT", 30)
     stream = stream_of([])
@@ -163,7 +163,7 @@ def test_one_that_is_too_long_for_memory_plays_to_its_end_and_opens_anywhere(tmp
     assert Replay(reader, lambda: 0.0, at="event 890.").hold().event.text == "event 890."
 
 
-def test_the_keys_of_a_replay(tmp_path: Path) -> None:
+def test_a_replay_is_played_and_slowed_with_keys(tmp_path: Path) -> None:
     clock = [0.0]
     reader = record(tmp_path / "a.rec", stream_of(FAILOVER))
     app = ReplayApp(reader, now=lambda: clock[0], paint_interval_s=None, ascii_only=False)

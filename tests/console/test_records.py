@@ -28,7 +28,7 @@ def state_at(history: list[tuple[str, bool]], index: int) -> dict[str, int]:
 
 
 @given(st.lists(st.tuples(st.sampled_from("abcd"), st.booleans()), max_size=12), st.data())
-def test_who_knows_less_takes_nothing_back(history: list[tuple[str, bool]], data) -> None:
+def test_a_lagging_manager_does_not_roll_records_back(history: list[tuple[str, bool]], data) -> None:
     """Each manager in turn sends its full state at a random index, and then some changes."""
     book, newest = RecordBook(), 0
     for _ in range(data.draw(st.integers(1, 4))):
@@ -49,7 +49,7 @@ def test_who_knows_less_takes_nothing_back(history: list[tuple[str, bool]], data
         assert {one.id: one.version for one in book.stored(Service)} == state_at(history, newest)
 
 
-def test_nothing_is_missing_while_a_long_list_is_still_being_told() -> None:
+def test_records_are_not_deleted_until_a_reset_is_complete() -> None:
     book = RecordBook()
     book.take(RecordsChanged(5, True, (service("a", 1), service("b", 2))))
     book.take(RecordsChanged(6, True, (service("a", 1),), more=True))
@@ -58,7 +58,7 @@ def test_nothing_is_missing_while_a_long_list_is_still_being_told() -> None:
     assert [one.id for one in book.stored(Service)] == ["a"]
 
 
-def test_records_are_read_from_who_leads_with_a_quorum() -> None:
+def test_records_are_read_from_the_leader_with_a_quorum() -> None:
     def mark(name: str, term: int, applied: int, *, leads: bool = False) -> Mark:
         role = "leader" if leads else "follower"
         return Mark(name, 0.0, role, term, "", applied, applied, applied, 1, (), leads, None, None)

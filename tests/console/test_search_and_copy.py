@@ -36,7 +36,7 @@ def test_a_filter_takes_words_patterns_and_exclusions(text, rows, problem):
     assert (chosen.select(range(len(ROWS)), ROWS.__getitem__), chosen.problem) == (rows, problem)
 
 
-def test_a_pattern_that_would_never_end_is_given_up():
+def test_a_catastrophic_pattern_falls_back_to_plain_text():
     chosen = RowFilter("(a+)+$")
     assert chosen.select(["a" * 80 + "b", "(a+)+$ b"], lambda row: [row]) == ["(a+)+$ b"]
     assert chosen.problem == "pattern too slow"

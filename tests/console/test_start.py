@@ -21,24 +21,24 @@ def as_it_was():
     gc.enable()
 
 
-def test_what_stands_at_the_first_frame_is_put_aside_and_the_rest_is_collected():
+def test_the_first_frame_freezes_objects_and_enables_garbage_collection():
     gc.disable()
     start.first_frame_shown()
     assert gc.isenabled()
     assert gc.get_freeze_count() > 0
 
 
-def test_an_application_that_was_opened_otherwise_is_left_alone():
+def test_nothing_is_frozen_if_garbage_collection_was_never_disabled():
     start.first_frame_shown()
     assert gc.get_freeze_count() == 0
 
 
-def test_a_console_that_cannot_open_leaves_collecting_on(tmp_path, capsys):
+def test_a_console_that_cannot_open_leaves_garbage_collection_enabled(tmp_path, capsys):
     assert start.open_console(tmp_path / ".swarmtui") == 4
     assert gc.isenabled()
 
 
-def test_the_far_side_is_made_and_asked_behind_the_first_frame():
+def test_the_backend_is_created_after_the_first_frame():
     cluster, seen = FakeCluster(), []
 
     def make():
@@ -55,7 +55,7 @@ def test_the_far_side_is_made_and_asked_behind_the_first_frame():
     assert seen == [True]
 
 
-def test_before_the_far_side_is_there_orders_say_so():
+def test_commands_fail_as_not_connected_before_the_backend_starts():
     lazy = LazyBackend(FakeCluster)
     lazy.ask_log("n1", 1, 2)
     lazy.listen([("n1", "t1")])
@@ -64,7 +64,7 @@ def test_before_the_far_side_is_there_orders_say_so():
     asyncio.run(lazy.stop())
 
 
-def test_what_the_first_frame_needs_leaves_the_client_alone():
+def test_the_first_frame_does_not_import_the_client():
     code = (
         "import sys; import swarmtui.client.discovery, swarmtui.console.app, swarmtui.console.backend;"
         "sys.exit(bool({'trio', 'cryptography', 'swarmtui.wire.rpc', 'swarmtui.commands.framework.output'} & set(sys.modules)))"
@@ -72,7 +72,7 @@ def test_what_the_first_frame_needs_leaves_the_client_alone():
     assert subprocess.run([sys.executable, "-c", code]).returncode == 0
 
 
-def test_before_any_node_has_answered_nothing_is_said_to_be_missing():
+def test_panes_show_unknown_rather_than_empty_before_a_node_responds():
     app = ConsoleApp(FakeCluster().manifest, LazyBackend(FakeCluster), paint_interval_s=None)
 
     async def perform():

@@ -46,7 +46,7 @@ def test_all_shipped_themes_load_and_the_default_comes_first() -> None:
 
 
 @pytest.mark.parametrize("name", sorted(SHIPPED))
-def test_what_must_be_read_has_contrast(name: str) -> None:
+def test_text_has_enough_contrast(name: str) -> None:
     theme = next(theme for theme in load_themes().themes if theme.name == name)
     values = theme.variables
     assert theme.background is not None
@@ -68,7 +68,7 @@ def test_what_must_be_read_has_contrast(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", sorted(SHIPPED))
-def test_what_is_read_has_contrast_on_every_ground_that_it_stands_on(name: str) -> None:
+def test_text_has_enough_contrast_on_every_background(name: str) -> None:
     """Covers the cursor row, the header, the key bar, dialogs and the log's filled cells."""
     theme = next(theme for theme in load_themes().themes if theme.name == name)
     values = theme.variables
@@ -110,7 +110,7 @@ def test_red_yellow_and_green_mean_states_and_nothing_else(name: str) -> None:
         ("", "primary"),
     ],
 )
-def test_a_theme_that_is_no_theme_says_why(text: str, reason: str) -> None:
+def test_an_incomplete_or_malformed_theme_is_rejected_with_a_reason(text: str, reason: str) -> None:
     with pytest.raises(BrokenTheme, match=reason):
         parse_theme("x", text)
 
@@ -156,7 +156,7 @@ def test_a_file_that_cannot_be_used_says_why_and_where(
     assert ("mine" in themes.names) == (not problem)
 
 
-def test_a_pipe_among_a_users_themes_is_said_and_left_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_pipe_among_the_user_themes_is_reported_and_skipped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Opening a pipe that has no writer would block the console forever."""
     (tmp_path / "swarmtui" / "themes").mkdir(parents=True)
     os.mkfifo(tmp_path / "swarmtui" / "themes" / "mine.toml")

@@ -72,7 +72,7 @@ def told(moment: float, text: str, arrived: float | None = None) -> Dated:
 
 @settings(max_examples=20, deadline=None)
 @given(ACTS, st.integers(5, 60), st.data())
-def test_any_way_to_a_moment_gives_the_state_folded_from_the_start(acts, chunk_weight, data) -> None:
+def test_seeking_in_any_order_gives_the_state_folded_from_the_start(acts, chunk_weight, data) -> None:
     stream = stream_of(acts)
     lost = data.draw(st.sets(st.integers(1, len(stream)), max_size=10))
     late = data.draw(st.dictionaries(st.integers(1, len(stream)), st.sampled_from([0.05, 0.9, 5.0]), max_size=10))
@@ -93,7 +93,7 @@ def test_any_way_to_a_moment_gives_the_state_folded_from_the_start(acts, chunk_w
 @settings(max_examples=10, deadline=None)
 @given(ACTS)
 @example([("partition", "n1", 3.0), ("heal", "n1", 0.7), ("silence", "n2", 40.0)])
-def test_pictures_that_were_drawn_leave_no_trace(acts) -> None:
+def test_taking_pictures_does_not_change_the_model(acts) -> None:
     stream, watched = stream_of(acts), Model(MANIFEST)
     for now, observation in stream:
         watched.picture(now)
@@ -109,7 +109,7 @@ def test_steps_follow_the_order_in_which_things_happened() -> None:
     assert timeline.next_event(12, -1, "N1 open") == 10
 
 
-def test_both_sides_of_a_clock_that_was_put_back_can_be_reached() -> None:
+def test_events_before_and_after_a_clock_change_can_be_reached() -> None:
     timeline = timeline_of([told(5000, "a"), told(5001, "b"), told(1400, "c"), told(1401, "d")])
     moment, steps = 0.0, []
     while (moment := timeline.next_event(moment, 1)) is not None:
@@ -134,11 +134,11 @@ def test_a_full_timeline_forgets_its_beginning(monkeypatch: pytest.MonkeyPatch) 
     ("text", "seconds"),
     [("-30s", -30), ("+1m30s", 90), ("0:02", 60), ("23:59:30", -90), ("00:01:02.5", 2.5), ("n1 leader", None)],
 )
-def test_times_as_they_are_typed_a_minute_after_midnight(text: str, seconds: float | None) -> None:
+def test_typed_times_resolve_to_the_nearest_moment(text: str, seconds: float | None) -> None:
     assert seconds_to(text, 10 * 86_400 + 60, utc=True) == seconds
 
 
-def test_no_picture_is_whole_in_which_a_follower_is_ahead_of_its_leader() -> None:
+def test_a_picture_is_incomplete_while_a_follower_is_ahead_of_its_leader() -> None:
     stream = stream_of([])
     model, now = folded(stream), stream[-1][0]
     for name, is_whole in (("n2", False), ("n1", True)):

@@ -28,7 +28,7 @@ def cut_off(observed, *names: str) -> None:
     cluster.say_host()
 
 
-def test_a_leader_that_is_cut_off_with_a_minority_leads_nobody(observed) -> None:
+def test_a_leader_cut_off_with_a_minority_is_doubted_at_once(observed) -> None:
     for name, left in (("n3", 2.3), ("n4", 3.1), ("n5", 3.9)):
         observed.cluster.nodes[name].timer = left
     observed.cluster.say_marks()
@@ -56,7 +56,7 @@ def test_a_follower_that_is_heard_again_counts_before_the_host_reports_the_heale
     assert observed.picture().node("n1").condition is NodeCondition.DOUBTED
 
 
-def test_a_leader_that_says_itself_that_it_hears_too_few_is_believed(observed) -> None:
+def test_a_leader_that_reports_no_quorum_is_not_shown_as_leader(observed) -> None:
     cluster = observed.cluster
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id"), holds_quorum=False)
     observed.model.fold(MarkSeen("n1", mark), observed.now)
@@ -65,7 +65,7 @@ def test_a_leader_that_says_itself_that_it_hears_too_few_is_believed(observed) -
     assert observed.picture().quorum.health is Health.NO_LEADER
 
 
-def test_a_manager_that_was_promoted_again_is_heard_under_its_new_number(observed) -> None:
+def test_a_manager_promoted_again_is_counted_under_its_new_member_id(observed) -> None:
     """A node that is promoted again gets a new Raft member ID."""
     cluster = observed.cluster
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id.1", "n3id", "n4id", "n5id"))
@@ -73,7 +73,7 @@ def test_a_manager_that_was_promoted_again_is_heard_under_its_new_number(observe
     assert observed.picture().quorum.up == 5
 
 
-def test_a_service_that_crashes_is_crashing_also_while_it_runs(observed) -> None:
+def test_a_crash_loop_is_reported_even_while_the_task_runs(observed) -> None:
     for _ in range(9):
         observed.cluster.step(4.0)
         task = next(
@@ -97,7 +97,7 @@ def test_a_service_that_crashes_is_crashing_also_while_it_runs(observed) -> None
     assert badge(observed.picture()) == (" ● HEALTHY ", "good-fill")
 
 
-def test_nothing_is_healthy_beside_a_service_without_its_tasks(observed) -> None:
+def test_the_badge_is_not_healthy_while_a_service_lacks_tasks(observed) -> None:
     observed.cluster.scale("ticker", 2)
     observed.cluster.say_records()
     assert badge(observed.picture()) == (" ◐ ticker 1/2 ", "warn-fill")
@@ -112,7 +112,7 @@ def test_a_lost_quorum_is_worse_than_a_crashing_service(observed) -> None:
     assert badge(observed.picture())[0] == " ✗ NO QUORUM "
 
 
-def test_colours_of_services_stay(observed) -> None:
+def test_service_colours_do_not_change_when_services_are_added(observed) -> None:
     before = {service.name: service.ink for service in observed.picture().services}
     cluster, model = observed.cluster, observed.cluster.services[1]
     for name in ("aaa", "fff", "www"):
@@ -124,7 +124,7 @@ def test_colours_of_services_stay(observed) -> None:
 
 
 @pytest.mark.parametrize("is_noted", [True, False])
-def test_what_was_stopped_with_down_is_neither_lost_nor_starting(observed, is_noted: bool) -> None:
+def test_services_stopped_with_down_are_neither_lost_nor_starting(observed, is_noted: bool) -> None:
     cluster = observed.cluster
     if is_noted:
         settings = Cluster(id="c", name="demo", shutting_down=True)
@@ -141,7 +141,7 @@ def test_what_was_stopped_with_down_is_neither_lost_nor_starting(observed, is_no
     assert {node.condition for node in picture.nodes} == {NodeCondition.STOPPED}
 
 
-def test_what_stands_on_a_paused_node_does_not_run(observed) -> None:
+def test_a_task_on_a_paused_node_does_not_count_as_running(observed) -> None:
     observed.cluster.order("pause", "n4")
     picture = observed.picture()
     assert picture.service("web").text == "paused with n4"

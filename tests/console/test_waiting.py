@@ -12,7 +12,7 @@ from swarmtui.interpreter.answer import Answer
 @pytest.mark.parametrize(
     ("killed", "line", "waits"), [(3, "kv put a b", True), (0, "kv put a b", False), (3, "heal", False)]
 )
-def test_waiting_for_a_leader(ui, killed, line, waits):
+def test_only_a_write_without_a_leader_shows_the_waiting_notification(ui, killed, line, waits):
     async def scene(app, cluster, pilot):
         sent, answered = asyncio.Event(), asyncio.Event()
 

@@ -11,7 +11,7 @@ def test_the_banner_says_who_won_and_why_a_task_has_not_moved(observed):
     assert waits.endswith("not replaced yet: a new leader gives n1 6 s to report")
 
 
-def test_the_banner_names_entries_that_were_given_up_just_before_the_healing_was_heard_of(observed):
+def test_the_banner_names_entries_discarded_just_before_the_healing_was_reported(observed):
     cluster = observed.cluster
     cluster.order("partition", "n4", "n5")
     cluster.step(2)
@@ -26,7 +26,7 @@ def test_an_election_without_a_fault_has_its_banner(observed):
     assert observed.picture().banner.why[0].startswith("n2 won")
 
 
-def test_an_election_after_a_death_waits_a_moment_for_the_hosts_word(observed):
+def test_an_election_banner_waits_briefly_for_the_hosts_report_of_a_death(observed):
     cluster = observed.cluster
     cluster.event("n1", "election", "", term=cluster.leader.term, role="leader", rule="dial-refused", operands={})
     assert observed.picture().banner is None

@@ -50,7 +50,7 @@ async def view(tmp_path: Path) -> View:
         ("service scale web=1", ()),
     ],
 )
-async def test_what_ends_the_last_task_of_a_service_is_known_before(view: View, line: str, endings) -> None:
+async def test_ending_the_last_task_of_a_service_is_predicted(view: View, line: str, endings) -> None:
     parsed = parse(split_line(line))
     assert parsed.command is not None
     effect: Effect = effect_of(parsed.command, view, parsed.arguments)
@@ -59,7 +59,7 @@ async def test_what_ends_the_last_task_of_a_service_is_known_before(view: View, 
     assert ("until it is replaced" in effect.text) == any(ending.comes_back for ending in endings)
 
 
-async def test_a_target_that_is_not_there_hides_nothing_of_what_the_others_cost(view: View) -> None:
+async def test_an_unknown_target_does_not_hide_a_quorum_loss(view: View) -> None:
     parsed = parse(split_line("kill n1 n2 nobody n3"))
     assert parsed.command is not None
     assert effect_of(parsed.command, view, parsed.arguments).loses_quorum

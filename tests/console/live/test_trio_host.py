@@ -52,7 +52,7 @@ def test_trio_runs_beside_asyncio_and_cleans_up_when_stopped() -> None:
     assert said == ["cleaned up", "stopped"]
 
 
-def test_asking_brings_back_values_and_errors() -> None:
+def test_a_call_returns_values_and_raises_errors() -> None:
     async def scene(host: TrioHost) -> None:
         host.start(trio.sleep_forever)
 
@@ -72,7 +72,7 @@ def test_asking_brings_back_values_and_errors() -> None:
     assert hosted(scene) == [None]
 
 
-def test_questions_are_answered_side_by_side() -> None:
+def test_calls_run_concurrently() -> None:
     async def scene(host: TrioHost) -> None:
         host.start(trio.sleep_forever)
         opened = trio.Event()
@@ -90,7 +90,7 @@ def test_questions_are_answered_side_by_side() -> None:
     hosted(scene)
 
 
-def test_a_failure_in_trio_is_told_and_later_questions_are_refused() -> None:
+def test_a_crash_in_trio_is_reported_and_later_calls_are_refused() -> None:
     async def scene(host: TrioHost) -> None:
         async def main() -> None:
             raise ConnectionError("gone")
@@ -110,7 +110,7 @@ def endings_seen(host: TrioHost) -> bool:
     return host._done is not None and host._done.done()
 
 
-def test_a_question_open_while_leaving_is_refused_not_lost() -> None:
+def test_a_pending_call_fails_when_the_host_stops() -> None:
     async def scene(host: TrioHost) -> None:
         host.start(trio.sleep_forever)
         question = asyncio.ensure_future(host.ask(trio.sleep_forever))
@@ -122,7 +122,7 @@ def test_a_question_open_while_leaving_is_refused_not_lost() -> None:
     assert hosted(scene) == [None]
 
 
-def test_a_badly_shielded_task_cannot_hang_the_way_out(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_stuck_shielded_task_does_not_block_stop(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(trio_host, "STOP_SECONDS", 0.05)
 
     async def scene(host: TrioHost) -> None:

@@ -95,7 +95,7 @@ def test_a_port_in_use_is_reported(share):
         pass
 
 
-def test_addresses():
+def test_share_addresses_are_parsed_and_validated():
     assert parse_share_address("0.0.0.0") == ShareAddress("0.0.0.0", 0)
     assert parse_share_address("Laptop.local:8000") == ShareAddress("laptop.local", 8000)
     assert parse_share_address("[::1]:80") == ShareAddress("::1", 80)

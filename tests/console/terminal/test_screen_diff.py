@@ -29,7 +29,7 @@ def test_a_terminal_shows_the_same_as_if_everything_were_sent(updates):
     assert shown(map(ScreenDiff().changes, outputs)) == shown(outputs)
 
 
-def test_a_counter_costs_its_digit():
+def test_only_the_changed_digit_of_a_counter_is_sent():
     diff = ScreenDiff()
     diff.changes(piece(2, 1, [("1", "put ticker = "), ("32", "91")]))
     after = piece(2, 1, [("1", "put ticker = "), ("32", "92")])
@@ -39,7 +39,7 @@ def test_a_counter_costs_its_digit():
     assert "put ticker" in diff.changes(after)
 
 
-def test_a_screen_that_others_have_spoilt_is_sent_whole_again(ui):
+def test_ctrl_l_and_a_resize_repaint_the_whole_screen(ui):
     async def scene(app, cluster, pilot):
         sent = []
         app.screen_diff.reduce = sent.append

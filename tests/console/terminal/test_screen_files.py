@@ -28,5 +28,5 @@ def test_a_key_saves_picture_and_text_and_overwrites_nothing(ui, tmp_path, monke
     assert (tmp_path / "mine").read_text() == "kept"
 
 
-def test_a_name_that_cannot_even_be_looked_up_is_left_for_the_write_to_refuse():
+def test_a_file_name_that_cannot_be_checked_counts_as_free():
     assert len(free_names("x" * 300, 0.0)) == 2  # an unreadable directory fails in the same way
