@@ -103,7 +103,7 @@ class Agent:
         self._secrets = TaskSecrets(self._tasks_directory, self._leader_session.ask_value)
         self._leader_session.on_value = self._secrets.take
 
-    # ------------------------------------------------------------------------------------------- what others ask
+    # ---- called by the node ----
 
     @property
     def obeyed(self) -> tuple[int, int]:
@@ -177,7 +177,7 @@ class Agent:
             return _single(OutputLines(task_id, (), f"{self._node.name} has no output for task {task_id}"))
         return read_output(task_id, directory.output, tail, follow, lambda: task_id in self._runners, since)
 
-    # --------------------------------------------------------------------------------------------------- running
+    # ---- running ----
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Run until cancelled, which kills all tasks along with the launcher. Call `stop` first to stop gracefully."""
@@ -264,7 +264,7 @@ class Agent:
         except DamagedState as error:  # Only the index can be out of date on disk. The next assignment retries.
             self._narrate("node", f"{self._node.name}: {error}", object=self._node.id)
 
-    # ---------------------------------------------------------------------------------------------------- orders
+    # ---- assignments ----
 
     async def _obey(self, order: Assignment) -> None:
         """Start, stop and drop tasks as the leader's assignment says, unless the assignment is stale."""
@@ -349,7 +349,7 @@ class Agent:
         self._reports.forget(task_id)
         await self._executor.remove(task_id)
 
-    # --------------------------------------------------------------------------------------------------- reports
+    # ---- reports ----
 
     def _report(self, task: Task, status: TaskStatus) -> None:
         before = self._reports.statuses.get(task.id, status)

@@ -320,7 +320,7 @@ class TaskRunner:
             raise rejected
         return workload
 
-    # --------------------------------------------------------------------------------------------------- states
+    # ---- states ----
 
     async def _end_as(self, ended: Exit) -> None:
         if ended.lost:

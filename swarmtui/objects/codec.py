@@ -38,7 +38,7 @@ class MalformedObject(ValueError):
     """The data is not a valid encoding of the expected class, or the object cannot be encoded."""
 
 
-# ------------------------------------------------------------------------------------------------------- the converter
+# ---- the converter ----
 
 
 def _exactly(*kinds: type) -> Callable[[Any, Any], Any]:
@@ -269,7 +269,7 @@ def prepare() -> None:
         make()
 
 
-# ---------------------------------------------------------------------------------------------------------- both ways
+# ---- encoding and decoding ----
 
 
 def plain(value: object) -> Any:

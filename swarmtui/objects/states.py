@@ -42,7 +42,7 @@ class TaskState(enum.IntEnum):
 
 
 class NodeState(enum.StrEnum):
-    """A node's state as the managers see it. UNKNOWN means no contact yet, not that the node is dead."""
+    """A node's state as the managers see it. UNKNOWN means out of contact, but not yet considered down."""
 
     UNKNOWN = "unknown"
     DOWN = "down"

@@ -91,7 +91,7 @@ def _parts(array: Buffer) -> list[bytes]:
         raise MalformedObject(f"cannot split the transaction array: {error}") from None
 
 
-# ---------------------------------------------------------------------------------------- the data of a log entry
+# ---- the data of a log entry ----
 
 
 def encode_transactions(transactions: Sequence[bytes], time: float) -> bytes:

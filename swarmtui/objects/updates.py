@@ -116,7 +116,7 @@ def is_only_restarted(service: Service) -> bool:
     return service.restarted and not has_open_update(service)
 
 
-# ---------------------------------------------------------------------------------------------------------------- orders
+# ---- commands ----
 
 
 def respecified(service: Service, spec: ServiceSpec) -> Service:

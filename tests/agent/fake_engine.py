@@ -1,4 +1,4 @@
-"""A few answers of a container engine, on a socket of the test's own."""
+"""An HTTP server with canned responses that stands in for a container engine."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ import trio
 
 @attrs.frozen
 class Answer:
-    """`pieces` are sent one by one. `hangs_up`: the connection ends in the middle."""
+    """A response whose `pieces` are sent as separate chunks. With `hangs_up`, the connection closes before its end."""
 
     status: int = 200
     pieces: tuple[bytes, ...] = ()
@@ -27,7 +27,7 @@ def said(value: object, status: int = 200) -> Answer:
 
 
 class FakeEngine:
-    """`answers` by method and path, without query and version; what is not among them is a 404."""
+    """Serves `answers`, keyed by method and path without version or query. Anything else gets a 404."""
 
     def __init__(self, answers: dict[str, Answer]) -> None:
         self.answers = answers
@@ -66,7 +66,7 @@ class FakeEngine:
 
 @asynccontextmanager
 async def fake_engine(directory: Path, **answers: Answer) -> AsyncIterator[tuple[FakeEngine, str]]:
-    """With its address. The keys of `answers` are set afterwards, for they hold slashes."""
+    """Yield a running server and its address."""
     fake = FakeEngine(dict(answers))
     with trio.socket.socket(trio.socket.AF_UNIX) as place:
         await place.bind(str(directory / "d.sock"))

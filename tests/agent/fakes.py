@@ -1,4 +1,4 @@
-"""A scripted world for the agent: an executor whose tasks end when told to, a dispatcher that says what it is told to."""
+"""Fakes for the agent's tests: an executor and a dispatcher that the test controls."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def make_task(
 
 
 class Stories:
-    """Collects what is narrated."""
+    """Collects the emitted events."""
 
     def __init__(self) -> None:
         self.lines: list[tuple[str, str]] = []
@@ -119,7 +119,7 @@ def rejected(text: str) -> TaskRejected:
 
 
 class FakeSession:
-    """One session, the dispatcher's end in the test's hands."""
+    """A session in which the test plays the dispatcher."""
 
     def __init__(self) -> None:
         self._to_agent_send, self._to_agent = trio.open_memory_channel[DispatchMessage](100)
@@ -129,7 +129,7 @@ class FakeSession:
         self.statuses: dict[str, TaskStatus] = {}
         self.acknowledging = True
 
-    # the agent's side
+    # The agent's side.
     async def send(self, message: DispatchMessage) -> None:
         try:
             self._from_agent_send.send_nowait(message)
@@ -151,7 +151,7 @@ class FakeSession:
     async def __aexit__(self, *_: object) -> None:
         self._from_agent_send.close()
 
-    # the dispatcher's side
+    # The dispatcher's side.
     def say(self, message: DispatchMessage) -> None:
         self._to_agent_send.send_nowait(message)
 
@@ -180,7 +180,7 @@ class FakeSession:
         return message
 
     async def until_state(self, task_id: str, state: TaskState) -> TaskStatus:
-        """Reads reports until this task is in this state."""
+        """Receive reports until the task is in this state."""
         with trio.fail_after(5):
             while task_id not in self.statuses or self.statuses[task_id].state is not state:
                 await self.receive()
@@ -189,7 +189,7 @@ class FakeSession:
 
 @attrs.define
 class FakeConnector:
-    """Every opened session is handed to the test."""
+    """Passes each session that the agent opens to the test."""
 
     opened: trio.MemoryReceiveChannel[FakeSession] = attrs.field(init=False)
     _send: trio.MemorySendChannel[FakeSession] = attrs.field(init=False)

@@ -1,4 +1,4 @@
-"""Helpers of the agent's tests: waiting for a condition, finding processes by a token, a node to be killed."""
+"""Helpers for the agent's tests: polling for a condition, finding processes by a token, and a node to kill."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ WAIT_LIMIT_S = 15.0
 
 
 def wait_until(condition: Callable[[], object], what: str, limit_s: float = WAIT_LIMIT_S) -> None:
-    """Polls, because processes of others tell nobody; fails after the limit."""
+    """Poll until the condition holds, or fail after `limit_s`."""
     deadline = time.monotonic() + limit_s
     while not condition():
         assert time.monotonic() < deadline, f"after {limit_s} s still not: {what}"
@@ -28,20 +28,20 @@ def wait_until(condition: Callable[[], object], what: str, limit_s: float = WAIT
 
 async def until(condition: Callable[[], object], what: str, limit_s: float = WAIT_LIMIT_S) -> None:
     with trio.move_on_after(limit_s):
-        while not condition():  # other processes set no events
+        while not condition():
             await trio.sleep(0.005)
         return
     raise AssertionError(f"after {limit_s} s still not: {what}")
 
 
 class Herd:
-    """The processes that carry this token among their arguments, wherever they went."""
+    """All processes that have `token` among their arguments, whatever their parent or session."""
 
     def __init__(self) -> None:
         self.token = "herd" + secrets.token_hex(6)
 
     def sleeper(self) -> str:
-        """A shell word that sleeps for long and can be found."""
+        """Return a shell command that sleeps for a long time and has the token."""
         return f"{sys.executable} -S -E -c 'import time; time.sleep(600)' {self.token}"
 
     def pids(self) -> list[int]:
@@ -82,7 +82,7 @@ trio.run(main)
 
 
 class VictimNode:
-    """A process that holds a launcher as a node does, to be killed."""
+    """A process that runs tasks through a launcher, as a node does, for a test to kill."""
 
     def __init__(self, cluster_id: str, programs: tuple[str, ...]) -> None:
         command = [sys.executable, "-c", NODE, str(ROOT), cluster_id, *programs]
@@ -93,7 +93,7 @@ class VictimNode:
         self._launcher = psutil.Process(self.launcher)
 
     def end(self) -> None:
-        """A launcher that does not end by itself is an error; it is not left behind for that."""
+        """Kill the node, and fail if its launcher does not exit. The launcher is killed in any case."""
         self.process.kill()
         self.process.wait()
         assert self.process.stdout is not None

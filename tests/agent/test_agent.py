@@ -1,5 +1,4 @@
-"""The agent's loop, by example. Goal: swarm's states, obedience only to the latest leader, nothing
-forgotten over lost sessions and restarts. Method: a fake executor and a dispatcher that the test plays."""
+"""The agent: task states, stale leaders, lost sessions and restarts, with a fake executor and a fake dispatcher."""
 
 from __future__ import annotations
 
@@ -102,7 +101,7 @@ async def test_a_running_task_is_stopped_when_no_longer_wanted(tmp_path: Path, d
         assert (status.exit_code, status.error) == (143, "")
         assert w.executor.workloads["t1"].acts == ["start", "stop"]
         assert w.executor.workloads["t1"].released
-        assert w.executor.removed == []  # its output is kept until the leader forgets it
+        assert w.executor.removed == []  # The output is kept until the leader removes the task.
         await w.session.order(index=3, removed=("t1",))
         await until(lambda: w.executor.removed, "its files to be deleted")
         assert w.agent.statuses == {}
@@ -126,7 +125,7 @@ async def test_a_task_that_is_held_or_prepared_can_be_shut_down(tmp_path: Path) 
         await w.session.until_state("t1", TaskState.READY)
         await w.session.order(make_task("t1", desired=TaskState.SHUTDOWN), index=2)
         await w.session.until_state("t1", TaskState.SHUTDOWN)
-        w.executor.gate = trio.Event()  # preparing takes for ever
+        w.executor.gate = trio.Event()  # Preparing never finishes.
         await w.session.order(make_task("t2"), index=3)
         await w.session.until_state("t2", TaskState.PREPARING)
         await w.session.order(make_task("t2", desired=TaskState.SHUTDOWN), index=4)
@@ -189,7 +188,7 @@ async def test_a_complete_order_stops_what_it_does_not_name(tmp_path: Path) -> N
         await w.session.order(make_task("t1"), make_task("t2"), complete=True)
         await w.session.until_state("t1", TaskState.RUNNING)
         await w.session.until_state("t2", TaskState.RUNNING)
-        await w.session.order(make_task("t2", TaskState.RUNNING), index=2)  # incremental: names only what changed
+        await w.session.order(make_task("t2", TaskState.RUNNING), index=2)  # an incremental assignment
         await trio.testing.wait_all_tasks_blocked()
         assert set(w.agent.pids()) == {"t1", "t2"}
         await w.session.order(make_task("t2", TaskState.RUNNING), index=3, complete=True)
@@ -253,7 +252,7 @@ async def test_tasks_run_on_without_a_leader_and_everything_is_told_again(tmp_pa
         lost = [text for text in w.stories.of("node") if "no session" in text]
         assert lost == [
             "n1 has no session with a leader: the connection closed; its tasks keep running"
-        ]  # once, not each time
+        ]  # once, not per attempt
 
 
 async def test_the_next_session_is_opened_within_a_quarter_of_a_second(tmp_path: Path) -> None:
@@ -293,7 +292,7 @@ async def test_an_unacknowledged_report_is_sent_again(tmp_path: Path, monkeypatc
 
 
 async def test_what_had_to_wait_for_an_acknowledgement_is_told_when_it_comes(tmp_path: Path) -> None:
-    """Once, tasks seemed to start for two seconds: until the reports before were sent again."""
+    """Otherwise tasks would appear to be starting for two seconds, until the earlier reports time out."""
     async with world(tmp_path) as w:
         w.session.acknowledging = False
         for number in range(REPORTS_IN_FLIGHT_MAX):
@@ -319,7 +318,7 @@ async def test_a_leader_that_answers_beats_and_falls_silent_is_left(tmp_path: Pa
 
 
 async def test_a_silent_way_to_the_leader_is_left_while_there_is_time_to_come_by_another(tmp_path: Path) -> None:
-    """A worker whose session went over a manager that was cut off was taken for down, with all its tasks."""
+    """Otherwise a worker that connects through a partitioned manager would be marked down, with all its tasks."""
     async with world(tmp_path) as w:
         beats = 0
         with trio.fail_after(10), contextlib.suppress(trio.EndOfChannel):
@@ -335,7 +334,7 @@ async def test_a_leader_that_never_answers_beats_is_kept(tmp_path: Path) -> None
     async with world(tmp_path) as w:
         beats = 0
         with trio.fail_after(5):
-            while beats < 8:  # more than node_timeout
+            while beats < 8:  # longer than node_timeout
                 beats += isinstance(await w.session.receive(), Beat)
         assert w.connector.attempts == 1
 
@@ -364,7 +363,7 @@ async def test_after_a_restart_of_the_node_its_tasks_have_failed_unless_they_had
         status = await w.session.until_state("t1", TaskState.FAILED)
         assert status.error == NODE_WAS_RESTARTED
         assert (await w.session.until_state("t2", TaskState.COMPLETE)).exit_code == 0
-        # The leader's first order still believes in them: none is started again.
+        # The leader's first assignment still lists them as running, but none is started again.
         running = [make_task(id, TaskState.RUNNING) for id in ("t1", "t2", "t3")]
         await w.session.order(*running, index=2, complete=True)
         w.session.statuses.clear()
@@ -412,7 +411,7 @@ async def test_shutting_down_stops_all_tasks_and_tells_the_leader(tmp_path: Path
                 continue
         assert message.reason == "stopping: n1 was stopped gracefully"
         assert w.connector.attempts == 1
-    async with world(tmp_path) as w:  # and it is not told otherwise after the next start
+    async with world(tmp_path) as w:  # The status is the same after the next start.
         await w.session.until_state("t1", TaskState.SHUTDOWN)
 
 
@@ -477,7 +476,7 @@ async def test_an_order_of_a_new_term_that_cannot_be_written_is_not_obeyed(
         await w.session.until_state("t1", TaskState.RUNNING)
         with monkeypatch.context() as patch:
             patch.setattr("swarmtui.agent.order_fence._store", full)
-            for _ in range(2):  # nor when it is asked again
+            for _ in range(2):  # The retry is not applied either.
                 await w.session.order(term=4, index=8, complete=True)
                 with trio.fail_after(5):
                     w.session = await w.connector.opened.receive()

@@ -1,5 +1,4 @@
-"""Health: when a task counts as healthy, when it is given up, and what each probe finds. The judge by a table of times, the
-probes on small real servers, the whole with a real launcher."""
+"""Health checks: the state machine, the task runner with a fake workload, and the probes against real servers."""
 
 from __future__ import annotations
 
@@ -36,7 +35,7 @@ def feed(health: Health, now: float, why: str, took_s: float = 0.0) -> HealthSta
     return health.state
 
 
-# ----------------------------------------------------------------------------------------------------------- the judge
+# ---- the state machine ----
 
 
 def test_a_starting_task_is_looked_at_quickly_and_then_less_often() -> None:
@@ -49,7 +48,7 @@ def test_a_starting_task_is_looked_at_quickly_and_then_less_often() -> None:
 
 def test_it_has_as_long_to_become_healthy_as_docker_gives_it() -> None:
     health = Health(attrs.evolve(PACE, start_period_s=60), 0.0)
-    assert feed(health, 89.0, SICK) is HealthState.STARTING  # 60 s, and three intervals
+    assert feed(health, 89.0, SICK) is HealthState.STARTING  # 60 s plus three intervals
     assert feed(health, 90.0, SICK) is HealthState.UNHEALTHY
     assert health.why == SICK
 
@@ -65,7 +64,7 @@ def test_a_healthy_task_may_fail_but_not_so_often_in_a_row() -> None:
 
 
 def test_a_probe_that_nobody_watched_says_nothing() -> None:
-    """The machine slept, or the node was paused."""
+    """The machine was suspended, or the node was paused."""
     health = Health(attrs.evolve(PACE, retries=1), 0.0)
     assert feed(health, 3600.0, SICK, took_s=3600.0) is HealthState.STARTING
     assert feed(health, 3601.0, "") is HealthState.HEALTHY
@@ -79,11 +78,11 @@ def test_what_is_not_said_has_the_engines_defaults() -> None:
     assert check_of(ContainerSpec(healthcheck=HealthConfig(("NONE",)))) is None
 
 
-# ---------------------------------------------------------------------------------------------------------- the runner
+# ---- the runner ----
 
 
 class Watched:
-    """A task with a fake workload, and all that was reported of it."""
+    """A task runner with a fake workload, and the statuses that it reported."""
 
     def __init__(self, drain: Any = None, **health: Any) -> None:
         check = HealthConfig(("TCP", "1"), **health)
@@ -135,7 +134,7 @@ async def test_a_task_that_is_healthy_no_more_is_stopped_and_has_failed(autojump
         watched.executor.sick = SICK
     assert watched.executor.workloads["t1"].acts[-1] == "stop"
     assert (watched.state, watched.reports[-1].error) == (TaskState.FAILED, "unhealthy: nothing listens")
-    assert watched.reports[-1].healthy_s == 0.0  # one look found it well, and none after
+    assert watched.reports[-1].healthy_s == 0.0  # Only the first probe passed.
 
 
 async def test_how_long_a_task_had_been_healthy_is_known_when_it_ends(autojump_clock: trio.testing.MockClock) -> None:
@@ -148,13 +147,13 @@ async def test_how_long_a_task_had_been_healthy_is_known_when_it_ends(autojump_c
         nursery.start_soon(watched.runner.run)
         await trio.sleep(5)
         watched.executor.workloads["t1"].end(Exit(1))
-    assert watched.reports[-1].healthy_s == 4.0  # but for the second in which it had to show it
+    assert watched.reports[-1].healthy_s == 4.0  # The first second does not count.
 
 
 async def test_a_task_that_no_other_would_replace_goes_on_and_says_that_it_is_unhealthy(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
-    """As a container of Compose without a restart policy; else a moment of trouble would end it for good."""
+    """Otherwise a brief failure would end a task without a restart policy for good."""
     watched = Watched(interval_ns=1_000_000_000, retries=2)
     never = attrs.evolve(watched.task.spec, restart_policy=RestartPolicy(RestartCondition.NONE))
     watched.runner.task = attrs.evolve(watched.task, spec=never)
@@ -189,7 +188,7 @@ async def test_a_stopped_task_keeps_its_health_check_error(
 
 
 async def test_without_a_leader_an_unhealthy_task_goes_on(autojump_clock: trio.testing.MockClock) -> None:
-    """Nobody could replace it."""
+    """Without a leader, the task would not be replaced."""
     watched = Watched(interval_ns=1_000_000_000, retries=2)
     leaders: list[str] = []
     watched.runner = TaskRunner(
@@ -228,12 +227,12 @@ async def test_a_paused_task_is_not_judged(autojump_clock: trio.testing.MockCloc
         watched.runner.want(TaskState.SHUTDOWN)
 
 
-# ---------------------------------------------------------------------------------------------------------- the probes
+# ---- the probes ----
 
 
 @asynccontextmanager
 async def server(answer: bytes) -> AsyncIterator[int]:
-    """Says `answer` to whoever has sent something."""
+    """Run a server that responds to any request with `answer`, and yield its port."""
 
     async def serve(stream: trio.SocketStream) -> None:
         await stream.receive_some(1000)
@@ -248,7 +247,7 @@ async def server(answer: bytes) -> AsyncIterator[int]:
 
 
 def probe(test: tuple[str, ...], port: int = 0, directory: Path = Path()) -> Callable[[], Awaitable[str]]:
-    """Of a task that is this process."""
+    """Return a probe that treats this process as the task."""
     return probe_from_outside(test, ProcessPorts(port, (), TaskListeners(os.getpid(), "c/n/t1")).connect, directory)
 
 
@@ -304,7 +303,7 @@ async def test_a_command_has_the_tasks_environment_and_leaves_nothing(tmp_path: 
                 await until(lambda: len(herd.pids()) == 2, "both to run")
                 nursery.cancel_scope.cancel()
         assert herd.pids() == []
-        for each in (workload, other):  # the tasks themselves are untouched
+        for each in (workload, other):  # The tasks themselves are still running.
             await each.act(TaskAction.KILL)
             assert (await each.wait()).code == 137
 
@@ -316,5 +315,5 @@ def with_check(task: Task, test: tuple[str, ...]) -> Task:
 
 async def until_well(look: Callable[[], Awaitable[str]]) -> None:
     with trio.fail_after(10):
-        while await look():  # the launcher writes when it has read
+        while await look():
             await trio.sleep(0.01)

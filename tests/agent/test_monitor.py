@@ -1,4 +1,4 @@
-"""The agent reports when a task of an update has been healthy for its monitor period."""
+"""The agent reports when a task created by an update has been healthy for its monitor period."""
 
 from __future__ import annotations
 

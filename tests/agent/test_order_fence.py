@@ -1,4 +1,4 @@
-"""A node died when the write behind and the write of a new term met: they shared one temporary file."""
+"""Concurrent writes of the term and the index must not share a temporary file."""
 
 from __future__ import annotations
 

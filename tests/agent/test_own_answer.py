@@ -1,4 +1,4 @@
-"""A health check counts only the task's own answer. Real processes and sockets; the other server is this process."""
+"""A health check counts only the task's own response. The tasks are real, and this process is the other server."""
 
 from __future__ import annotations
 

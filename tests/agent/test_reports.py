@@ -1,4 +1,4 @@
-"""What the leader has still to be told. Goal: no status is lost, none is told more often than needed, order is kept."""
+"""Status reports: no status is lost or sent more often than needed, and their order is kept."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ def stored(directory: Path) -> list[OutputLine]:
 
 
 def record(directory: Path, *writes: bytes, is_terminal: bool = False) -> Recorder:
-    """With a long pause after each write."""
+    """Record these writes, with a flush after each."""
     read, write = os.pipe()
     recorder = Recorder(str(directory), {read: "stderr"}, is_terminal=is_terminal)
     for data in writes:

@@ -1,7 +1,7 @@
-"""`python -m tests.fuzz TARGET [--seconds S]`: fuzz one target guided by coverage, with atheris; without TARGET list them.
+"""`python -m tests.fuzz TARGET [--seconds S]`: run coverage-guided fuzzing on a target, or list the targets.
 
-Needs `pip install atheris` (Linux, CPython; not among the extras: nothing else needs it). An input that fails is written to
-the corpus folder and named; copy it to `tests/fuzz/found/TARGET-what-it-showed`, where the tests run it for ever.
+This needs `pip install atheris` (Linux, CPython). A failing input is written to the corpus folder. Copy it to
+`tests/fuzz/found/TARGET-description` to make it a regression test.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Decoders: any bytes give what they mean or one named error, with no more memory than the bytes themselves ask for."""
+"""Fuzz targets for decoders: any input decodes or raises the documented error, in memory proportional to its size."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from swarmtui.wire.messages import Hello, Reply, Request
 from swarmtui.wire.node_calls import Propose, Proposed
 from tests.fuzz.source import Source
 
-FRAME_BODY_BYTES_MAX = 4096  # of the frames that are read here
+FRAME_BODY_BYTES_MAX = 4096
 MEMBERS = Configuration((Member("a", "n1", "x:1"), Member("b", "n2", "x:2")))
 MARK = SnapshotMark(9, 2, MEMBERS, 500, "ab" * 32)
 HEAD = {"cluster": "c", "source": "a", "target": "b", "term": 3}
@@ -48,7 +48,7 @@ TRANSACTIONS = (
 
 
 def wire_frames(data: bytes) -> None:
-    """Frames however they are cut, and never more in memory than one frame and its head."""
+    """However the stream is split, the reader buffers at most one frame and its header."""
     source = Source(data)
     reader = FrameReader(FRAME_BODY_BYTES_MAX)
     with suppress(BadFrame):
@@ -65,11 +65,11 @@ def wire_frames_seeds() -> list[bytes]:
 
 
 def wire_message(data: bytes) -> None:
-    """A frame's body. What can be read can be written, and reads back as the same."""
+    """Any message that decodes also survives a round trip."""
     with suppress(MalformedMessage):
         message = decode_message(data)
         again = decode_message(encode_message(message))
-        assert repr(again) == repr(message)  # not ==: a NaN is none of its equals
+        assert repr(again) == repr(message)  # Compare the reprs, because NaN != NaN.
 
 
 def wire_message_seeds() -> list[bytes]:
@@ -107,7 +107,7 @@ def configuration_seeds() -> list[bytes]:
 
 
 def entry_data(data: bytes) -> None:
-    """The data of an entry of transactions, applied: total, and the same on two replicas."""
+    """Applying any entry data succeeds, with the same result on two replicas."""
     stores = Store(), Store()
     results = [store.apply(1, 1, data) for store in stores]
     assert repr(results[0]) == repr(results[1])
@@ -120,7 +120,7 @@ def entry_data_seeds() -> list[bytes]:
 
 
 def store_snapshot(data: bytes) -> None:
-    """A snapshot of the store is restored whole or not at all."""
+    """A store snapshot is restored completely or not at all."""
     source = Source(data)
     store = _filled_store()
     before = store.digest()
@@ -144,13 +144,13 @@ def store_snapshot_seeds() -> list[bytes]:
 
 
 def _in_pieces(data: bytes) -> bytes:
-    """As `store_snapshot` takes it: a length byte before each piece."""
+    """Encode data as `store_snapshot` reads it: in pieces, each preceded by a length byte."""
     pieces = [data[start : start + 256] for start in range(0, len(data), 256)]
     return b"".join(bytes([len(piece) - 1]) + piece for piece in pieces)
 
 
 def log_segment(data: bytes) -> None:
-    """A segment file: what is read of a damaged one is a beginning of what was written, or it is refused."""
+    """Reading any segment file succeeds or raises StorageError."""
     with suppress(StorageError):
         read_segment(Path("00000001.log"), data, "a", 1)
 
@@ -170,7 +170,7 @@ def segment() -> bytes:
 
 
 def damaged_segment(data: bytes) -> None:
-    """Bits flipped and bytes overwritten anywhere in a good segment: never other bodies than those that were written."""
+    """A valid segment with overwritten bytes yields a prefix of its records, or raises StorageError."""
     source = Source(data)
     good, bodies = _segment()
     damaged = bytearray(good)
@@ -197,7 +197,7 @@ def launcher_frame(data: bytes) -> None:
 
 
 def cluster_file(data: bytes) -> None:
-    """Any text: a cluster, or the key that is wrong."""
+    """Any text parses or raises InvalidClusterFile."""
     text = data.decode(errors="replace")
     with suppress(InvalidClusterFile):
         parse_cluster_file(text, environment={"X": "1"}, name="x")

@@ -1,4 +1,4 @@
-"""Machines: the bytes decide what is asked of them and in which order. No crash, no disagreement of replicas, no lost ack."""
+"""Fuzz targets for state machines, where the input chooses a sequence of actions."""
 
 from __future__ import annotations
 
@@ -50,12 +50,11 @@ SCRIPT_NODES = ("n1", "n2", "n3")
 STEPS_MAX = 500
 
 
-# ------------------------------------------------------------------------------------------------------- transactions
+# ---- transactions ----
 
 
 def transactions(data: bytes) -> None:
-    """Any transactions, valid or not: a named refusal or the same result on two replicas; a third, restored from a
-    snapshot half way, ends in the same state. What `check` allows is never INVALID when it is applied to an id that is."""
+    """Any transactions give the same results on two replicas, and on a third that is restored from a snapshot."""
     source = Source(data)
     one, two, restored = Store(), Store(), Store()
     index = 0
@@ -114,16 +113,15 @@ def _record(source: Source) -> Service | Task | Node:
     return Node(id=id, spec=NodeSpec(name=name, availability=source.choose(tuple(Availability))))
 
 
-# ----------------------------------------------------------------------------------------------------------- messages
+# ---- messages ----
 
 
 def peer_messages(data: bytes) -> None:
-    """One manager, and two peers who say anything at any time. What no honest peer can say may stop the node by a named
-    rule; anything else that is raised is a bug."""
+    """A manager receives arbitrary messages. Impossible ones may raise InvariantViolation, but nothing else."""
     source = Source(data)
     script = Script()
     script.do_cluster("3")
-    script.paths = defaultdict(deque, script.paths)  # answers to a stranger as well
+    script.paths = defaultdict(deque, script.paths)  # The node also replies to unknown peers.
     if source.often(4):
         script.do_lead("n1")
     core = script.core("n1")
@@ -193,12 +191,11 @@ def _term(source: Source, core: RaftCore) -> int:
     return max(0, core.log.last_term + source.choose((0, 0, 0, 1, -1)))
 
 
-# ------------------------------------------------------------------------------------------------- honest, disordered
+# ---- an unreliable network ----
 
 
 def any_order(data: bytes) -> None:
-    """Three honest managers whose messages come in any order, twice, or never, whose disks are slow and who crash: no
-    invariant is violated, never two leaders in a term, and what was applied anywhere is the same everywhere."""
+    """Three correct managers stay safe under reordered, duplicated and lost messages, slow disks and crashes."""
     source = Source(data)
     script = Script()
     script.do_cluster("3", "snapshot_chunk_bytes=64")

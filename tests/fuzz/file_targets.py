@@ -1,4 +1,4 @@
-"""Files: whatever lies under a name that is read at a start is what was written there, or one named refusal."""
+"""Fuzz targets for files that are read at start-up: any content is read correctly or raises the documented error."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ PIECES = (b"one" * 50, b"\0" * 600, b"three")
 
 @contextmanager
 def _file(name: str, data: bytes | None = None) -> Iterator[Path]:
-    """A path in a directory of its own, with these bytes."""
+    """Yield a path in a temporary directory, with `data` written to it if given."""
     with tempfile.TemporaryDirectory(prefix="swarmtui-fuzz-") as directory:
         path = Path(directory) / name
         if data is not None:
@@ -35,7 +35,7 @@ def _file(name: str, data: bytes | None = None) -> Iterator[Path]:
 
 
 def backup_file(data: bytes) -> None:
-    """Checked or not, no more comes out of it than is in it."""
+    """A backup never yields more bytes than its file contains."""
     with _file("backup", data) as path:
         with suppress(BackupRefused):
             check_backup(path)
@@ -55,7 +55,7 @@ def backup_file_seeds() -> list[bytes]:
 
 
 def snapshot_file(data: bytes) -> None:
-    """A snapshot that is believed is the one that was written."""
+    """A snapshot that is accepted has the index, term and size that were written."""
     with _file("0000000000000007-2.snap", data) as path, suppress(StorageError):
         files = SnapshotFiles(path.parent)
         mark = files.newest()
@@ -71,7 +71,7 @@ def snapshot_file_seeds() -> list[bytes]:
 
 
 def node_file(data: bytes) -> None:
-    """`node.json`: who this directory is, or why nobody."""
+    """Any `node.json` identifies a node or raises StorageError."""
     with _file("node.json", data) as path, suppress(StorageError), open_node_directory(path.parent) as opened:
         assert opened.birth.node_id in (opened.node.id, opened.node.name)
 
@@ -81,7 +81,7 @@ def node_file_seeds() -> list[bytes]:
 
 
 def seen_file(data: bytes) -> None:
-    """`seen.json` in the directory: what it says is believed or not, and the start is counted or refused."""
+    """With any `seen.json`, the start is counted or raises OlderDirectory."""
     with _file("seen.json", data) as path:
         now = Seen(member="a", term=3, commit=9)
         with suppress(OlderDirectory):

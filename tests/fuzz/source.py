@@ -1,4 +1,4 @@
-"""Bytes as a source of decisions, so that one target serves hypothesis, atheris and a file from a corpus alike."""
+"""Turns bytes into choices, so that one target works with Hypothesis, atheris and corpus files."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ T = TypeVar("T")
 
 
 class Source:
-    """Decisions are read off the bytes one after the other; behind their end every decision is the first choice."""
+    """Reads choices from bytes. Once the bytes are used up, every choice is the first option."""
 
     def __init__(self, data: bytes) -> None:
         self._data = data
@@ -20,12 +20,12 @@ class Source:
         return self._position >= len(self._data)
 
     def take(self, count: int) -> bytes:
-        """The next bytes, fewer at the end."""
+        """Return the next `count` bytes, or fewer at the end."""
         start, self._position = self._position, self._position + count
         return self._data[start : self._position]
 
     def below(self, limit: int) -> int:
-        """A number in [0, limit), limit at most 65536."""
+        """Return a number in [0, limit). `limit` is at most 65536."""
         width = 1 if limit <= 256 else 2
         return int.from_bytes(self.take(width), "big") % limit
 
@@ -33,5 +33,5 @@ class Source:
         return choices[self.below(len(choices))]
 
     def often(self, times_in_eight: int) -> bool:
-        """True in so many of eight cases; at the end of the bytes True."""
+        """Return True with a probability of `times_in_eight` / 8."""
         return self.below(8) < times_in_eight

@@ -1,7 +1,4 @@
-"""What is fuzzed: one function of bytes each, that returns for whatever it is given or has found a bug.
-
-`seeds` are good inputs to begin with; a mutation of a good input reaches deeper than noise.
-"""
+"""The fuzz targets. Each is a function of bytes that raises only if it has found a bug."""
 
 from __future__ import annotations
 
@@ -18,7 +15,7 @@ def _nothing() -> list[bytes]:
 
 @attrs.frozen
 class Target:
-    """`decides`: its bytes are a list of decisions, and it takes hundreds of them to get anywhere."""
+    """A target. `seeds` returns valid inputs to mutate; `decides` means that the input is a long list of choices."""
 
     run: Callable[[bytes], None]
     seeds: Callable[[], list[bytes]] = _nothing

@@ -1,6 +1,6 @@
-"""Every target with the bytes that hypothesis thinks of: noise, good inputs, and good inputs that were changed a little.
+"""Runs every target on random, valid and slightly mutated inputs, and on the past failures in `found/`.
 
-Longer, guided by coverage: `python -m tests.fuzz TARGET`. An input that ever failed stands in `found/TARGET-*` for good.
+For longer, coverage-guided runs, use `python -m tests.fuzz TARGET`.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ EXAMPLES = 200
 
 @st.composite
 def changed(draw: st.DrawFn, good: list[bytes]) -> bytes:
-    """A good input in which up to eight places were overwritten, cut out or filled in."""
+    """Draw a valid input with up to eight replacements, deletions or insertions."""
     data = bytearray(draw(st.sampled_from(good)))
     for _ in range(draw(st.integers(0, 8))):
         at = draw(st.integers(0, len(data)))

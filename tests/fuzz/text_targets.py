@@ -1,5 +1,4 @@
-"""Readers of what people write: any bytes are text, any text says what it sets or where it is wrong, in time and room that the
-bytes themselves account for."""
+"""Fuzz targets for the parsers of user files: any input parses or gives an error, in bounded time and memory."""
 
 from __future__ import annotations
 
@@ -21,7 +20,7 @@ PLAIN_KEY = re.compile(r"[a-z0-9_-]+")
 
 
 def text_file(data: bytes) -> None:
-    """A text without carriage returns, whose foreign bytes are found if there are any; clean UTF-8 is what it says."""
+    """Any bytes decode to text without carriage returns, and invalid UTF-8 is reported."""
     text = decode_text(data)
     assert "\r" not in text
     try:
@@ -39,7 +38,7 @@ def text_file_seeds() -> list[bytes]:
 
 
 def env_file(data: bytes) -> None:
-    """Few faults, no endless values; and what was read can be written in quotes, and reads back as the same."""
+    """Errors and values are bounded in size, and parsed variables survive a round trip."""
     read = read_env_file(decode_text(data), SHELL)
     assert len(read.faults) <= FAULTS_MAX + 1
     assert sum(map(len, read.variables.values())) <= CHARACTERS_MAX
@@ -62,7 +61,7 @@ def env_file_seeds() -> list[bytes]:
 
 
 def compose_file(data: bytes) -> None:
-    """A project that can be written as a cluster.toml, or what is wrong with it; also where it includes and extends itself."""
+    """A Compose file, even one that includes itself, is rejected or converts to a valid cluster.toml."""
     _project("compose.yaml", decode_text(data))
 
 
@@ -97,7 +96,7 @@ def procfile_seeds() -> list[bytes]:
 
 
 def toml_line(data: bytes) -> None:
-    """The line of any key is one of the file's; and a key that the file sets has one."""
+    """`line_of` returns a line within the file, and finds every key that the file sets."""
     text = decode_text(data)
     lines = text.count("\n") + 1
     assert 0 <= line_of(text, text[:20]) <= lines

@@ -1,6 +1,6 @@
-"""A small cluster's day on each of the machines that people have.
+"""Runs a small cluster through everyday commands in each of several simulated environments ("machines").
 
-python -m tests.machines                 all of them, with a table of what worked at the end
+python -m tests.machines                 all of them, with a summary table
 python -m tests.machines odd-shell …     some of them
 python -m tests.machines --list
 """

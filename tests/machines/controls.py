@@ -1,4 +1,4 @@
-"""The clock of a cluster's programs, and whether the system has processes for them: a library that each of them loads."""
+"""Shifts the clock of a cluster's processes and makes their forks fail, through a preloaded library."""
 
 from __future__ import annotations
 
@@ -13,14 +13,13 @@ SOURCE = Path(__file__).with_name("shims") / "machine.c"
 
 
 class Skipped(Exception):
-    """This machine cannot be made here; the text says what it takes."""
+    """The environment cannot be simulated here. The message says what is missing."""
 
 
 class Controls:
-    """Of everything that this cluster starts from now on. `room` is a directory that is not the cluster's."""
+    """Controls every process that the cluster starts from now on. `room` is a scratch directory. Raises Skipped."""
 
     def __init__(self, cluster: RealCluster, room: Path) -> None:
-        """Raises Skipped."""
         compiler = shutil.which("cc")
         if compiler is None or not sys.platform.startswith("linux"):
             raise Skipped("needs Linux and a C compiler")
@@ -35,7 +34,7 @@ class Controls:
         new.replace(self._clock)
 
     def refuse_processes(self, refused: bool) -> None:
-        """And threads, which are the same to the system."""
+        """Make the creation of processes and threads fail, or work again."""
         if refused:
             self._refused.touch()
         else:

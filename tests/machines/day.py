@@ -1,4 +1,4 @@
-"""A day in the life of a small cluster, by the command line alone: what must work wherever it is."""
+"""The everyday commands that must work in every environment."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ restart_policy = { condition = "any", delay = "0s" }
 
 
 def live(cluster: RealCluster, trouble: Callable[[RealCluster], Any] = lambda cluster: None) -> None:
-    """`trouble` comes at noon, while everything runs."""
+    """Run the commands. `trouble` is called once everything is running."""
     try:
         cluster.up(FILE)
         running(cluster, 4)

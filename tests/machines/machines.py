@@ -1,7 +1,7 @@
-"""The machines that people have, each made out of this one without changing anything of it.
+"""Simulates unusual environments without changing this machine.
 
-Clocks and refused calls are shims in the processes of the cluster, disks are a small tmpfs in a mount namespace of its own, limits
-hold for those processes alone. What cannot be had here says why (`Skipped`).
+Clocks and failing system calls are shims in the cluster's processes, and a full disk is a tmpfs in a private mount
+namespace. An environment that cannot be simulated here raises `Skipped`.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ SHIMS = Path(__file__).with_name("shims")
 OTHER_USER = 65534  # nobody
 LONG_NAME = "ein sehr langer Pfad mit Umlauten äöü und Leerzeichen "
 DAY_S = 86_400
-DISK_MB = 160  # a log's segment takes 8 MiB for each manager before anything is written
+DISK_MB = 160  # Each manager preallocates an 8 MiB log segment.
 
 
 @attrs.frozen
 class Machine:
-    """`quick` ones are part of every run of CI."""
+    """A simulated environment. The `quick` ones run in CI."""
 
     name: str
     about: str
@@ -54,7 +54,7 @@ def machine(about: str, *, quick: bool = False) -> Callable[[Callable[[Path], No
     return register
 
 
-# ----------------------------------------------------------------------------------------------------------------- in CI
+# ---- in CI ----
 
 
 @machine("no writable home, LANG=C, a long path with blanks and umlauts, 256 open files, no pidfd_open", quick=True)
@@ -87,7 +87,7 @@ def jumping_clock(directory: Path) -> None:
     day.live(cluster, jump)
 
 
-# ------------------------------------------------------------------------------------------------------------ the matrix
+# ---- the matrix ----
 
 
 @machine("a limit of a thousand million open files, and no close_range")
@@ -114,7 +114,7 @@ def ordinary_user(directory: Path) -> None:
 
 
 def _is_open(path: Path) -> bool:
-    """Other users may go through every directory above it."""
+    """Whether other users can traverse all parent directories of `path`."""
     return all(parent.stat().st_mode & 0o001 for parent in path.parents)
 
 
@@ -152,7 +152,7 @@ def full_disk(directory: Path) -> None:
                 while True:
                     file.write(bytes(64 * 1024))
         except OSError:
-            pass  # it is full
+            pass  # The disk is full.
         real.run("status")
         real.run("kv", "put", "color", "red", expect=None)
         day.running(real, 4)
@@ -163,7 +163,7 @@ def full_disk(directory: Path) -> None:
 
 
 def _again_in_a_mount_namespace(name: str, directory: Path) -> None:
-    """The same in a process whose mounts nobody else sees, and that take themselves away."""
+    """Run the machine in a private mount namespace, whose mounts disappear when it exits."""
     command = [sys.executable, "-m", "tests.machines", "--in", str(directory), name]
     environment = {**os.environ, "SWARMTUI_TEST_MOUNTED": str(os.getpid())}
     done = subprocess.run(["unshare", "--mount", *command], cwd=ROOT, env=environment, check=False, text=True)
@@ -179,7 +179,7 @@ def lowest_versions(directory: Path) -> None:
 
 
 def _pythons() -> Iterator[str]:
-    """Every Python from 3.11 on that is installed here, by the usual names."""
+    """Yield the path of each installed Python from 3.11 on."""
     versions = Path(os.environ.get("PYENV_ROOT", Path.home() / ".pyenv")) / "versions"
     for minor in range(11, 30):
         name = f"python3.{minor}"
@@ -203,7 +203,7 @@ def _register_pythons() -> None:
 
 @contextmanager
 def _installed(directory: Path, python: str, versions: list[str] | None = None) -> Iterator[RealCluster]:
-    """The product as a wheel in an environment of its own, with these versions of other packages."""
+    """Yield a cluster that runs swarmtui from a wheel in a new virtual environment, with these pinned `versions`."""
     environment, wheels, place = directory / "environment", directory / "wheels", directory / "project"
     place.mkdir()
     subprocess.run([python, "-m", "venv", str(environment)], check=True)
@@ -216,7 +216,7 @@ def _installed(directory: Path, python: str, versions: list[str] | None = None) 
     yield cluster
 
 
-# ---------------------------------------------------------------------------------------------------------------- shims
+# ---- shims ----
 
 
 def _lacking(cluster: RealCluster, what: str) -> None:

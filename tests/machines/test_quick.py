@@ -1,4 +1,4 @@
-"""The quick part of the matrix of machines; `python -m tests.machines` is all of it."""
+"""Runs the quick simulated environments. `python -m tests.machines` runs all of them."""
 
 from __future__ import annotations
 

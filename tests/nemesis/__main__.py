@@ -1,6 +1,6 @@
-"""`python -m tests.nemesis [--seconds 60] [--seed N] [--managers 5] [--keep DIR]`: real processes, real faults, one judgement.
+"""`python -m tests.nemesis [--seconds 60] [--seed N] [--managers 5] [--keep DIR]`: inject faults into a real cluster.
 
-Exit code 1 if a promise was broken. The same seed draws the same faults; what they meet depends on the machine.
+The exit code is 1 if a guarantee was violated. The same seed gives the same faults, but their timing varies.
 """
 
 from __future__ import annotations
@@ -21,14 +21,16 @@ from tests.cluster.conftest import RealCluster, ended
 from tests.nemesis.machine import Machine, small_disk
 from tests.nemesis.storm import StormPlan, Summary, Violation, storm
 
-ENDED_ALONE = re.compile(r"\S+ is exited: (?!cannot be started).*")  # a node that nobody killed or stopped
-LOG_LINES = 100  # of the host, shown with a violation: the directory does not outlive it
-MOUNTED = "SWARMTUI_TEST_MOUNTED"  # says that this process has a mount namespace of its own
+ENDED_ALONE = re.compile(r"\S+ is exited: (?!cannot be started).*")  # a node that exited on its own
+LOG_LINES = 100  # lines of the host's log to print on a violation, before it is deleted
+MOUNTED = "SWARMTUI_TEST_MOUNTED"  # set once this process has its own mount namespace
 
 
 def run(plan: StormPlan, directory: Path, quiet: bool = False, disk: Path | None = None) -> Summary:
-    """A cluster of its own in this directory, of restless threads, ended whatever comes. `disk`: a small one that the directory
-    is on. Raises Violation."""
+    """Run the plan on a new cluster in `directory`, and always stop the cluster. Raises Violation.
+
+    `disk` is a small file system that contains the directory and may be filled.
+    """
     real = RealCluster(directory)
     real.make_restless()
     began = time.monotonic()
@@ -71,7 +73,7 @@ def main() -> int:
     )
     options = parser.parse_args()
     if os.geteuid() == 0 and sys.platform.startswith("linux") and not options.keep and MOUNTED not in os.environ:
-        again = [sys.executable, "-m", "tests.nemesis", *sys.argv[1:]]  # where mounts are seen by nobody else
+        again = [sys.executable, "-m", "tests.nemesis", *sys.argv[1:]]  # Restart in a private mount namespace.
         os.execvpe("unshare", ["unshare", "--mount", *again], {**os.environ, MOUNTED: "1"})
     seed = options.seed if options.seed is not None else random.SystemRandom().randrange(10**6)
     plan = StormPlan(

@@ -1,4 +1,4 @@
-"""What the nemesis does to a real cluster: one fault after another, drawn from its seed, each healed after a while."""
+"""The nemesis: injects random faults into a real cluster, and heals each after a while."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from swarmtui.objects.states import NodeRole
 from tests.nemesis.machine import Machine
 
 FAULT_S = (1.0, 4.0)  # how long a fault lasts
-CALM_S = (0.5, 2.5)  # and how long nothing is broken afterwards
-SECOND_FAULT_SHARE = 0.25  # of faults meet another one before they are healed
-ROLE_S = 6.0  # for a change of role; it goes on by itself when that is over
-JOINED_MAX = 2  # managers beyond the first ones, at any time
+CALM_S = (0.5, 2.5)  # the pause between faults
+SECOND_FAULT_SHARE = 0.25  # the share of faults that a second one overlaps
+ROLE_S = 6.0  # how long to wait for a role change, which then continues in the background
+JOINED_MAX = 2  # additional managers at any one time
 SLOW_MS = (20.0, 150.0)
 LOSS = (0.05, 0.3)
 
@@ -26,8 +26,7 @@ Say = Callable[[str], None]
 
 
 class Nemesis:
-    """`done` counts faults by name. It talks to the host alone, as a person with the command line would, and does to the machine
-    what happens to machines."""
+    """Injects faults through the host, as a user would, and through the `Machine`. `done` counts them by name."""
 
     def __init__(
         self, cluster: swarmtui.Cluster, machine: Machine, rng: random.Random, say: Say, only: Sequence[str] = ()
@@ -39,10 +38,10 @@ class Nemesis:
         self.say = say
         self.names = sorted(node.name for node in cluster.manifest.managers)
         self.done: Counter[str] = Counter()
-        self.demoted: set[str] = set()  # managers that are to be managers again
-        self.joined: list[str] = []  # managers that came later, and may be removed for ever
-        self.leaving: set[str] = set()  # those of them that are being removed
-        self.newcomers = 0  # ever
+        self.demoted: set[str] = set()  # managers that must be promoted again
+        self.joined: list[str] = []  # additional managers, which may be removed permanently
+        self.leaving: set[str] = set()  # additional managers that are being removed
+        self.newcomers = 0  # how many managers have joined so far
         kinds: tuple[tuple[int, str, Callable[[], Awaitable[None]]], ...] = (
             (4, "kill the leader", self._kill_leader),
             (2, "kill a minority", self._kill_minority),
@@ -73,7 +72,7 @@ class Nemesis:
         )
 
     async def run(self, until: trio.Event) -> None:
-        """Until told otherwise; what is broken then is healed."""
+        """Inject faults until `until` is set, then heal the cluster."""
         try:
             while not until.is_set():
                 await self._round()
@@ -83,7 +82,7 @@ class Nemesis:
                 await self._heal()
 
     async def _heal(self) -> None:
-        """The machine first: what is started again needs it."""
+        """Repair the machine first, because restarting nodes depends on it."""
         await trio.to_thread.run_sync(self.machine.mend)
         await self._order("heal", self.host.heal())
 
@@ -105,14 +104,14 @@ class Nemesis:
         await strike()
 
     async def _order(self, what: str, order: Awaitable[object]) -> None:
-        """A host on a busy machine may be slow; that it refuses is a finding for whoever reads."""
+        """Await a command, and only log its failure, because the host may be slow on a busy machine."""
         try:
             await order
         except ClientError as error:
             self.say(f"{what}: {error}")
 
     async def leader(self) -> str:
-        """Who leads, or somebody if nobody does."""
+        """Return the leader's name, or a random manager's if there is no leader."""
         with trio.move_on_after(2.0):
             try:
                 status = await self.cluster.status()
@@ -162,7 +161,7 @@ class Nemesis:
         self.machine.refuse_processes()
 
     async def _limit_open_files(self) -> None:
-        """Of some managers, and every other time of the host as well."""
+        """Exhaust the descriptors of some managers and, half of the time, of the host."""
         names, host_too = self._some(1, len(self.names)), self.rng.random() < 0.5
         try:
             report = await self.host.report()
@@ -178,14 +177,13 @@ class Nemesis:
     # ---- members ----
 
     async def _demote(self) -> None:
-        """It leaves the consensus and forgets its log; promoted again it is a new member of it. What meets the demotion is
-        up to the next fault, and that it is refused for want of a quorum is right."""
+        """Demote a manager. The request may be refused for lack of a quorum."""
         name = await self.leader() if self.rng.random() < 0.5 else self.rng.choice(self.names)
         self.demoted.add(name)
         await self._order(f"demote {name}", self.cluster.nodes.demote(name, timeout_s=ROLE_S))
 
     async def promote(self, name: str) -> bool:
-        """True once it votes again."""
+        """Promote a node, and return whether it is a voter again."""
         try:
             await self.cluster.nodes.promote(name, timeout_s=ROLE_S)
         except ClientError as error:
@@ -195,7 +193,7 @@ class Nemesis:
         return True
 
     async def _join(self) -> None:
-        """A new manager. It goes on catching up by itself when we do not wait any longer."""
+        """Add a manager, which keeps catching up in the background after the timeout."""
         if len(self.joined) >= JOINED_MAX:
             await self._remove()
             return
@@ -207,7 +205,7 @@ class Nemesis:
             self.names.append(name)
 
     async def _remove(self) -> None:
-        """One that joined leaves for ever: while it runs, demoted first, or when its process was killed, by force."""
+        """Remove an additional manager: gracefully, or by force after killing it."""
         if not self.joined:
             await self._join()
             return
@@ -219,7 +217,7 @@ class Nemesis:
         await self.remove(name, by_force=by_force)
 
     async def remove(self, name: str, *, by_force: bool = False) -> None:
-        """As an operator would: demote, stop, remove; begun again where an earlier attempt was broken off."""
+        """Demote, stop and remove a node, continuing an earlier attempt if there was one."""
         nodes = self.cluster.nodes
         try:
             if not by_force and name in {node.name for node in await nodes.list()}:
@@ -236,7 +234,7 @@ class Nemesis:
                 names.remove(name)
 
     async def restore(self) -> object:
-        """Everybody a manager again, and who was to leave is gone; what is missing."""
+        """Finish the pending promotions and removals. Return True, or the names of the nodes that are still pending."""
         for name in sorted(self.demoted):
             await self.promote(name)
         for name in sorted(self.leaving):
@@ -257,7 +255,7 @@ class Nemesis:
         await self._order("partition", self.host.partition([[leader], rest]))
 
     async def _ring(self) -> None:
-        """Everybody reaches a majority, and no two the same one."""
+        """Cut links so that each manager reaches a different majority."""
         ring = self._some(len(self.names), len(self.names))
         reach = len(ring) // 2 // 2  # neighbours on each side
         for (at, one), (other_at, other) in combinations(enumerate(ring), 2):
@@ -266,7 +264,7 @@ class Nemesis:
                 await self._order("cut", self.host.link(one, other, cut=True))
 
     async def _one_way(self) -> None:
-        """Often the worst case: a leader that still speaks and hears nothing."""
+        """Cut one node's links in one direction. The worst case is a leader that can send but not receive."""
         one = await self.leader() if self.rng.random() < 0.6 else self.rng.choice(self.names)
         outward = self.rng.random() < 0.4
         for other in self.names:
@@ -285,7 +283,7 @@ class Nemesis:
             await self._order("link", self.host.link(one, other, loss=loss))
 
     def _pairs(self) -> list[tuple[str, str]]:
-        """The links of one node, or all."""
+        """Return the links of one random node, or all links."""
         one = self.rng.choice(self.names)
         everybody = self.rng.random() < 0.5
         return [pair for pair in combinations(self.names, 2) if everybody or one in pair]

@@ -1,7 +1,7 @@
-"""Clients of a real cluster that remember what they asked, when, and what they were told.
+"""Clients of a real cluster that record each operation with its times and result.
 
-Every value and every created key is used once, so that whoever sees it says who wrote it. Half of what is asked goes to one
-manager that was drawn (followers forward writes and confirm reads), the other half by the library's own routing.
+Every value and every created key is used once, so each read identifies its write. Half of the operations go to a random
+manager, and the other half use the client library's routing.
 """
 
 from __future__ import annotations
@@ -20,31 +20,31 @@ from swarmtui.sim.history import Ending, Kind, Operation
 from swarmtui.wire.node_calls import Fate, GetKey, Outcome, Propose, Proposed, Records
 from swarmtui.wire.rpc import FAILED_RULES
 
-PATIENCE_S = 4.0  # of one operation; after it a write is unknown
-THINK_S = 0.03  # mean, between two operations of one client
-REFUSED_S = 0.1  # longer after a refusal: nobody gains by asking a cluster without a leader all the time
+PATIENCE_S = 4.0  # per operation; a write's outcome is unknown after this
+THINK_S = 0.03  # the mean pause between a client's operations
+REFUSED_S = 0.1  # the pause after a refusal, so as not to flood a cluster without a leader
 KINDS = (Kind.GET, Kind.GET, Kind.GET, Kind.PUT, Kind.PUT, Kind.CAS, Kind.CAS, Kind.DELETE)
-CREATE_SHARE = 0.15  # of operations create a key of their own, which is never written again
+CREATE_SHARE = 0.15  # the share of operations that create a new key, which is never written again
 CREATED = "created/"
 
 
 @attrs.define
 class Record:
-    """Everything that was observed. `answered_at` are the moments at which a write was acknowledged."""
+    """Everything that the clients observed. `answered_at` are the times at which writes were acknowledged."""
 
     history: list[Operation] = attrs.field(factory=list)
     counts: Counter[str] = attrs.field(factory=Counter)
     refusals: Counter[str] = attrs.field(factory=Counter)
     answered_at: list[float] = attrs.field(factory=list)
-    refused_keys: set[str] = attrs.field(factory=set)  # created keys that must not exist
+    refused_keys: set[str] = attrs.field(factory=set)  # keys whose creation was refused
 
     def longest_gap_s(self) -> float:
-        """The longest time without an acknowledged write."""
+        """Return the longest time without an acknowledged write."""
         return max((b - a for a, b in zip(self.answered_at, self.answered_at[1:], strict=False)), default=0.0)
 
 
 class Client:
-    """Asks one thing after another until cancelled. `seen`: the versions that its swaps expect."""
+    """Runs random operations one at a time. `seen` holds the versions that its compare-and-swaps expect."""
 
     def __init__(
         self, cluster: swarmtui.Cluster, record: Record, name: str, rng: random.Random, keys: list[str]
@@ -64,10 +64,10 @@ class Client:
             await trio.sleep(REFUSED_S if refused else self.rng.expovariate(1 / THINK_S))
 
     async def once(self) -> bool:
-        """One operation, from asking to its end. True if it was refused."""
+        """Run and record one operation. Return True if it was refused."""
         asked = self._next()
         manager = self.rng.choice(self.managers) if self.rng.random() < 0.5 else ""
-        told: Operation | None = attrs.evolve(asked)  # unknown, unless something better is heard
+        told: Operation | None = attrs.evolve(asked)  # The outcome is unknown until there is a response.
         with trio.move_on_after(PATIENCE_S + 1.0):
             try:
                 told = await (self._get(asked, manager) if asked.kind is Kind.GET else self._write(asked, manager))
@@ -97,7 +97,7 @@ class Client:
         began = trio.current_time()
         return Operation(client=self.name, key=key, kind=kind, began=began, value=value, expected=expected)
 
-    # ---- asking ----
+    # ---- requests ----
 
     async def _get(self, asked: Operation, manager: str) -> Operation | None:
         if manager and self.turn % 2:
@@ -134,13 +134,13 @@ class Client:
             return self._ended(asked, Ending.CONFLICT, version=result.found)
         return self._refused(asked, outcome.rule)
 
-    # ---- remembering ----
+    # ---- recording ----
 
     def _ended(self, asked: Operation, ending: Ending, **told: object) -> Operation:
         return attrs.evolve(asked, ended=trio.current_time(), ending=ending, **told)
 
     def _refused(self, asked: Operation, rule: str) -> Operation | None:
-        """None: certainly nothing was done."""
+        """Return the operation to record for a refusal, or None if it certainly had no effect."""
         if rule in FAILED_RULES and asked.kind is not Kind.GET:
             return asked
         if rule == Verdict.ABSENT:

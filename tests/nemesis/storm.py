@@ -1,8 +1,9 @@
-"""One run: a cluster of real processes, clients that write down what they hear, a nemesis, and the judgement afterwards.
+"""One nemesis run: recording clients and faults on a real cluster, and the checks after it is healed.
 
-What must hold when everything is healed: the tasks run that are wanted, and no others; all managers hold the same keys; every acknowledged creation is there, with the
-version and value that were acknowledged, and no refused one; the history of every key is linearizable, versions included;
-versions follow real time over all keys.
+- Exactly the desired tasks are running.
+- All managers hold the same keys.
+- Every acknowledged creation exists with its version and value, and no refused one does.
+- The history of each key is linearizable, and versions follow real time across all keys.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from tests.nemesis.faults import Nemesis, Say
 from tests.nemesis.machine import Machine
 from tests.nemesis.recorder import CREATED, Client, Record
 
-WHOLE_S = 120.0  # within which a healed cluster on a slow machine is whole
+WHOLE_S = 120.0  # how long a healed cluster may take to converge on a slow machine
 LOOK_S = 0.1
 
 FILE = """
@@ -49,11 +50,11 @@ replicas = {replicas}
 restart_policy = {{ condition = "any", delay = "0s" }}
 """
 REPLICAS = 4
-TASK_S = 86_400  # for which a task runs; no other process of this cluster sleeps so long
+TASK_S = 86_400  # how long a task sleeps, which also identifies its process
 
 
 class Violation(AssertionError):
-    """The cluster broke a promise. The text says which."""
+    """The cluster violated a guarantee."""
 
 
 @attrs.frozen(kw_only=True)
@@ -63,7 +64,7 @@ class StormPlan:
     managers: int = 5
     clients: int = 8
     keys: int = 6
-    only: tuple[str, ...] = ()  # of the faults; () means all
+    only: tuple[str, ...] = ()  # the names of the faults to use; () means all
 
     @property
     def file(self) -> str:
@@ -93,7 +94,7 @@ class Summary:
 
 
 async def storm(cluster: swarmtui.Cluster, machine: Machine, plan: StormPlan, say: Say) -> Summary:
-    """Everything from the first write to the judgement. Raises Violation."""
+    """Run the clients and the nemesis, heal the cluster and check the results. Raises Violation."""
     record = Record()
     rng = random.Random(f"nemesis {plan.seed}")
     nemesis = Nemesis(cluster, machine, random.Random(f"faults {plan.seed}"), say, plan.only)
@@ -118,7 +119,7 @@ async def storm(cluster: swarmtui.Cluster, machine: Machine, plan: StormPlan, sa
     return Summary(plan, record, dict(nemesis.done), judged, time.perf_counter() - began)
 
 
-# ------------------------------------------------------------------------------------------------------ afterwards
+# ---- afterwards ----
 
 
 async def until(what: str, look: Callable[[], Awaitable[object]], patience_s: float = WHOLE_S) -> None:
@@ -136,7 +137,7 @@ async def until(what: str, look: Callable[[], Awaitable[object]], patience_s: fl
 
 
 async def whole(cluster: swarmtui.Cluster) -> None:
-    """Everybody runs, one leads, and all have applied the same."""
+    """Wait until all managers respond, one of them leads, and all have applied the same entries."""
 
     async def look() -> object:
         reports: list[NodeReport] = []
@@ -158,7 +159,7 @@ async def whole(cluster: swarmtui.Cluster) -> None:
 
 
 async def tasks_as_wanted(cluster: swarmtui.Cluster) -> object:
-    """So many run as the service asks for, and no process of another one is left."""
+    """Return True if exactly the desired tasks have a process, or else a description of the difference."""
     records = (await cluster.records(Task.TABLE)).records
     wanted = [task for task in records if isinstance(task, Task) and task.desired_state is TaskState.RUNNING]
     known = sorted(task.status.pid for task in wanted if task.status.state is TaskState.RUNNING)
@@ -176,7 +177,7 @@ def task_processes(cluster_id: str) -> list[int]:
 
 
 async def final_reads(cluster: swarmtui.Cluster, record: Record, keys: list[str]) -> None:
-    """Each key once more, read with a quorum: part of the history, so that a write lost at last shows as well."""
+    """Add a final linearizable read of each key to the history, so that a lost last write is detected."""
     for key in keys:
         began = trio.current_time()
         found = await cluster.kv.get(key)
@@ -195,7 +196,7 @@ async def final_reads(cluster: swarmtui.Cluster, record: Record, keys: list[str]
 
 
 async def contents(cluster: swarmtui.Cluster) -> dict[str, dict[str, tuple[int, bytes]]]:
-    """What each manager has, by its own store."""
+    """Return the keys in each manager's local store."""
     found: dict[str, dict[str, tuple[int, bytes]]] = {}
     for node in cluster.manifest.managers:
         answer = await cluster.ask(node.name, ListRecords((KeyValue.TABLE,), Consistency.STALE))
@@ -220,7 +221,7 @@ def same_everywhere(found: dict[str, dict[str, tuple[int, bytes]]], record: Reco
 
 
 def judge_history(history: list[Operation]) -> dict[str, int]:
-    """Counts by verdict of the shared keys, all created ones as one."""
+    """Check that the history is linearizable, and count the verdicts for the shared keys. Raises Violation."""
     pair = check_versions(history)
     if pair is not None:
         raise Violation(f"versions do not follow real time:\n  {pair[0]}\n  {pair[1]}")

@@ -1,6 +1,6 @@
-"""Five managers as processes, clients on kv, and a nemesis: nothing that was promised is broken.
+"""Runs the nemesis against five real managers.
 
-SWARMTUI_NEMESIS_SECONDS is how long it goes on, SWARMTUI_NEMESIS_SEED what is drawn; a fresh seed is printed.
+SWARMTUI_NEMESIS_SECONDS sets the duration and SWARMTUI_NEMESIS_SEED the seed, which is random by default.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Properties are judged by what comes out, never by how long it took: machines that run tests are busy."""
+"""Disables Hypothesis's deadline, because test machines are busy."""
 
 from __future__ import annotations
 

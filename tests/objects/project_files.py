@@ -1,4 +1,4 @@
-"""Projects of several files, as `up` hands them over."""
+"""Helpers that parse a project from several Compose files, as `up` does."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def project(
     profiles: Collection[str] = (),
     **environment: str,
 ) -> ClusterFile:
-    """The project of these Compose files, a later one over an earlier one; `files` lie beside them."""
+    """Parse these Compose files, each overriding the previous. `files` are other files in the same directory."""
 
     def read_file(name: str) -> str:
         if files is None or name not in files:

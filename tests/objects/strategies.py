@@ -26,7 +26,7 @@ def _with_engine_options(cls: type) -> st.SearchStrategy[Any]:
 
 
 def stored(cls: Any) -> st.SearchStrategy[Any]:
-    """Like `st.from_type`, for a type that may contain a container's spec."""
+    """Return `st.from_type(cls)`. Importing this function registers the strategies that container specs need."""
     return st.from_type(cls)
 
 

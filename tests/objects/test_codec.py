@@ -1,4 +1,4 @@
-"""The codec: what is written comes back, and whatever is not an object is refused with one sentence."""
+"""The codec: objects survive a round trip, and malformed data is rejected with a clear message."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from tests.objects.strategies import stored
 
 st.register_type_strategy(str, st.text(st.characters(exclude_categories=("Cs",)), max_size=8))
 st.register_type_strategy(int, st.integers(-(2**63), 2**63 - 1))
-st.register_type_strategy(float, st.floats(allow_nan=False, allow_infinity=False))  # as JSON has them
+st.register_type_strategy(float, st.floats(allow_nan=False, allow_infinity=False))  # JSON has neither.
 st.register_type_strategy(bytes, st.binary(max_size=8))
 
 UNIONS = {AnyRecord, Operation, ServiceMode, DispatchMessage}
@@ -126,7 +126,7 @@ def test_a_state_that_does_not_exist_is_refused() -> None:
     "word", ["updating", "paused", "completed", "rollback_started", "rollback_paused", "rollback_completed"]
 )
 def test_the_state_of_an_update_is_stored_as_the_word_that_docker_has_for_it(word: str) -> None:
-    """As logs and snapshots held it when it was any text."""
+    """Older logs and snapshots store the state as a plain string."""
     stored = {"is": "Service", "id": "s1", "spec": {"name": "web"}, "update_status": {"state": word, "started_at": 5.0}}
     service = codec.decode(msgspec.msgpack.encode(stored), Service)
     assert service.update_status == UpdateStatus(UpdateState(word), 5.0)
@@ -236,7 +236,7 @@ def test_what_bytes_cannot_hold_is_refused_where_it_is_written(put: Put) -> None
 
 
 def test_equal_specs_are_one_object_and_read_as_strictly_as_the_first():
-    """What a replica has read before must not decide what it accepts."""
+    """A replica's cache must not affect which data it accepts."""
     assert codec.from_plain({"force_update": 1}, TaskSpec) is codec.from_plain({"force_update": 1}, TaskSpec)
     for alike in (True, 1.0):
         with pytest.raises(codec.MalformedObject):

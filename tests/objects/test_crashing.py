@@ -1,4 +1,4 @@
-"""When a service is called crashing, and when no more."""
+"""When a service starts and stops counting as crashing."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ WHY = "task: non-zero exit (1): KeyError: 'database'"
 
 
 def ends(*times: float) -> list[End]:
-    """It was started at once after each, and healthy until the next."""
+    """Return exits at these times, for a service that was healthy from each exit to the next."""
     return [
         End(f"task{position}", at, WHY, healthy_s=max(0, at - before))
         for position, (before, at) in enumerate(pairwise((0.0, *times)))
@@ -31,12 +31,12 @@ def ends(*times: float) -> list[End]:
         ((), 10, None),
         ((0, 4), 5, None),
         ((0, 4, 8), 9, (3, 0)),
-        ((0, 4, 8), 68, (3, 0)),  # it has run for a while, but not yet long enough to be trusted
+        ((0, 4, 8), 68, (3, 0)),  # running again, but for less than QUIET_S
         ((0, 4, 8), 69, None),
-        ((0, 12, 24, 36, 48), 59, (5, 0)),  # slow, and without a pause
-        ((0, 20, 41, 80, 101), 102, None),  # twice within half a minute is bad luck
-        ((0, 1, 2, 100, 104, 108, 112), 113, (4, 100)),  # an earlier loop is another one
-        ((3600, 3604, 3608), 10, None),  # the clock was put back by an hour, and nothing has ended since
+        ((0, 12, 24, 36, 48), 59, (5, 0)),  # a slow but steady loop
+        ((0, 20, 41, 80, 101), 102, None),  # only two exits per 30 s
+        ((0, 1, 2, 100, 104, 108, 112), 113, (4, 100)),  # An earlier loop is separate.
+        ((3600, 3604, 3608), 10, None),  # The clock was set back by an hour, with no exit since.
         ((1, 4, 8, 3600, 3604, 3608), 10, (3, 1)),
     ],
 )
@@ -65,7 +65,7 @@ def test_the_line_says_how_often_and_why() -> None:
 
 
 def test_what_is_not_restarted_makes_no_loop() -> None:
-    """Five replicas that failed once were told to be crashing, with five restarts."""
+    """Five replicas that each fail once are not five restarts."""
     template = TaskSpec(ContainerSpec(args=("x",)), restart_policy=RestartPolicy(RestartCondition.NONE))
     service = Service(id="s", spec=ServiceSpec("web", task_template=template))
     failed = TaskStatus(TaskState.FAILED, 5.0, error=WHY)

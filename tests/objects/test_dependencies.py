@@ -1,4 +1,4 @@
-"""What a task waits for, by example: services and tasks as a store has them, and what is still missing."""
+"""Examples of `depends_on` conditions that are and are not met."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def known(service: Service | None, *tasks: Task, node: NodeState = NodeState.REA
         (STARTED, TaskState.STARTING, 0),
         (STARTED, TaskState.FAILED, 0),
         (STARTED, TaskState.REJECTED, math.inf),
-        (STARTED, TaskState.SHUTDOWN, math.inf),  # by `down`: it is to be started again
+        (STARTED, TaskState.SHUTDOWN, math.inf),  # stopped by `down`, and to be started again
         (HEALTHY, TaskState.STARTING, math.inf),
         (HEALTHY, TaskState.RUNNING, 0),
         (HEALTHY, TaskState.COMPLETE, math.inf),
@@ -74,7 +74,7 @@ def test_each_condition_is_met_by_its_own_states(condition: Any, state: TaskStat
 def test_without_a_health_check_a_task_is_healthy_once_it_has_run_for_a_second() -> None:
     healthy = Dependency("db", HEALTHY)
     assert wait_s(healthy, known(db(), task(TaskState.RUNNING, 0.25))) == 0.75
-    assert wait_s(healthy, known(db(), task(TaskState.RUNNING, -3600.0))) == 0  # the clock was put back
+    assert wait_s(healthy, known(db(), task(TaskState.RUNNING, -3600.0))) == 0  # The clock was set back.
     checked = task(TaskState.RUNNING, 0.25, spec=CHECKED)
     assert wait_s(healthy, known(db(template=CHECKED), checked)) == 0
 
@@ -127,7 +127,7 @@ def test_the_reason_is_said_in_plain_words() -> None:
 def test_circles_are_found_and_the_rest_is_in_order() -> None:
     graph = {"a": ["b", "c"], "b": ["c"], "c": [], "x": ["y"], "y": ["z"], "z": ["y"], "own": ["own"]}
     assert cycle_from("a", graph) == []
-    assert cycle_from("x", graph) == []  # it leads into one
+    assert cycle_from("x", graph) == []  # x only leads into a cycle.
     assert cycle_from("y", graph) == ["y", "z", "y"]
     assert cycle_from("own", graph) == ["own", "own"]
     assert in_order("abc", graph) == [["c"], ["b"], ["a"]]

@@ -1,4 +1,4 @@
-"""`healthcheck` and `depends_on` as a file has them: what they become, and what is refused, all at once."""
+"""Parsing and validating `healthcheck` and `depends_on` in a cluster file."""
 
 from __future__ import annotations
 

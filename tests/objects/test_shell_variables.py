@@ -1,4 +1,4 @@
-"""The PATH of the last `up`: kept beside the cluster, read by every task, and when it means another program."""
+"""Tasks use the PATH of the last `up`, and a changed PATH is detected when it selects another program."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_tasks_have_the_path_of_the_last_up_and_all_else_of_the_first(tmp_path: 
         (("sh", "-c", "exec /usr/bin/python3 app.py"), False),
         (("gunicorn", "python3"), False),
         (("/usr/bin/python3", "app.py"), False),
-        (("python3", "-m", "swarmtui.demo.web"), False),  # it runs under the node's own interpreter
+        (("python3", "-m", "swarmtui.demo.web"), False),  # runs under the node's own interpreter
         ((), False),
     ],
 )

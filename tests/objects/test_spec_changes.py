@@ -1,4 +1,4 @@
-"""Which changes of one spec go together."""
+"""Which concurrent changes to one spec conflict."""
 
 from __future__ import annotations
 

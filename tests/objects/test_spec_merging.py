@@ -1,4 +1,4 @@
-"""A file's changes and those made by hand: each keeps its own, and what both set is as the file says."""
+"""Merging a file's changes with manual ones: both are kept, and the file wins a conflict."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Many transactions: what was put together is read all at once, one by one, or passed on, and is always the same."""
+"""Encoding and decoding bundles of transactions and log entries."""
 
 from __future__ import annotations
 
@@ -76,7 +76,8 @@ def test_every_cut_of_an_entry_is_refused() -> None:
     whole, old = encode_transactions(transactions, 2.0), old_entry(transactions, 2.0)
     first = 9 + 4 + len(transactions[0])
     cuts = [whole[:length] for length in range(len(whole))]
-    cuts += [old[:length] for length in range(len(old)) if length not in (9, first)]  # those hold fewer transactions
+    # These two prefixes are valid entries.
+    cuts += [old[:length] for length in range(len(old)) if length not in (9, first)]
     for cut in (*cuts, whole + b"\xc0", old + b"\xc0"):
         assert decode_puts(cut) is None
         with pytest.raises(MalformedObject):

@@ -1,4 +1,4 @@
-"""Every order in every phase of an update, checked against the table in the docstring of `objects.updates`."""
+"""Every command in every phase of an update, checked against the table in the docstring of `objects.updates`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Order = Callable[[Service], Service]
 
 
 def written(before: Service, after: Service) -> Service:
-    """Stamps the versions as the store does."""
+    """Stamp the versions as the store does."""
     version = before.version + 1
     return attrs.evolve(
         after, version=version, spec_version=before.spec_version if after.spec == before.spec else version
@@ -112,7 +112,7 @@ def test_an_order_leads_to_the_phase_in_the_table(row: str, order: Order, before
     expected = {"update": "v4", "rollback": version(service.previous_spec)}.get(row, version(service.spec))
     assert version(changed.spec) == expected
     if before in (Phase.PENDING, Phase.UPDATING, Phase.PAUSED) and row != "rollback":
-        assert version(changed.previous_spec) == "v2"  # the last one that completed
+        assert version(changed.previous_spec) == "v2"  # the last version that completed
 
 
 @pytest.mark.parametrize("order", [updates.restarted, updates.started, force])

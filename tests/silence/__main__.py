@@ -1,7 +1,7 @@
-"""`python -m tests.silence [--limit 3]`: every command, and every call of a program that is connected, with each kind of node
-paused, cut off and slow, on a real cluster of five managers and a worker. Exit code 1 if something took longer.
+"""`python -m tests.silence [--limit 3]`: time every command and client call while a manager is paused, cut off or slow.
 
-A connected program is asked for everything twice: what it has met once it must not wait for again.
+The exit code is 1 if anything exceeds the limit. Each client call is made twice, and must not wait for the faulty node
+the second time.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ workers = 1
 command = ["sleep", "100000"]
 """
 GIVE_UP_S = 30.0
-AGAIN_S = 1.0  # for a call of a program that has met the trouble
+AGAIN_S = 1.0  # the limit for the second call
 
 Trouble = Callable[[Cluster, str], Awaitable[Any]]
 
@@ -75,7 +75,7 @@ class Judge:
 
 
 async def settled(cluster: Cluster) -> str:
-    """Once everything is well: who leads."""
+    """Wait until all nodes are ready and no fault is left, and return the leader's name."""
     with trio.fail_after(60):
         while True:
             status = await cluster.status()

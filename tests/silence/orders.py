@@ -1,5 +1,7 @@
-"""Every command and every public call of the client, with arguments: made from the registry and from the signatures, so that a
-new one is tried by itself, or fails here until there are words for it."""
+"""Generates arguments for every command and every public client call, from the registry and the signatures.
+
+A new command or call is therefore tested automatically, or fails here until it is given arguments.
+"""
 
 from __future__ import annotations
 
@@ -22,24 +24,24 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.wire.node_calls import GetKey, GetStatus
 
-FOLLOWS = {("kv", "watch")}  # for ever, as they should
+FOLLOWS = {("kv", "watch")}  # These never return.
 ENDS_THE_TROUBLE = {("heal",), ("undo",)}
-GOES_ON = {("up",), ("down",), ("console",), ("swarm", "init")}  # no question to a node, or more than that
+GOES_ON = {("up",), ("down",), ("console",), ("swarm", "init")}  # These do more than send requests to nodes.
 
 
 @attrs.frozen
 class Names:
-    """What the orders name: a worker, a service with a task, and a directory to write to."""
+    """What the commands refer to: a worker, a service with a task, and a writable directory."""
 
     worker: str
     service: str
     directory: Path
 
     def of(self, command: Command, parameter: Parameter) -> list[str]:
-        """Words for a parameter that must be given. What would be destroyed is not there."""
+        """Return arguments for a required parameter. Destructive commands get a name that does not exist."""
         if command.risk is Risk.DESTROYS and parameter.completes in (Completes.NODE, Completes.SERVICE):
             return ["nobody"]
-        if command.name == ("restart",):  # of a real task, it waits for the replacement
+        if command.name == ("restart",):  # With a real task, it would wait for the replacement.
             return ["nobody"]
         if parameter.completes is Completes.NODE:
             return [self.worker] if parameter.name != "target" else ["leader"]
@@ -69,7 +71,7 @@ class Names:
         raise AssertionError(f"no words for {parameter.name} of {command.words}: give it some here")
 
     def words(self, command: Command) -> list[str]:
-        """An order that ends as soon as it can."""
+        """Return a command line that finishes as soon as possible."""
         words = [*command.name]
         flags = {flag for parameter in command.parameters for flag in parameter.flags}
         words += [flag for flag in ("--detach", "--no-follow", "--no-stream") if flag in flags]
@@ -80,7 +82,7 @@ class Names:
         if command.name == ("node", "update"):
             words += ["--label-add", "a=b"]
         if command.name == ("swarm", "join"):
-            words += ["--name", self.worker]  # there is one already
+            words += ["--name", self.worker]  # The name is taken, so no node joins.
         for parameter in command.parameters:
             # Without a target, `start` and `restart` wait for new tasks of every service.
             is_needed = parameter.required or parameter.completes is Completes.FILE or parameter.name == "targets"
@@ -91,13 +93,13 @@ class Names:
 
 
 def asked_of_nodes() -> list[Command]:
-    """Those that change who is there come last."""
+    """Return the commands that need a cluster, with those that change its nodes or heal it last."""
     wanted = [one for one in REGISTRY.values() if one.needs is Needs.CLUSTER and one.name not in FOLLOWS]
     return sorted(wanted, key=lambda one: (one.name in ENDS_THE_TROUBLE, one.name[0] in ("swarm", "node")))
 
 
 async def obey(words: list[str], directory: Path) -> str:
-    """As the command line does it, with a client of its own; what went wrong."""
+    """Run a command with a new client, as the command line does. Return its error message, or ""."""
     parsed = parse(words)
     assert parsed.command is not None
     assert parsed.arguments is not None
@@ -115,7 +117,7 @@ async def obey(words: list[str], directory: Path) -> str:
     return ""
 
 
-# ------------------------------------------------------------------------------------------------------ the client's calls
+# ---- the client's calls ----
 
 NOT_TRIED = {
     "Cluster.stream": "of one node, as long as that has something to say",
@@ -127,7 +129,7 @@ NOT_TRIED = {
 
 
 def calls(cluster: Cluster, names: Names) -> Iterator[tuple[str, _Call]]:
-    """Each public call that asks somebody, with arguments."""
+    """Yield each public client call that sends a request, with its arguments."""
     samples: dict[str, Any] = {
         "node": names.worker,
         "service": names.service,
@@ -155,7 +157,7 @@ def calls(cluster: Cluster, names: Names) -> Iterator[tuple[str, _Call]]:
         "Cluster.events": {"follow": False},
         "Services.remove": {"service": "nobody"},
         "Nodes.remove": {"node": "nobody"},
-        "Nodes.join": {"name": names.worker},  # there is one already
+        "Nodes.join": {"name": names.worker},  # The name is taken, so no node joins.
     }
     for room in (cluster, cluster.kv, cluster.services, cluster.nodes, cluster.secrets, cluster.tasks):
         for method, function in inspect.getmembers(type(room), inspect.isfunction):
@@ -189,7 +191,7 @@ class _Call:
 
     @property
     def patience_s(self) -> float:
-        """That was asked for: it may wait so long for what it is to bring about."""
+        """The call's own timeout, for which it may legitimately wait."""
         return float(self.given.get("timeout_s", 0))
 
     async def __call__(self) -> Any:

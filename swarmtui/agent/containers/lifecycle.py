@@ -146,7 +146,7 @@ class ContainerWorkload:
     def notes(self) -> tuple[str, ...]:
         return ()
 
-    # --------------------------------------------------------------------------------------------------- beginning
+    # ---- starting ----
 
     async def start(self) -> int:
         try:
@@ -261,7 +261,7 @@ class ContainerWorkload:
             await self._engine.remove(earlier[0])  # An earlier request succeeded, but its response was lost.
             return await create_container(self._engine, self._made.name, config, spec, self._around)
 
-    # --------------------------------------------------------------------------------------------------------- life
+    # ---- running ----
 
     async def wait(self) -> Exit:
         ended = Exit(137, reason=f"{self._made.name} may still be running: the engine did not stop it; see: docker ps")
@@ -398,7 +398,7 @@ class ContainerWorkload:
             if container := self._reused.id if self._reused else self._id:
                 await self._stopped.keep_or_remove(self._engine, self._made, container, may_keep=may_keep)
 
-    # ------------------------------------------------------------------------------------------------------- orders
+    # ---- stopping and signals ----
 
     async def stop(self) -> None:
         spec = self._made.task.spec.container_spec

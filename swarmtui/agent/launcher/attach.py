@@ -136,7 +136,7 @@ class Attachments:
     def _of(self, running: Running) -> list[Attachment]:
         return [attachment for attachment in self._attachments.values() if attachment.running is running]
 
-    # ------------------------------------------------------------------------------------------------- the way in
+    # ---- connecting ----
 
     def _take_in(self, attachment: Attachment) -> None:
         self._attachments[attachment.stream.fileno()] = attachment
@@ -156,7 +156,7 @@ class Attachments:
         self._poll.unregister(attachment.stream)
         attachment.close()
 
-    # -------------------------------------------------------------------------------------------------- both ways
+    # ---- input and output ----
 
     def _tell(self, attachment: Attachment, frame: launcher_frames.Frame) -> None:
         if attachment.path:

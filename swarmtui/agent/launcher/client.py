@@ -254,7 +254,7 @@ class LauncherLink:
                 resource.close()
         self._stream = self._connection = None
 
-    # ------------------------------------------------------------------------------------------------- requests
+    # ---- requests ----
 
     async def spawn(
         self,

@@ -149,7 +149,7 @@ class Launcher:
         self._unwatch(descriptor)
         self._pipes.pop(descriptor, None)
 
-    # ------------------------------------------------------------------------------------------------- requests
+    # ---- requests ----
 
     def _serve_node(self) -> bool:
         """Handle the node's pending requests. Return False if the node is gone or has violated the protocol."""

@@ -133,7 +133,7 @@ class Tasks:
         pause_s = max(launcher_limits.LOOK_S, (time.process_time() - began_s) / launcher_limits.LOOK_SHARE_MAX)
         self._limits_at = now + pause_s if limited else float("inf")
 
-    # -------------------------------------------------------------------------------------------------- signals
+    # ---- signals ----
 
     def stop(self, running: Running, number: int, patience_s: float) -> None:
         """Signal only the main process, as Docker does, so that it can stop its workers in order."""
@@ -169,7 +169,7 @@ class Tasks:
     def _members(self, running: Running, table: Table | None = None) -> list[Process]:
         return launcher_trees.members(running.root, self._others(running), self._pid, table)
 
-    # ----------------------------------------------------------------------------------------------------- ends
+    # ---- exits ----
 
     def reap(self) -> None:
         """Reap all exited children: main processes and adopted orphans."""

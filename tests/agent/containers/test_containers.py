@@ -1,4 +1,4 @@
-"""Tasks as real containers, from the spec to the exit. Method: an engine of the tests' own, a real launcher, small shell programs."""
+"""Tasks as real containers, from the spec to the exit, with a private engine, a real launcher and shell scripts."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def engine() -> Iterator[OwnEngine]:
 
 
 class Told:
-    """What is said beside a task's steps."""
+    """Records the progress messages of an executor."""
 
     def __init__(self) -> None:
         self.texts: list[str] = []
@@ -193,7 +193,7 @@ async def test_a_program_inside_says_whether_it_is_healthy(tmp_path: Path, engin
 @pytest.mark.parametrize("killed", [False, True])
 @pytest.mark.soak
 async def test_a_container_comes_back_with_its_engine(tmp_path: Path, engine: OwnEngine, killed: bool) -> None:
-    """Stopped in order, an engine ends its containers; killed, it leaves them running and ends them when it is back."""
+    """A stopped engine stops its containers. A killed one leaves them running and stops them when it restarts."""
     told = Told()
     program = "echo up >> /tmp/log; cat /tmp/log; trap 'exit 0' TERM; while :; do sleep 0.05; done"
     async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
@@ -278,7 +278,7 @@ async def test_a_container_can_be_paused_and_killed(tmp_path: Path, engine: OwnE
 
 
 async def test_containers_end_with_their_node_and_no_others(tmp_path: Path, engine: OwnEngine) -> None:
-    """The launcher hears the end of its node, and sees to its containers; those of the next run of the node are spared."""
+    """The launcher removes its node's containers when the node dies, but not those of the node's next run."""
     engine.docker("run", "--detach", "--name", "stranger", "--network", "none", IMAGE, "sleep", "100")
     async with executor(tmp_path, engine) as later:
         async with executor(tmp_path, engine) as runner:

@@ -1,4 +1,4 @@
-"""Requests whose form matters to engines that the tests do not run: recent ones, Docker Desktop, and those with SELinux."""
+"""Create requests for engines that the tests do not run: recent ones, Docker Desktop, and those with SELinux."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def engine() -> AsyncMock:
 
 
 async def create(engine: AsyncMock, directory: Path, keys: str) -> Json:
-    """Returns the HostConfig that is sent for a service with these keys."""
+    """Return the HostConfig that is sent for a service with these keys."""
     task = project(f"services: {{web: {{image: web, {keys}}}}}").services["web"].task_template
     around = Mock(
         manifest=MANIFEST, state_directory=directory / ".swarmtui", environment={"DOCKER_CONFIG": str(directory)}

@@ -1,4 +1,4 @@
-"""Which mounts get a cover over `.swarmtui/`, and where."""
+"""Which mounts get a tmpfs over `.swarmtui/`, and where."""
 
 from __future__ import annotations
 

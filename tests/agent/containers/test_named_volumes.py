@@ -1,4 +1,4 @@
-"""A cluster takes Compose's name for a volume or network only if it is free, and never uses what another cluster created."""
+"""A cluster uses Compose's name for a volume or network only if it is free, and never shares another cluster's."""
 
 from __future__ import annotations
 
@@ -44,7 +44,9 @@ OTHERS = {CLUSTER: OTHER.id, **COMPOSES}
 
 
 class Engine:
-    """Volumes and networks as Docker 20.10 keeps them: creating an existing volume succeeds, and so may creating a network twice."""
+    """Volumes and networks as in Docker 20.10: creating an existing volume succeeds, and a network may be
+    duplicated.
+    """
 
     address = "unix:///engine.sock"
 
@@ -87,7 +89,7 @@ class Engine:
 async def mounted(
     engine: Any, root: Path, manifest: Manifest, mount: Mount = DATA, meanwhile: Callable[[], object] = lambda: None
 ) -> str:
-    """Returns the name of the volume that a container gets. `meanwhile` happens while the container is being created."""
+    """Return the name of the volume that a container gets. `meanwhile` runs while the container is being created."""
     around = Surroundings(manifest, NODE, root / manifest.id / "nodes" / "n1", {})
     around.directory.mkdir(parents=True, exist_ok=True)
     task = make_task("t1", spec=TaskSpec(ContainerSpec("db", mounts=(mount,)), runtime=Runtime.CONTAINER))

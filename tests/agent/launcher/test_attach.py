@@ -1,4 +1,4 @@
-"""Who attaches to a task. Method: a real launcher, small programs, and a client that speaks its frames."""
+"""Attaching to a task, with a real launcher and a client that speaks its protocol."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class Attachment:
         await self.stream.send_all(pack(frame))
 
     async def until(self, text: str = "\0") -> None:
-        """Until that is shown, or the task has ended."""
+        """Receive until `text` has been shown or the task has exited."""
         with trio.fail_after(20):
             while text not in self.seen and self.status is None:
                 data = await self.stream.receive_some()
@@ -54,7 +54,7 @@ async def visit(link: LauncherLink) -> AsyncIterator[Attachment]:
 
 
 async def test_a_task_with_a_terminal_is_talked_to(link: LauncherLink, tmp_path: Path) -> None:
-    """A prompt that was written before somebody came is shown; both streams are one; a key may be a signal."""
+    """The client sees an earlier prompt and both streams, and Ctrl-C sends SIGINT."""
     program = """
 import os, signal, sys
 print(*map(os.isatty, (0, 1, 2)), os.getpgrp() == os.tcgetpgrp(0))
@@ -110,11 +110,11 @@ async def test_a_way_in_is_for_one_client(link: LauncherLink, tmp_path: Path) ->
     assert "COLOR=grün".encode() in found.environment
     assert found.directory == os.fsencode(tmp_path)
     async with await trio.open_unix_socket(found.socket) as stream:
-        await stream.send_all(pack({"size": [1]}) + pack({"type": 7}) + pack({}))  # what means nothing
+        await stream.send_all(pack({"size": [1]}) + pack({"type": 7}) + pack({}))  # These invalid frames are ignored.
         with trio.fail_after(5):
             while Path(found.socket).parent.name in os.listdir(Path(found.socket).parent.parent):
                 await trio.sleep(0.01)
-        await stream.send_all(b"\xff\xff\xff\xff")  # nor is this a frame: it is over for this one
+        await stream.send_all(b"\xff\xff\xff\xff")  # An oversized length ends the connection.
         with trio.fail_after(5):
             assert await stream.receive_some() == b""
     with pytest.raises(LauncherRefused, match="is not running"):

@@ -1,5 +1,7 @@
-"""No task outlives its node. Goal: every way a node, its launcher or a task can end, with every way a process can hide.
-Method: real processes that carry a token among their arguments; whoever is left over is found by it."""
+"""No task outlives its node, however the node, the launcher or the task ends, and however its processes detach.
+
+The tests use real processes with a token among their arguments, by which survivors are found.
+"""
 
 from __future__ import annotations
 
@@ -51,9 +53,11 @@ async def spawn(link: LauncherLink, directory: Path, program: str, task: str = "
 
 
 def hidden(herd: Herd) -> str:
-    """A shell program that starts sleepers in every hiding place: child, own session, double fork, no environment."""
+    """Return a script that starts five sleepers: as a child, in a new session, by double fork and without
+    environment.
+    """
     sleeper = herd.sleeper()
-    if sys.platform != "linux":  # no setsid command, and an orphan must keep its session or its environment
+    if sys.platform != "linux":  # There is no setsid command, and an orphan is found only by session or environment.
         daemon = sleeper.replace("import time;", "import os, time; os.setsid();")
         return f"{sleeper} & {daemon} & ({daemon} &) ; (env -i {sleeper} &) ; ( ({sleeper} &) &) ; "
     return f"{sleeper} & setsid {sleeper} & (setsid {sleeper} &) ; (env -i setsid {sleeper} &) ; (({sleeper} &) &) ; "
@@ -119,7 +123,7 @@ trio.run(main)
 
 
 def run_inherited(directory: Path, program: str, **environment: str) -> None:
-    """A task of a node whose parent ignored and blocked signals."""
+    """Run a task under a node that inherited ignored and blocked signals."""
     command = [sys.executable, "-c", INHERITED, str(ROOT), str(directory), program]
     subprocess.run(command, env={**os.environ, **environment}, check=True, timeout=30)
 
@@ -152,7 +156,6 @@ async def test_what_a_task_leaves_behind_is_killed_before_its_end_is_told(tmp_pa
 
 @linux_only("the setsid command")
 async def test_a_daemon_is_told_from_a_program_that_just_ended(tmp_path: Path, herd: Herd) -> None:
-    """It was ended with the process that had begun it, and nothing said so."""
     daemon = f"setsid {herd.sleeper()} </dev/null >/dev/null 2>&1 & "
     async with launcher() as link:
         end = await spawn(link, tmp_path, daemon + f"while [ ! -e {tmp_path}/go ]; do sleep 0.01; done; exit 0")
@@ -163,7 +166,7 @@ async def test_a_daemon_is_told_from_a_program_that_just_ended(tmp_path: Path, h
             f"process {pid} went into the background and stopped with the task; run the program in the foreground"
         )
         (tmp_path / "b").mkdir()
-        end = await spawn(link, tmp_path / "b", "sleep 600 & exit 0", "task2")  # as a helper that has yet to end
+        end = await spawn(link, tmp_path / "b", "sleep 600 & exit 0", "task2")  # A background job is not a daemon.
         assert (await end.ended()).reason == ""
 
 
@@ -173,7 +176,7 @@ async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path
     (tmp_path / "b").mkdir()
     try:
         async with launcher() as link:
-            # The other starts first, so that an orphan without any mark could be its.
+            # The other task starts first, so that an unmarked orphan could belong to it.
             await spawn(link, tmp_path / "b", hidden(other) + "wait; sleep 600", "task2")
             await until(lambda: len(other.pids()) == HIDDEN, "the other's processes to run")
             go = tmp_path / "go"
@@ -182,7 +185,7 @@ async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path
             go.touch()
             await end.ended()
             assert len(other.pids()) == HIDDEN
-            assert len(herd.pids()) <= 1  # the one that hides even its environment may be anybody's
+            assert len(herd.pids()) <= 1  # The orphan without an environment may be attributed to either task.
         wait_until(lambda: not herd.pids() + other.pids(), "the launcher's end to take all of them")
     finally:
         other.kill()
@@ -231,7 +234,7 @@ while time.monotonic() < end:  # each keeps replacing itself by a child, so that
 
 
 class Hoppers:
-    """Processes too short-lived to be seen by looking; each leaves a dot in a file."""
+    """Processes too short-lived for a scan to see. Each appends a dot to a file."""
 
     def __init__(self, directory: Path) -> None:
         self.trace = directory / "trace"
@@ -246,7 +249,7 @@ class Hoppers:
         return self.trace.stat().st_size if self.trace.exists() else 0
 
     def are_gone(self) -> bool:
-        """Silence has to be listened to for a while."""
+        """Whether no dot is written for 0.2 s."""
         before = self.count()
         time.sleep(0.2)
         return self.count() == before
@@ -320,7 +323,7 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
             assert answer["n"] == 1, answer
             assert answer["error"], answer
         ours.sendall((FRAME_BYTES_MAX + 1).to_bytes(4, "big"))
-        assert ours.recv(100) == b""  # a frame beyond the limit ends the leader_session, and the launcher
+        assert ours.recv(100) == b""  # An oversized frame ends the connection and the launcher.
         assert process.wait(10) == 0
 
 
@@ -376,7 +379,7 @@ def test_when_launcher_and_node_are_killed_at_once_the_sweep_finds_the_rest(herd
     sleeper = herd.sleeper()
     node = victim(cluster, f"setsid {sleeper} & (setsid {sleeper} &) ; exec {sleeper}")
     wait_until(lambda: len(herd.pids()) == 3, "all of them to run")
-    os.kill(node.pid, signal.SIGSTOP)  # so that the node cannot sweep by itself in between
+    os.kill(node.pid, signal.SIGSTOP)  # Keep the node from cleaning up in between.
     os.kill(node.launcher, signal.SIGKILL)
     os.kill(node.pid, signal.SIGKILL)
     wait_until(lambda: len(herd.pids()) == 2, "the kernel to kill the first process")
@@ -407,7 +410,7 @@ def environment_of(pid: int) -> bytes | None:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="labels are Linux's")
 def test_the_sweep_finds_who_wrote_over_its_environment(herd: Herd, victim) -> None:
-    """As nginx, PostgreSQL and all that call setproctitle do."""
+    """nginx, PostgreSQL and other callers of setproctitle do this."""
     cluster = "cluster" + secrets.token_hex(4)
     wiped = f"{sys.executable} -S -E -c {shlex.quote(WIPED)} {herd.token}"
     node = victim(cluster, f"{wiped}; setsid {wiped}; exec sleep 600")
@@ -423,7 +426,7 @@ def test_the_sweep_finds_who_wrote_over_its_environment(herd: Herd, victim) -> N
 
 
 def test_a_number_that_was_given_anew_is_sent_no_signal() -> None:
-    """Who is seen as an older process, by its start, is somebody else: neither it nor its group is touched."""
+    """A process with another start time is a different process, so neither it nor its group is signalled."""
     with subprocess.Popen(["/bin/sleep", "600"], process_group=0) as stranger:
         seen = read_process(stranger.pid)
         assert seen is not None
@@ -443,7 +446,7 @@ async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path:
     lost: list[list[int]] = []
 
     async def on_lost() -> None:
-        assert herd.pids() == []  # they had become our own children
+        assert herd.pids() == []  # The node had adopted and killed them.
         lost.append(await kill_marked(cluster))
 
     async with launcher(on_lost) as link:
@@ -490,6 +493,6 @@ except ChildProcessError:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the kernel lists children on Linux only")
 def test_the_end_of_a_launcher_costs_no_look_at_the_whole_process_table() -> None:
-    """It comes while the other managers elect: on few cores its milliseconds are theirs."""
+    """A full scan would take CPU time from the election that the node's death causes."""
     said = subprocess.run([sys.executable, "-c", NO_SCAN], capture_output=True, text=True, timeout=20)
     assert said.stdout == "no child is left\n", said.stderr

@@ -1,6 +1,7 @@
-"""What the system refuses, the task pays for. Goal: a machine without processes or descriptors to give ends no launcher and
-no other task, and the task that took them all is ended with a sentence that says so. Method: a node's process as a user of
-its own with a small limit of processes, set before anything forks; shims that refuse."""
+"""Running out of processes or descriptors kills only the task responsible, and never the launcher.
+
+The tests run a node as a dedicated user with a low process limit, or patch system calls to fail.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +35,7 @@ from tests.tiers import slow
 pytestmark = pytest.mark.cluster
 
 PROCESSES_MAX = 500
-OWN_USER = 200_000  # and the pid of the test: nobody else's processes count
+OWN_USER = 200_000  # plus the test's PID, so that no other process counts against the limit
 
 NODE = """
 import json, os, sys, time, trio
@@ -77,7 +78,7 @@ trio.run(main)
 
 @pytest.fixture
 def own_directory() -> Iterator[Path]:
-    """A directory that another user can reach, which pytest's are not."""
+    """A directory that another user can access, unlike pytest's `tmp_path`."""
     directory = Path(tempfile.mkdtemp(prefix="swarmtui-test-"))
     os.chmod(directory, 0o755)
     yield directory
@@ -85,8 +86,10 @@ def own_directory() -> Iterator[Path]:
 
 
 def as_own_user(directory: Path, *rights: str) -> list[str]:
-    """What runs a command as a user whom nobody else is, to whom this directory belongs. It may read everything, for the
-    interpreter may lie in root's home, and has these `rights` of root besides."""
+    """Return a command prefix that switches to a dedicated user, who is made the owner of `directory`.
+
+    The user can read everything, because the interpreter may be in root's home, and also has the capabilities `rights`.
+    """
     user = str(OWN_USER + os.getpid())
     os.chown(directory, int(user), int(user))
     capabilities = ",".join(f"+{right}" for right in ("dac_override", "dac_read_search", *rights))
@@ -129,7 +132,7 @@ def refuse(number: int) -> Callable[..., int]:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells when threads began")
 def test_who_has_been_large_for_long_is_not_suspected(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A database with its connections, a server with its threads, beside a process that takes what is left."""
+    """An old server with many processes or threads is not blamed for what a new task started."""
     now, old, done = 10**15, 10**14, threading.Event()
     for _ in range(60):
         threading.Thread(target=done.wait, daemon=True).start()
@@ -143,7 +146,7 @@ def test_who_has_been_large_for_long_is_not_suspected(monkeypatch: pytest.Monkey
     monkeypatch.setattr(launcher_trees, "scan", lambda: table)
     roots = [launcher_trees.Root(pid, str(pid), 0) for pid in (10, 500, 700)]
     assert launcher_trees.newcomers(roots, 1, 60) == {10: 0, 500: 300, 700: 0}
-    newest = me.start + 100 * 3600 * 24  # seen from tomorrow, these threads are old
+    newest = me.start + 100 * 3600 * 24  # a day later, when these threads are old
     assert launcher_trees._new_threads(row(me.pid, 1, 1, 1, 0, False, 61), newest) == 0
     assert launcher_trees._new_threads(row(me.pid, 1, 1, 1, 0, False, 61), me.start) >= 61
     done.set()
@@ -155,7 +158,7 @@ def test_the_larger_a_task_the_sooner_it_is_the_culprit(monkeypatch: pytest.Monk
     monkeypatch.setattr(os, "fork", refuse(errno.EAGAIN))
     assert [shortage.look(now) for now in (20.0, 21.0, 25.0)] == [0, 1.0, 5.0]
     assert shortage.look_at == 25.0 + LOOK_AGAIN_S
-    monkeypatch.setattr(os, "fork", refuse(errno.ENOMEM))  # no culprit can be told from that
+    monkeypatch.setattr(os, "fork", refuse(errno.ENOMEM))  # ENOMEM is not a process shortage.
     assert shortage.look(26.0) == 0
     assert not is_culprit(SUSPECT_THREADS_MIN - 1, 1e9)
     assert [is_culprit(5000, 0.1), is_culprit(200, 4), is_culprit(200, 6)] == [False, False, True]
@@ -174,7 +177,7 @@ def test_a_refused_process_costs_no_descriptor(call: str, monkeypatch: pytest.Mo
 
 
 async def test_tasks_have_the_users_own_limit_of_open_files(tmp_path: Path) -> None:
-    """The launcher, which has three for each task, takes as many as it may."""
+    """Only the launcher raises its limit, because it needs three descriptors per task."""
     given, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (600, most))
     try:
@@ -199,7 +202,7 @@ time.sleep(60)
 
 @only_root
 async def test_a_task_that_became_root_is_given_up_in_one_sentence(own_directory: Path) -> None:
-    """The launcher is a plain user's; its tasks may become root, as by sudo, and are then out of its reach."""
+    """The launcher runs as an ordinary user, and cannot signal a task that became root, as with sudo."""
     node = [*as_own_user(own_directory, "setuid", "setgid"), sys.executable, "-c", BEYOND, str(ROOT), SUDO]
     process = await trio.run_process(node, cwd=own_directory, capture_stdout=True, capture_stderr=True, check=False)
     assert process.stdout, process.stderr.decode()
@@ -209,7 +212,7 @@ async def test_a_task_that_became_root_is_given_up_in_one_sentence(own_directory
         assert said["reason"] == (
             f"process {pid} runs as another user now (sudo?) and cannot be killed by swarmtui; run: sudo kill {pid}"
         )
-        assert said["next"] == [0, ""]  # which is not said to have left it
+        assert said["next"] == [0, ""]  # The next task is not blamed for the survivor.
         assert f"launcher: process {pid} runs as another user" in process.stderr.decode()
     finally:
         os.kill(pid, 9)
@@ -240,7 +243,7 @@ trio.run(main)
 
 
 async def test_a_launcher_that_cannot_be_started_again_is_tried_again(tmp_path: Path, monkeypatch) -> None:
-    """It died while no process was to be had: the node lives on."""
+    """The launcher dies while the system is out of processes, and the node survives that."""
     start, refusals = launcher_module._start, [1, 2, 3]
 
     def sometimes(node_name: str) -> tuple[subprocess.Popen[bytes], socket.socket]:
@@ -260,7 +263,7 @@ async def test_a_launcher_that_cannot_be_started_again_is_tried_again(tmp_path: 
 
 
 async def test_a_launcher_serves_on_when_its_package_is_replaced(own_directory: Path) -> None:
-    """An upgrade below a running cluster: all that a launcher ever needs was read when it began."""
+    """Upgrading the package does not affect a running cluster, because the launcher's code was read at the start."""
     copy = own_directory / "swarmtui"
     shutil.copytree(ROOT / "swarmtui", copy, ignore=shutil.ignore_patterns("__pycache__", "console"))
     process = await trio.run_process(

@@ -1,5 +1,8 @@
-"""Limits of memory, processors and processes. Method: a real launcher, with this machine's cgroups and without; other machines'
-cgroups as directories. No program here takes more than 120 MB or 20 processes, held or not."""
+"""Memory, CPU and process limits, with a real launcher, both with this machine's cgroups and without.
+
+Other machines' cgroups are faked as directories. Even if a limit fails, no program uses more than 120 MB or 20
+processes.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +58,7 @@ async def start(link: LauncherLink, directory: Path, program: str, task: str = "
 
 
 async def some_looks(link: LauncherLink, directory: Path) -> None:
-    """Returns when the launcher has looked often enough to end another task."""
+    """Wait until the launcher has polled often enough to kill another task that exceeds its limit."""
     assert (await (await start(link, directory, holding(20), "other", memory=8 * MB)).ended()).status == -9
 
 
@@ -101,7 +104,7 @@ async def test_a_throttled_task_stays_paused_and_hears_its_stop_signal(link: Lau
     process = psutil.Process(child.pid)
     await until(lambda: (tmp_path / "began").exists() and process.status() == psutil.STATUS_STOPPED, "it is throttled")
     await link.freeze("task")
-    await link.signal("task", signal.SIGWINCH)  # ends the throttling, and not the task
+    await link.signal("task", signal.SIGWINCH)  # This ends the throttling, but not the task.
     await some_looks(link, tmp_path)
     assert process.status() == psutil.STATUS_STOPPED
     await link.thaw("task")

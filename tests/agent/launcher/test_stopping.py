@@ -1,5 +1,4 @@
-"""How a task is asked to end. Goal: as under Docker, the stop signal is the first process's affair, which knows in which
-order its workers end; a shell that only waits for its command does no harm to that command. Method: real processes."""
+"""Stopping real processes. As in Docker, only the main process gets the stop signal, unless it dies of it."""
 
 from __future__ import annotations
 
@@ -18,7 +17,7 @@ WORKER = "trap 'echo worker told; exit' TERM; echo up; while :; do sleep 0.01; d
 
 
 async def test_only_the_first_process_hears_the_stop_signal(tmp_path: Path) -> None:
-    """A server that lets its workers finish what they have begun, and then tells them to go by a word of its own."""
+    """A server must be able to let its workers finish their requests before it stops them itself."""
     master = f"({WORKER}) & trap 'sleep 0.2; echo master done; exit 0' TERM; while :; do sleep 0.01; done"
     async with executor(tmp_path) as runner:
         workload = await runner.prepare(shell(master), {})
@@ -32,7 +31,7 @@ async def test_only_the_first_process_hears_the_stop_signal(tmp_path: Path) -> N
 
 @pytest.mark.parametrize("program", ["{}; echo never", "({}) & wait", "({}); true"])
 async def test_what_a_shell_was_waiting_for_ends_in_order(program: str, tmp_path: Path) -> None:
-    """The shell dies of the signal at once; the program below it was never told, and gets its grace period."""
+    """The shell dies of the signal at once. Its command then gets the signal and the grace period."""
     async with executor(tmp_path) as runner:
         worker = "sh -c \"trap 'sleep 0.2; echo saved; exit' TERM; echo up; while :; do sleep 0.01; done\""
         workload = await runner.prepare(shell(program.format(worker)), {})

@@ -1,4 +1,4 @@
-"""Tasks as real processes, from the spec to the exit. Method: a real launcher, small shell programs."""
+"""Tasks as real processes, from the spec to the exit, with a real launcher and shell scripts."""
 
 from __future__ import annotations
 
@@ -152,7 +152,7 @@ async def test_a_fixed_target_port_is_the_tasks_port(tmp_path: Path) -> None:
 
 @asynccontextmanager
 async def node(root: Path) -> AsyncIterator[tuple[Agent, LauncherLink, FakeSession]]:
-    """A whole agent over a real launcher; the test is the leader."""
+    """Run an agent with a real launcher. The test plays the leader."""
     around, connector = surroundings(root), FakeConnector()
     link = start_launcher("test")
     agent = Agent(

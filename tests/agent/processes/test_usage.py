@@ -1,4 +1,4 @@
-"""What a task uses is what all its processes use."""
+"""A task's resource usage is the sum over its processes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ sys.stdin.read()
 
 @linux_only("proportional memory")
 def test_a_task_is_all_its_processes() -> None:
-    """The 32 MiB that they share count once."""
+    """The 32 MiB that the processes share count once."""
     with subprocess.Popen(
         [sys.executable, "-S", "-c", PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True
     ) as task:

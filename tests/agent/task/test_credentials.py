@@ -1,4 +1,4 @@
-"""How a task reaches kv: a small directory of its own, with the certificate for tasks and never the admin's."""
+"""A task's credentials directory has the task certificate, and never the admin's."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_a_task_finds_the_managers_and_the_certificate_for_tasks(tmp_path: Path)
     assert (found / "ca" / "ca.pem").read_text() == "the authority"
     assert sorted(path.name for path in found.iterdir()) == ["ca", "cluster.json", "task.pem"]
     (around.directory / "task.pem").write_text("renewed")
-    assert (found / "task.pem").read_text() == "renewed"  # while the task runs
+    assert (found / "task.pem").read_text() == "renewed"  # A running task sees the renewal.
     assert found.stat().st_mode & 0o777 == 0o700
 
 

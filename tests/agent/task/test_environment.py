@@ -1,4 +1,4 @@
-"""What a task is given. Goal: which of its sources wins, templates, how the program is found, and every refusal's words."""
+"""A task's environment and command line: precedence, templates, program lookup and error messages."""
 
 from __future__ import annotations
 
@@ -143,7 +143,7 @@ def test_programs_of_swarmtui_run_under_its_own_interpreter(tmp_path: Path) -> N
         str(Path(__file__).parents[3] / "swarmtui/program.py"),
         "swarmtui.demo.web",
     )
-    assert "PYTHONPATH" not in program.env  # `swarmtui lock` would pass it on to the user's program
+    assert "PYTHONPATH" not in program.env  # `swarmtui lock` would pass it on to the user's program.
     other = make(task_of("python3", "-m", "swarmtuition"), around)
     assert other.argv[1:] == ("-m", "swarmtuition")
     assert "PYTHONPATH" not in other.env
@@ -165,7 +165,7 @@ def test_the_slots_last_port_is_taken_again_if_it_is_free() -> None:
         ports = Ports(busy, busy + 1)
         assert ports.take("t1", busy) == busy + 1
         with pytest.raises(TaskRejected, match="no free port in"):
-            ports.take("t2", busy + 1)  # taken by a task of this node, if not yet bound
+            ports.take("t2", busy + 1)  # The port is allocated, though not yet bound.
         ports.release(busy + 1)
         assert ports.take("t2", 0) == busy + 1
     first = Ports(20_000, 29_999).take("t1", 0)

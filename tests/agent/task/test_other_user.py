@@ -1,4 +1,4 @@
-"""A task that runs as another user, which only root can order."""
+"""Running a task as another user, which requires root."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""What tasks write, kept and read back. Goal: no line lost or doubled over rotations, files bounded, a chatty task slowed
-down instead of its node. Method: the launcher's recorder fed by pipes, the reader on the same files."""
+"""Storing and reading task output: no line is lost or repeated across rotations, and size and rate are bounded."""
 
 from __future__ import annotations
 
@@ -25,7 +24,7 @@ from swarmtui.agent.task.output import OutputReader, read_output
 
 
 def read_on(reader: OutputReader, *begin: float) -> list[str]:
-    """All that there is to read now, from the place where the reader is, or after it began with these."""
+    """Read all available lines, after calling `reader.begin(*begin)` if arguments are given."""
     if begin:
         reader.begin(*begin)
     texts: list[str] = []
@@ -143,7 +142,7 @@ def test_the_pieces_of_a_long_line_are_marked_and_cut_no_letter(tmp_path: Path) 
     assert not any(line.partial for line in (last, short, whole))
     assert (short.text, whole.text) == ("short", "z" * LINE_BYTES_MAX)
     assert read_on(reader, 2) == ["short", "z" * LINE_BYTES_MAX]
-    assert "".join(read_on(reader, 3)).startswith("ä€😀x")  # a long line is one, however many pieces it has
+    assert "".join(read_on(reader, 3)).startswith("ä€😀x")  # A split line counts as one.
     reader.close()
 
 
@@ -152,7 +151,7 @@ def test_a_line_that_a_full_disk_cut_short_does_not_take_the_next_one_with_it(tm
     pipes.write(b"first\n")
     size = (tmp_path / "output.jsonl").stat().st_size
     limits = resource.getrlimit(resource.RLIMIT_FSIZE)
-    resource.setrlimit(resource.RLIMIT_FSIZE, (size + 30, limits[1]))  # room for the beginning of a line
+    resource.setrlimit(resource.RLIMIT_FSIZE, (size + 30, limits[1]))  # room for only part of a line
     try:
         pipes.write(b"cut\n")
         pipes.write(b"lost\n")
@@ -229,7 +228,7 @@ def test_a_tail_is_the_end_of_all_that_is_kept(tmp_path: Path, pipes: Pipes, cou
 def test_the_tail_of_a_long_output_costs_what_it_holds_and_not_what_was_written(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Each line that is parsed is time in which the node answers nobody: 200,000 of them were eight seconds."""
+    """Parsing 200,000 lines would block the node for eight seconds."""
     line = b'{"time": 1.5, "stream": "stdout", "text": "0123456789"}\n'
     (tmp_path / "output.jsonl").write_bytes(line * 50_000)
     (tmp_path / "output.jsonl.1").write_bytes(line * 50_000)
@@ -285,7 +284,7 @@ def test_following_loses_no_line_when_files_are_rotated(tmp_path: Path, pipes: P
     seen: list[str] = []
     for number in range(400):
         pipes.write(f"line {number}\n".encode())
-        if number % 30 == 0:  # less often than files are rotated
+        if number % 30 == 0:  # Read less often than the files rotate.
             while batch := reader.more()[0]:
                 seen += [line.text for line in batch]
     while batch := reader.more()[0]:

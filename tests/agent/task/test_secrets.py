@@ -1,4 +1,4 @@
-"""A task's secrets on its node: asked for until a leader answers, named by their real paths, kept out of its status."""
+"""A task's secrets are requested until a leader responds, get their real paths, and are masked in its status."""
 
 from __future__ import annotations
 

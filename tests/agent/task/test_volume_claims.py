@@ -1,4 +1,4 @@
-"""Which task waits for which, and for what volumes. Two nodes' claims in one directory."""
+"""Which task waits for which other task's volumes, with two nodes' claims in one directory."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def holder(tmp_path: Path) -> Iterator[VolumeClaims]:
         (replacement(), DATA, True),
         (replacement(service_id="created again"), DATA, True),
         (replacement(slot=2), DATA, True),
-        (replacement(slot=2, spec_version=5), DATA, False),  # the holder was added by scaling up
+        (replacement(slot=2, spec_version=5), DATA, False),  # The holder was added by scaling up.
         (replacement(service_name="web2"), DATA, False),
         (replacement(), WritableVolume("other", "other", per_slot=False), False),
         (replacement(DataOwner.SLOT), DATA, False),

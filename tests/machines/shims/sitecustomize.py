@@ -1,7 +1,7 @@
-"""Another machine, for every process that finds this on its path: `SWARMTUI_TEST_MACHINE` names what it lacks.
+"""Removes the features listed in `SWARMTUI_TEST_MACHINE` from every Python process that has this file on its path.
 
-no-pidfd      Python without `os.pidfd_open`, as Conda's and older builds are, or a kernel without the call
-no-closerange Python without `close_range`, and a limit of a thousand million open files
+no-pidfd         no `os.pidfd_open`, as in Conda's builds or on old kernels
+no-closerange    no `close_range`, and a limit of a billion open files
 """
 
 import os
