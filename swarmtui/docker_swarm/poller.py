@@ -109,25 +109,25 @@ class Poller:
         swarm, builder, timing = self._swarm, self._builder, self._timing
         if self._last.state is not Link.LIVE:
             await swarm.verify()
-        nodes_changed = await self._watched("nodes", swarm.read_nodes(builder))
-        changed = await self._watched("services", swarm.read_services(builder))
+        nodes_changed = await self._timed_request("nodes", swarm.read_nodes(builder))
+        changed = await self._timed_request("services", swarm.read_services(builder))
         now = trio.current_time()
         self._active_until = {id: until for id, until in self._active_until.items() if until > now}
         if nodes_changed or now >= self._all_tasks_due:
-            changed |= await self._watched("tasks", swarm.read_tasks(builder, None))
+            changed |= await self._timed_request("tasks", swarm.read_tasks(builder, None))
             self._all_tasks_due = now + max(timing.all_tasks_min_s, timing.all_tasks_factor * self._took_s["tasks"])
         elif wanted := {*changed, *self._focus, *self._active_until}:
-            changed |= await self._watched("tasks", swarm.read_tasks(builder, wanted), is_typical=False)
+            changed |= await self._timed_request("tasks", swarm.read_tasks(builder, wanted), is_typical=False)
         if self._last.snapshot is not None:
             self._active_until |= dict.fromkeys(changed, now + timing.active_s)
         if not swarm.is_verified:
-            await self._watched("info", swarm.verify())
+            await self._timed_request("info", swarm.verify())
         return builder.build(swarm.cluster)
 
-    async def _watched(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
+    async def _timed_request(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
         """Await a request, and diagnose it if it is overdue. Without a leader, Docker takes 20 s to return an error."""
         started, limit_s = trio.current_time(), self._timing.overdue_s + 2 * self._took_s.get(name, math.inf)
-        result = await _if_late(request, limit_s, self._diagnose)
+        result = await _act_if_late(request, limit_s, self._diagnose)
         if is_typical:  # capped, so that one outage does not delay later polls
             self._took_s[name] = min(trio.current_time() - started, limit_s)
         return result
@@ -141,9 +141,9 @@ class Poller:
             self._report_failure(suspected)
 
         try:
-            await _if_late(swarm.ping(), self._timing.probe_s, report)
+            await _act_if_late(swarm.ping(), self._timing.probe_s, report)
             suspected = NoLeader(f"{swarm.context} responds, but the swarm's leader does not")
-            await _if_late(swarm.get(f"/nodes/{swarm.node_id}"), self._timing.probe_s, report)
+            await _act_if_late(swarm.get(f"/nodes/{swarm.node_id}"), self._timing.probe_s, report)
             await trio.sleep(self._timing.slow_s)
             suspected = Unreachable(f"{swarm.context} is slow to respond")
         except SwarmError as error:
@@ -178,7 +178,7 @@ class Poller:
             await trio.sleep(pause_s)
 
 
-async def _if_late(request: Awaitable[T], limit_s: float, action: Callable[[], Awaitable[None]]) -> T:
+async def _act_if_late(request: Awaitable[T], limit_s: float, action: Callable[[], Awaitable[None]]) -> T:
     """Await the request, and run `action` concurrently if it is late. Cancelling it would close its connection."""
 
     async def wait_and_act() -> None:

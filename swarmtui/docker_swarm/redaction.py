@@ -48,15 +48,15 @@ def redacted(value: Any, known: Collection[str] = ()) -> Any:
         return value
     if "ContainerSpec" in value:  # all tasks of a service repeat its template
         return msgspec.json.decode(_redacted_template(msgspec.json.encode(value), frozenset(known)))
-    return {name: _field(name, item, value, known) for name, item in value.items()}
+    return {name: _redact_field(name, item, value, known) for name, item in value.items()}
 
 
 def redacted_error(error: str, specs: Any) -> str:
     """Hide the variables and credentials that a Docker error quotes from `specs`, which is any unredacted JSON."""
     variables = {str(entry) for name, item in _fields(specs) if name == "Env" for entry in item}
     for entry in sorted(variables, key=len, reverse=True):
-        error = _without_variable(error, entry)
-    return _without(error, credentials_in(specs))
+        error = _hide_variable(error, entry)
+    return _hide_credentials(error, credentials_in(specs))
 
 
 def without_tokens(text: str) -> str:
@@ -112,7 +112,7 @@ def _fields(value: Any) -> Iterator[tuple[str, Any]]:
 def _redacted_template(encoded: bytes, known: frozenset[str]) -> bytes:
     template = msgspec.json.decode(encoded)
     known |= credentials_in(template)
-    return msgspec.json.encode({name: _field(name, item, template, known) for name, item in template.items()})
+    return msgspec.json.encode({name: _redact_field(name, item, template, known) for name, item in template.items()})
 
 
 @lru_cache(TEMPLATES_CACHED_MAX)
@@ -120,31 +120,31 @@ def _redacted_message(text: str, specs: bytes) -> str:
     return redacted_error(text, msgspec.json.decode(specs))
 
 
-def _field(name: str, value: Any, owner: dict[str, Any], known: Collection[str]) -> Any:
+def _redact_field(name: str, value: Any, owner: dict[str, Any], known: Collection[str]) -> Any:
     match value:
         case list() if name == "Env":
-            return [_variable(str(entry)) for entry in value]
+            return [_redact_variable(str(entry)) for entry in value]
         case list() if name in COMMANDS:
-            return _command(list(map(str, value)), known)
+            return _redact_command(list(map(str, value)), known)
         case dict() if name in OPTIONS:
-            return {key: _option(key, item, known) for key, item in value.items()}
+            return {key: _redact_option(key, item, known) for key, item in value.items()}
         case dict() if name == "Labels":
-            return {key: _label(key, item, known) for key, item in value.items()}
+            return {key: _redact_label(key, item, known) for key, item in value.items()}
         case dict() if name in ("Status", "UpdateStatus"):
             specs = msgspec.json.encode([owner.get("Spec"), owner.get("PreviousSpec")])
             messages = {key: text for key in MESSAGES if isinstance(text := value.get(key), str)}
             return redacted(value) | {key: _redacted_message(text, specs) for key, text in messages.items()}
         case str() if name == "Source":
-            return _without(value, ())
+            return _hide_credentials(value, ())
     return redacted(value, known)
 
 
-def _command(words: list[str], known: Collection[str]) -> list[str]:
+def _redact_command(words: list[str], known: Collection[str]) -> list[str]:
     own = set(credentials.in_command(words))
-    return [_without(_without_last(word, own), {*known, *own}) for word in words]
+    return [_hide_credentials(_hide_suffix(word, own), {*known, *own}) for word in words]
 
 
-def _without_last(word: str, values: Collection[str]) -> str:
+def _hide_suffix(word: str, values: Collection[str]) -> str:
     """Hide a value of any length that is a whole argument, or follows its name as in `-pVALUE` or `user:VALUE`."""
     for value in sorted(values, key=len, reverse=True):
         if word.endswith(value) and _BEFORE_VALUE.fullmatch(before := word.removesuffix(value)):
@@ -152,19 +152,19 @@ def _without_last(word: str, values: Collection[str]) -> str:
     return word
 
 
-def _option(key: str, value: Any, known: Collection[str]) -> Any:
+def _redact_option(key: str, value: Any, known: Collection[str]) -> Any:
     if credentials.is_credential_option(key, value):
         return _hidden(f"{key}={value}")
-    return _without(value, known) if isinstance(value, str) else redacted(value, known)
+    return _hide_credentials(value, known) if isinstance(value, str) else redacted(value, known)
 
 
-def _label(key: str, value: Any, known: Collection[str]) -> Any:
+def _redact_label(key: str, value: Any, known: Collection[str]) -> Any:
     if key.startswith(OWN_LABELS) or not isinstance(value, str):
         return redacted(value)
-    return _hidden(value) if credentials.is_named(key, value) else _without(value, known)
+    return _hidden(value) if credentials.is_named(key, value) else _hide_credentials(value, known)
 
 
-def _without(text: str, known: Collection[str]) -> str:
+def _hide_credentials(text: str, known: Collection[str]) -> str:
     """Hide the credentials that are recognisable by their notation, and those of `known` that are long enough."""
     values = [value for value in known if len(value) >= SEARCHED_LENGTH_MIN]
     spellings = {one: value for value in values for one in _spellings(value) if one in text}
@@ -178,7 +178,7 @@ def _without(text: str, known: Collection[str]) -> str:
     return without_tokens(text)
 
 
-def _without_variable(error: str, entry: str) -> str:
+def _hide_variable(error: str, entry: str) -> str:
     """Hide a variable in an error. Docker quotes an invalid one whole, and then the template part that it cannot
     expand.
     """
@@ -189,11 +189,11 @@ def _without_variable(error: str, entry: str) -> str:
     def hide(found: re.Match[str]) -> str:
         quoted = found[1] or found[2] or found[3]
         if quoted.startswith(f"{name}=") and not re.fullmatch(_TAG, quoted.partition("=")[2]):
-            return f'"{_variable(entry)}"'  # Go escapes some characters differently from JSON
+            return f'"{_redact_variable(entry)}"'  # Go escapes some characters differently from JSON
         return found[0].replace(quoted, _hidden(quoted)) if "{{" in value and quoted in value else found[0]
 
     for spelling in _spellings(entry):
-        error = re.sub(rf"(?<!\w){re.escape(spelling)}", lambda _: _variable(entry), error)
+        error = re.sub(rf"(?<!\w){re.escape(spelling)}", lambda _: _redact_variable(entry), error)
     return _QUOTED.sub(hide, error)
 
 
@@ -201,7 +201,7 @@ def _spellings(text: str) -> tuple[str, str]:
     return json.dumps(text, ensure_ascii=False)[1:-1], text
 
 
-def _variable(entry: str) -> str:
+def _redact_variable(entry: str) -> str:
     name, has_value, _ = entry.partition("=")
     return f"{name}={_hidden(entry)}" if has_value else without_tokens(name)
 

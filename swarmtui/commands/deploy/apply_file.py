@@ -12,10 +12,10 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import attrs
 
-from swarmtui.commands.deploy.apply_secrets import stored_values
+from swarmtui.commands.deploy.apply_secrets import store_values
 from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.deploy.port_release import release_ports
-from swarmtui.commands.deploy.timing import ANEW
+from swarmtui.commands.deploy.timing import RECREATE_ADVICE
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.query.convergence import convergence_of
@@ -46,7 +46,7 @@ ATTEMPTS_MAX = 5  # attempts to apply the file while other clients write the sam
 class Change:
     """A planned write of one service.
 
-    `wanted` is the spec to write, `file` the spec in the file, and `before` the stored service, if any. `taken_back`
+    `wanted` is the spec to write, `file` the spec in the file, and `before` the stored service, if any. `reverted_keys`
     names the manually changed keys that the write resets to the file's values. `reviving` holds all tasks of the
     service if only its exited ones are to be started again.
     """
@@ -54,7 +54,7 @@ class Change:
     wanted: ServiceSpec
     file: ServiceSpec
     before: Service | None = None
-    taken_back: tuple[str, ...] = ()
+    reverted_keys: tuple[str, ...] = ()
     reviving: tuple[Task, ...] = ()
 
     @property
@@ -78,14 +78,14 @@ class Change:
             service = respecified(service, self.wanted)
         if self.wanted.task_template != before.spec.task_template:
             service = with_current_image(service)
-        if _unlabelled(self.wanted) != attrs.evolve(_unlabelled(before.spec), mode=self.wanted.mode):
+        if _without_file_labels(self.wanted) != attrs.evolve(_without_file_labels(before.spec), mode=self.wanted.mode):
             service = resumed(service)
         return Update(attrs.evolve(service, spec=self.wanted), version=before.version)
 
     @property
     def keeps_spec(self) -> bool:
         """Whether the change leaves the spec as it is, apart from the labels that `up` adds."""
-        return self.before is not None and _unlabelled(self.wanted) == _unlabelled(self.before.spec)
+        return self.before is not None and _without_file_labels(self.wanted) == _without_file_labels(self.before.spec)
 
     def __str__(self) -> str:
         if self.before is None:
@@ -104,7 +104,7 @@ class Changes:
 
 def labelled(spec: ServiceSpec) -> ServiceSpec:
     """Return the file's spec with a label that holds its digest."""
-    return _with_label_of(spec, spec)
+    return _with_digest_of(spec, spec)
 
 
 def is_applied(file: ServiceSpec, stored: ServiceSpec) -> bool:
@@ -112,20 +112,20 @@ def is_applied(file: ServiceSpec, stored: ServiceSpec) -> bool:
     return stored.labels.get(FILE_LABEL) == labelled(file).labels[FILE_LABEL]
 
 
-def _with_label_of(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
+def _with_digest_of(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
     text = json.dumps(fields_for_digest(unbound(file)), sort_keys=True)
     digest = hashlib.sha256(text.encode()).hexdigest()[:DIGEST_LENGTH]
     return attrs.evolve(spec, labels={**spec.labels, FILE_LABEL: digest})
 
 
-def _unlabelled(spec: ServiceSpec) -> ServiceSpec:
+def _without_file_labels(spec: ServiceSpec) -> ServiceSpec:
     """Return the spec without the labels that `up` adds."""
     return attrs.evolve(
         spec, labels={key: value for key, value in spec.labels.items() if key not in (FILE_LABEL, COUNT_LABEL)}
     )
 
 
-def _file_before(service: Service, file: ServiceSpec) -> ServiceSpec:
+def _last_applied_spec(service: Service, file: ServiceSpec) -> ServiceSpec:
     """Return the spec that the file had when it was last applied. For a service without `file_spec`, reconstruct it."""
     if service.file_spec is not None:
         return service.file_spec
@@ -133,7 +133,7 @@ def _file_before(service: Service, file: ServiceSpec) -> ServiceSpec:
         return file
     count = service.spec.labels.get(COUNT_LABEL)
     template = attrs.evolve(service.spec.task_template, force_update=0)
-    before = attrs.evolve(_unlabelled(service.spec), task_template=template)
+    before = attrs.evolve(_without_file_labels(service.spec), task_template=template)
     return before if count is None else attrs.evolve(before, mode=ReplicatedMode(int(count)))
 
 
@@ -145,20 +145,20 @@ def change_of(
     `reset` discards all manual changes except the `force_update` counter, which no file sets. `ended` holds the
     service's tasks if some or all of them are to be started again.
     """
-    by_hand = _unlabelled(service.spec)
+    current = _without_file_labels(service.spec)
     if reset:
-        count = by_hand.task_template.force_update
+        count = current.task_template.force_update
         spec = attrs.evolve(file, task_template=attrs.evolve(file.task_template, force_update=count))
-        changed = differences(by_hand, _file_before(service, file))
-        taken_back = tuple(key for key in differences(by_hand, file) if key in changed)
+        changed = differences(current, _last_applied_spec(service, file))
+        reverted_keys = tuple(key for key in differences(current, file) if key in changed)
     else:
-        spec, taken_back = merged(_file_before(service, file), file, by_hand)
+        spec, reverted_keys = merged(_last_applied_spec(service, file), file, current)
     reviving = tuple(ended) if ended and _needs_no_update(service, ended) else ()
-    anew = ended is not None and not reviving
-    wanted = _with_label_of(file, with_tasks_anew(spec) if anew else spec)
+    is_forced = ended is not None and not reviving
+    wanted = _with_digest_of(file, with_tasks_anew(spec) if is_forced else spec)
     if wanted == service.spec and service.file_spec == file and not reviving and not service.left_out:
         return None
-    return Change(wanted, file, service, taken_back, reviving)
+    return Change(wanted, file, service, reverted_keys, reviving)
 
 
 def _needs_no_update(service: Service, own: Sequence[Task]) -> bool:
@@ -178,7 +178,7 @@ def differing_services(wanted: Mapping[str, ServiceSpec], services: Iterable[Ser
     """Return a note for each service that differs from the file, with the command that reverts it."""
     lines = []
     for service in services:
-        file, now = wanted.get(service.name), _unlabelled(service.spec)
+        file, now = wanted.get(service.name), _without_file_labels(service.spec)
         if file is None or not (keys := differences(file, now)):
             continue
         if isinstance(file.mode, ReplicatedMode) and isinstance(now.mode, ReplicatedMode):
@@ -189,7 +189,7 @@ def differing_services(wanted: Mapping[str, ServiceSpec], services: Iterable[Ser
     return lines
 
 
-def changes_of(
+def plan_changes(
     wanted: Mapping[str, ServiceSpec],
     services: Iterable[Service],
     *,
@@ -234,7 +234,7 @@ def orphans_of(services: Iterable[Service], known: Collection[str], stack: str) 
     return [service for service in own if service.name not in known]
 
 
-def together(changes: Iterable[Change]) -> list[list[Change]]:
+def group_by_shared_ports(changes: Iterable[Change]) -> list[list[Change]]:
     """Group the changes that share a published port, because a port can move between services only in one
     transaction.
     """
@@ -280,7 +280,7 @@ async def apply_file(
 
     With `rerun`, completed services run again, as with Compose's `up`.
     """
-    async with stored_values(context, file.services, file.sources) as stored:
+    async with store_values(context, file.services, file.sources) as stored:
         for text in stored.refused:
             context.out.show(Failure(text))
         others = (*file.others, *file.services)
@@ -309,7 +309,7 @@ async def apply_services(
         tables = await fetch(context, "service", "task", "node", consistent=True)
         kept = set() if rerun else _completed(tables)
         ended = {name: tasks for name, tasks in ended_services(tables).items() if name not in kept}
-        changes = changes_of(wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack)
+        changes = plan_changes(wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack)
         if changes == refused_for:
             break  # the cluster has not changed, so a retry would be rejected too
         refused = await _write_all(context, changes.write)
@@ -338,7 +338,7 @@ async def _write_all(context: Context, changes: Sequence[Change]) -> list[str]:
     If a port is published, first try a single transaction, so that no task starts before the other services' addresses
     are known. Otherwise, or if that is rejected, write group by group, so that one bad service does not block the rest.
     """
-    groups = together(changes)
+    groups = group_by_shared_ports(changes)
     if len(groups) > 1 and any(change.ports for change in changes):
         refused = await _write(context, [change for group in groups for change in group])
         if not refused:
@@ -358,8 +358,8 @@ async def _write(context: Context, group: Sequence[Change]) -> list[str]:
         if change.keeps_spec and not change.reviving:
             continue
         context.out.show(Line(str(change)))
-        if change.taken_back:
-            keys = ", ".join(change.taken_back)
+        if change.reverted_keys:
+            keys = ", ".join(change.reverted_keys)
             context.out.show(Note(f"{change.wanted.name}: the file overrides manual changes to: {keys}"))
     return []
 
@@ -377,10 +377,12 @@ def differing_settings(file: ClusterFile, manifest: Manifest) -> list[str]:
         ("task_history_limit", file.task_history_limit, manifest.task_history_limit),
         ("task_ports", file.task_ports, manifest.task_ports),
     )
-    different = [key for key, wanted, is_so in fixed if wanted != is_so]
+    different = [key for key, wanted, actual in fixed if wanted != actual]
     if not different:
         return []
-    return [f"the file's {', '.join(different)} differ{'s' if len(different) == 1 else ''} from the cluster's; {ANEW}"]
+    return [
+        f"the file's {', '.join(different)} differ{'s' if len(different) == 1 else ''} from the cluster's; {RECREATE_ADVICE}"
+    ]
 
 
 def differing_nodes(file: ClusterFile, manifest: Manifest, nodes: Sequence[Node]) -> list[str]:
@@ -390,22 +392,22 @@ def differing_nodes(file: ClusterFile, manifest: Manifest, nodes: Sequence[Node]
     """
     if not file.nodes_named:
         return []
-    return _differences(file.nodes, manifest.nodes, {node.id: node for node in nodes})
+    return _node_differences(file.nodes, manifest.nodes, {node.id: node for node in nodes})
 
 
-def _differences(
+def _node_differences(
     definitions: Sequence[NodeDefinition], entries: Sequence[NodeEntry], stored: Mapping[str, Node]
 ) -> list[str]:
     lines = []
     by_name = {entry.name: entry for entry in entries}
     lines += [
-        f"node {definition.name} is in the file but not in the cluster; run: {_join_words(definition)}"
+        f"node {definition.name} is in the file but not in the cluster; run: {_join_command(definition)}"
         for definition in definitions
         if definition.name not in by_name
     ]
     defined_names = {definition.name for definition in definitions}
     lines += [
-        f"node {name} is in the cluster but not in the file; run: swarmtui swarm leave {_force_word(known)}{name}"
+        f"node {name} is in the cluster but not in the file; run: swarmtui swarm leave {_force_flag(known)}{name}"
         for name, known in by_name.items()
         if name not in defined_names
     ]
@@ -443,11 +445,11 @@ def _differences(
     return lines
 
 
-def _force_word(entry: NodeEntry) -> str:
+def _force_flag(entry: NodeEntry) -> str:
     return "--force " if entry.role is NodeRole.MANAGER else ""
 
 
-def _join_words(definition: NodeDefinition) -> str:
+def _join_command(definition: NodeDefinition) -> str:
     words = ["swarmtui swarm join", f"--role {definition.role}", f"--name {definition.name}"]
     words += [f"--availability {definition.availability}"] if definition.availability is not Availability.ACTIVE else []
     words += [f"--address {definition.address}"] if definition.address is not None else []

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 @attrs.define
-class Stored:
+class BoundServices:
     """The services whose secrets and configs are all available, and the errors for the rest."""
 
     services: dict[str, ServiceSpec]
@@ -77,23 +77,23 @@ def _read(path: Path, limit: int) -> bytearray:
 
 
 @asynccontextmanager
-async def stored_values(
+async def store_values(
     context: Context, services: Mapping[str, ServiceSpec], sources: Sequence[ValueSource]
-) -> AsyncIterator[Stored]:
+) -> AsyncIterator[BoundServices]:
     """Store the values that the services use, let the caller write the services, then update other users of the
     values.
     """
     if not sources:
-        yield Stored(dict(services), [])
+        yield BoundServices(dict(services), [])
         return
     from swarmtui.client.secrets import binder
 
     withhold_variables(context.cluster.directory, sources)
-    stored, changed = Stored({}, []), []
+    stored, changed = BoundServices({}, []), []
     own = [source for source in used_by(services.values(), sources) if not source.external]
     lacking = {(source.kind, source.name) for source in own}
     for source in own:
-        with noting(stored.refused), value_from(source) as value:
+        with collect_rejection(stored.refused), value_from(source) as value:
             new = await values_of(context, source.kind).stage(source.name, value, labels=source.labels)
             lacking.remove((source.kind, source.name))
             if new is not None:
@@ -101,7 +101,7 @@ async def stored_values(
                 changed += [source] if new.generation > 1 else []
     bind = await binder(context.cluster)
     for key, spec in services.items():
-        with noting(stored.refused, f"{spec.name}: "):
+        with collect_rejection(stored.refused, f"{spec.name}: "):
             for kind, reference in references_of(spec):
                 if (kind, reference.name) in lacking:
                     raise CommandFailed(f"not applied: {kind} {reference.name} is unavailable")
@@ -135,7 +135,7 @@ def withhold_variables(directory: Path, sources: Sequence[ValueSource]) -> None:
 
 
 @contextmanager
-def noting(refused: list[str], prefix: str = "") -> Iterator[None]:
+def collect_rejection(refused: list[str], prefix: str = "") -> Iterator[None]:
     """Catch a rejection (exit code 1) and append its message to `refused`."""
     try:
         yield

@@ -72,7 +72,8 @@ def project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Map
 
     environment = {**beside, **shell}
     files = [
-        FileText(path.name, choice.piped[path]) if path in choice.piped else _text_of(path, directory) for path in paths
+        FileText(path.name, choice.piped[path]) if path in choice.piped else _read_file(path, directory)
+        for path in paths
     ]
     profiles = (*choice.profiles, *filter(None, environment.get("COMPOSE_PROFILES", "").split(",")))
     return ProjectTexts(files, Surroundings(environment, read_file, named or {}), profiles, notes, read)
@@ -118,7 +119,7 @@ def read_project_files(
     file = with_source_modes(attrs.evolve(file, sources=tuple(sources), compose_project=naming.compose_project))
     file = with_mounted_directories(file, directory)
     notes = (*texts.notes, *naming.notes, *file.notes, *_unknown_profiles(choice, file))
-    return _chosen(attrs.evolve(file, notes=notes), choice)
+    return _select_services(attrs.evolve(file, notes=notes), choice)
 
 
 def _unknown_profiles(choice: Choice, file: ClusterFile) -> list[str]:
@@ -127,7 +128,7 @@ def _unknown_profiles(choice: Choice, file: ClusterFile) -> list[str]:
     return [f"no service has the profile {name}{timings.format(name) if name in PROFILES else ''}" for name in unknown]
 
 
-def _chosen(file: ClusterFile, choice: Choice) -> ClusterFile:
+def _select_services(file: ClusterFile, choice: Choice) -> ClusterFile:
     """Reduce the file to the services named in `choice` and their dependencies."""
     if not choice.services:
         return file
@@ -139,7 +140,7 @@ def _chosen(file: ClusterFile, choice: Choice) -> ClusterFile:
     return attrs.evolve(file, services=services, others=(*file.others, *left))
 
 
-def _text_of(path: Path, directory: Path) -> FileText:
+def _read_file(path: Path, directory: Path) -> FileText:
     try:
         return FileText(os.path.relpath(path, directory), decode_text(read_user_file(path)))
     except OSError as error:

@@ -13,7 +13,7 @@ from contextlib import suppress
 import attrs
 
 from swarmtui.commands.deploy.other_project import is_second_project
-from swarmtui.commands.deploy.plan import UpPlan, described, plan_up, short_path
+from swarmtui.commands.deploy.plan import UpPlan, describe_files, plan_up, short_path
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
@@ -29,7 +29,7 @@ def plan_with_chosen_files(context: Context, options: UpOptions) -> UpPlan:
         return plan
     if options.for_run or plan.copied is not None or context.machine.is_running(plan.directory):
         return plan
-    kept, defaults = described(selection.files, start), described(selection.defaults, start)
+    kept, defaults = describe_files(selection.files, start), describe_files(selection.defaults, start)
     difference = f"this cluster keeps the files of an earlier up, {kept}, instead of the default, {defaults}"
     if _are_defaults_another_project(context, options, plan):
         way_back = "that has another project name; to switch, first delete this cluster's data: swarmtui down --volumes"

@@ -77,10 +77,10 @@ class UpPlan:
 
     @property
     def is_there(self) -> bool:
-        return _is_there(self.directory)
+        return _holds_files(self.directory)
 
 
-def _is_there(directory: Path) -> bool:
+def _holds_files(directory: Path) -> bool:
     """Whether the cluster directory exists and is not empty."""
     try:
         return any(directory.iterdir())
@@ -93,12 +93,12 @@ def _is_there(directory: Path) -> bool:
 def plan_up(context: Context, options: UpOptions) -> UpPlan:
     """Find, read and validate the project that the options select. Nothing is written."""
     if options.restore is not None:
-        return _restored(context, options, options.restore)
+        return _plan_restore(context, options, options.restore)
     plan = _plan(context, options)
     if options.names and not plan.paths:
         raise CommandFailed(f"no such service: {options.names[0]}; {NO_PROJECT}")
-    _refuse_foreign_name(plan.base)
-    return _apart_from_original(context, plan)
+    _require_utf8_path(plan.base)
+    return _plan_copy(context, plan)
 
 
 def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Path]:
@@ -120,14 +120,14 @@ def project_options(context: Context, options: UpOptions) -> ProjectOptions:
     )
 
 
-def _refuse_foreign_name(base: Path) -> None:
+def _require_utf8_path(base: Path) -> None:
     """Raise CommandFailed if the path is not valid UTF-8, because it appears in files, messages and environments."""
     readable = os.fsencode(base).decode(errors="replace")
     if readable != str(base):
         raise CommandFailed(f"the directory name {readable} is not valid UTF-8; rename it or use another directory")
 
 
-def _apart_from_original(context: Context, plan: UpPlan) -> UpPlan:
+def _plan_copy(context: Context, plan: UpPlan) -> UpPlan:
     """If the directory is a copy of another cluster's, plan a separate cluster with the copied nodes and state."""
     if not plan.is_there:
         return plan
@@ -140,13 +140,13 @@ def _apart_from_original(context: Context, plan: UpPlan) -> UpPlan:
     if plan.file is not None:
         name = plan.file.name
         file = attrs.evolve(file, compose_project=plan.file.compose_project)
-    elif name == name_of(original.parent):
-        name = name_of(plan.base)
+    elif name == cluster_name_for(original.parent):
+        name = cluster_name_for(plan.base)
     introduction = f"{plan.base} holds a copy of the cluster in {original.parent}; it becomes a separate cluster"
     return attrs.evolve(plan, introduction=introduction, backup=backup, copied=attrs.evolve(file, name=name))
 
 
-def _restored(context: Context, options: UpOptions, backup_path: str) -> UpPlan:
+def _plan_restore(context: Context, options: UpOptions, backup_path: str) -> UpPlan:
     """Plan a new cluster from a backup. Raises CommandFailed if the directory already has a cluster."""
     start = context.place.start
     if context.place.selector is not None:
@@ -178,12 +178,12 @@ def _plan(context: Context, options: UpOptions) -> UpPlan:
     if is_new:
         check_trusted(selection.directory)
     if selection.files:
-        return _with_files(context, options, selection)
+        return _plan_from_files(context, options, selection)
     if selection.is_packaged:
-        return _packaged(context, base)
+        return _plan_packaged(context, base)
     if is_new:
         try:
-            name = wanted.name or _name_here(context, base)
+            name = wanted.name or _default_name(context, base)
             return UpPlan(base, bare_cluster_file(name, options.managers, options.workers))
         except InvalidClusterFile as error:
             raise refusal(error, "") from None
@@ -194,7 +194,7 @@ def _plan(context: Context, options: UpOptions) -> UpPlan:
     return UpPlan(base, None)
 
 
-def _with_files(context: Context, options: UpOptions, selection: Selection) -> UpPlan:
+def _plan_from_files(context: Context, options: UpOptions, selection: Selection) -> UpPlan:
     place, base, wanted = context.place, selection.base, project_options(context, options)
     choice = Choice(
         env_files=wanted.env_files,
@@ -205,16 +205,16 @@ def _with_files(context: Context, options: UpOptions, selection: Selection) -> U
         awaited=options.exit_code_from,
         piped=selection.piped,
     )
-    name, existing = _name_here(context, base), _cluster_in(context, base)
+    name, existing = _default_name(context, base), _existing_manifest(context, base)
     file = read_project_files(
         selection.files, choice, place.start, place.environment, name, options.managers, options.workers, existing
     )
     is_resumed = place.selector is not None and not selection.is_named
-    introduction = "" if is_resumed else f"using {described(selection.files, place.start)}"
+    introduction = "" if is_resumed else f"using {describe_files(selection.files, place.start)}"
     return UpPlan(base, file, selection.files, introduction, selection=selection)
 
 
-def described(paths: Sequence[Path], start: Path) -> str:
+def describe_files(paths: Sequence[Path], start: Path) -> str:
     """Describe the files for a message, such as "compose.yaml with compose.override.yaml"."""
     return " with ".join(
         "the file from standard input" if path.name == PIPED_NAME else short_path(path, start) for path in paths
@@ -225,7 +225,7 @@ def short_path(path: Path, start: Path) -> str:
     return path.name if path.parent == start.resolve() else str(path)
 
 
-def _packaged(context: Context, base: Path) -> UpPlan:
+def _plan_packaged(context: Context, base: Path) -> UpPlan:
     try:
         text = context.machine.default_text()
         file = parse_cluster_file(text, environment=context.place.environment, name=DEFAULT_NAME)
@@ -235,21 +235,21 @@ def _packaged(context: Context, base: Path) -> UpPlan:
     return UpPlan(base, file, (), introduction, is_packaged=True)
 
 
-def _name_here(context: Context, base: Path) -> str:
+def _default_name(context: Context, base: Path) -> str:
     """Return the default cluster name: the existing cluster's, which survives a rename, or else the directory's."""
-    existing = _cluster_in(context, base)
-    return existing.name if existing is not None else name_of(base)
+    existing = _existing_manifest(context, base)
+    return existing.name if existing is not None else cluster_name_for(base)
 
 
-def _cluster_in(context: Context, base: Path) -> Manifest | None:
+def _existing_manifest(context: Context, base: Path) -> Manifest | None:
     """Return the manifest of the cluster in `base`, or None if there is none or it is a copy of another cluster."""
     directory = base / CLUSTER_DIRECTORY
-    if _is_there(directory) and context.machine.original_of(directory) is None:
+    if _holds_files(directory) and context.machine.original_of(directory) is None:
         return context.machine.manifest(directory)
     return None
 
 
-def name_of(base: Path) -> str:
+def cluster_name_for(base: Path) -> str:
     """Derive a cluster name from the directory's: strip accents and replace characters that DNS forbids with `-`."""
     letters = "".join(
         one for one in unicodedata.normalize("NFKD", base.resolve().name) if not unicodedata.combining(one)

@@ -65,11 +65,11 @@ def choose_ports(
         ports = []
         for port in spec.endpoint_spec.ports:
             if port.published_range:
-                kept = (old for old in before.get(name, ()) if old == _at(port, old.published_port))
+                kept = (old for old in before.get(name, ()) if old == _published_at(port, old.published_port))
                 free = (one for one in _candidates(port, skip) if _key(one) not in in_cluster and not probe(one))
                 usable = (one for one in itertools.chain(kept, free) if _key(one) not in taken)
                 # If the whole range is taken, its first port is reported like any other port in use.
-                choice = next(usable, _at(port, port.published_port))
+                choice = next(usable, _published_at(port, port.published_port))
                 taken.add(_key(choice))
                 if choice.published_range or not port.target_port:
                     target = f"port {port.target_port}" if port.target_port else "$PORT"
@@ -94,10 +94,10 @@ def _candidates(port: PortConfig, skip: int) -> Iterable[PortConfig]:
     first, last = EPHEMERAL_PORTS if preferred else port.published_range
     if port.published_range == EPHEMERAL_PORTS and port.publish_mode is PublishMode.UNSET:
         first += skip
-    return (_at(port, number) for number in itertools.chain(preferred, range(first, last + 1)))
+    return (_published_at(port, number) for number in itertools.chain(preferred, range(first, last + 1)))
 
 
-def _at(port: PortConfig, number: int) -> PortConfig:
+def _published_at(port: PortConfig, number: int) -> PortConfig:
     """Return the port published at `number`. Its preferred number is stored as a fixed port, as 0.5.0 stored it."""
     if number == port.published_port:
         return attrs.evolve(port, published_range=())

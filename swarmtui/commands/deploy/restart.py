@@ -70,7 +70,7 @@ class Restarts:
         if self._written:
             await wait_for_orders(self._context, self._written)
             services = (await fetch(self._context, "service")).services
-            await wait_for_services(self._context, _followers(self._written, services))
+            await wait_for_services(self._context, _restarted_dependents(self._written, services))
 
     async def _refuse_to_spread_update(self, service: Service) -> None:
         """Raise CommandFailed if an update is paused halfway, because a restart would give every task the failed
@@ -87,7 +87,7 @@ class Restarts:
             )
 
 
-def _followers(written: Sequence[Service], services: Sequence[Service]) -> list[str]:
+def _restarted_dependents(written: Sequence[Service], services: Sequence[Service]) -> list[str]:
     """Return the IDs of the services that the leader restarts along with `written`, in dependency order."""
     by_name = {service.name: service for service in services}
     names = {service.name for service in written}

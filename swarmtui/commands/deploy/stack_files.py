@@ -12,7 +12,7 @@ import attrs
 from swarmtui.commands.deploy.apply_file import apply_file, orphans_of
 from swarmtui.commands.deploy.cluster_files import Choice, project_texts, read_project_files
 from swarmtui.commands.deploy.network_check import check_declared_networks
-from swarmtui.commands.deploy.plan import name_of
+from swarmtui.commands.deploy.plan import cluster_name_for
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
@@ -26,7 +26,7 @@ from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.waiting.services import wait_for_services
-from swarmtui.commands.waiting.stop_start import start_or_say
+from swarmtui.commands.waiting.stop_start import start_or_report_stopped
 from swarmtui.datadir.kept_files import read_kept_files
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.file_labels import DEPLOYED_LABEL
@@ -53,7 +53,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     reset = tuple(file.services) if stack else ()
     if await apply_file(context, file, reset, stack):
         raise SomeFailed(1)
-    await start_or_say(context, file.services, by_name=False)
+    await start_or_report_stopped(context, file.services, by_name=False)
     if not arguments.flag("detach"):
         await _wait(context, file, began, quiet=arguments.flag("quiet"))
 
@@ -70,12 +70,14 @@ async def _wait(context: Context, file: ClusterFile, began: float, *, quiet: boo
 
 async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFile:
     place, cluster = context.place, context.cluster
-    paths, choice = _chosen(context, arguments)
+    paths, choice = _select_files(context, arguments)
     directory = paths[0].parent
     choice = attrs.evolve(choice, is_stack=bool(stack))
     project = (cluster.directory / cluster.manifest.base_directory).resolve()
     existing = cluster.manifest if directory == project and not stack else None
-    file = read_project_files(paths, choice, place.start, place.environment, name_of(directory), existing=existing)
+    file = read_project_files(
+        paths, choice, place.start, place.environment, cluster_name_for(directory), existing=existing
+    )
     if not file.services:
         raise CommandFailed(f"{paths[0].name}: no services defined")
     refuse_port_conflicts(file.services)
@@ -88,10 +90,10 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
     if stack:
         return _as_stack(file, stack)
     kept = read_kept_files(cluster.directory, cluster.manifest).names
-    return file if not kept or project / kept[0] in paths else _as_deployed(file)
+    return file if not kept or project / kept[0] in paths else _mark_deployed(file)
 
 
-def _as_deployed(file: ClusterFile) -> ClusterFile:
+def _mark_deployed(file: ClusterFile) -> ClusterFile:
     """Label services from outside the project's own files, so that `up` does not treat them as deleted from the
     project.
     """
@@ -124,22 +126,22 @@ class Translated:
 
 def show_for_docker(context: Context, arguments: Arguments) -> None:
     """Print the converted file on stdout and the notes on stderr."""
-    made = translate_project(context, arguments).file
-    context.out.show(Document(made.tables, text=as_yaml(made.tables).rstrip("\n"), escapable=True))
-    for note in made.notes:
+    converted = translate_project(context, arguments).file
+    context.out.show(Document(converted.tables, text=as_yaml(converted.tables).rstrip("\n"), escapable=True))
+    for note in converted.notes:
         context.out.show(Note(note))
 
 
 def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> Translated:
-    paths, choice = _chosen(context, arguments, context.place.project.paths)
+    paths, choice = _select_files(context, arguments, context.place.project.paths)
     directory, texts = paths[0].parent, project_texts(paths, choice, context.place.start, context.place.environment)
-    typed = _dockers_directory(context, arguments)
+    typed = _typed_directory(context, arguments)
     is_same = Path(os.path.realpath(typed)) == directory
     try:
-        made = swarm_file(
+        converted = swarm_file(
             texts.files,
             texts.surroundings,
-            name=name_of(directory),
+            name=cluster_name_for(directory),
             directory=str(directory),
             profiles=texts.profiles,
             to_deploy=to_deploy,
@@ -149,15 +151,17 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
         raise texts.refusal(error) from None
     if not is_same and any(os.path.islink(context.place.start / name) for name in arguments.texts("compose_file")[:1]):
         moved = Conversion("", "directory", Reason.LINKED_FILE, typed, str(directory))
-        made = attrs.evolve(made, conversions=(moved, *made.conversions))
+        converted = attrs.evolve(converted, conversions=(moved, *converted.conversions))
     variables = texts.surroundings.environment
     asked = [*(arguments.texts("compose_file") or context.place.project.files), variables.get(COMPOSE_FILE, "")]
-    notes = (*_unasked_overrides(paths, asked), *texts.notes, *made.notes)
-    values = (Path(source.file) for source in made.sources if source.file)
-    return Translated(attrs.evolve(made, notes=notes), tuple(dict.fromkeys([*paths, *texts.read, *values])), variables)
+    notes = (*_implicit_override_notes(paths, asked), *texts.notes, *converted.notes)
+    values = (Path(source.file) for source in converted.sources if source.file)
+    return Translated(
+        attrs.evolve(converted, notes=notes), tuple(dict.fromkeys([*paths, *texts.read, *values])), variables
+    )
 
 
-def _dockers_directory(context: Context, arguments: Arguments) -> str:
+def _typed_directory(context: Context, arguments: Arguments) -> str:
     """Return the directory of the first file as it was typed, because Docker keeps symbolic links in bind mounts."""
     start, linked = context.place.start, context.place.environment.get("PWD", "")
     is_current = os.path.isabs(linked) and os.path.realpath(linked) == os.path.realpath(start)
@@ -165,7 +169,7 @@ def _dockers_directory(context: Context, arguments: Arguments) -> str:
     return os.path.normpath(os.path.join(linked if is_current else start, os.path.dirname(first)))
 
 
-def _unasked_overrides(paths: Sequence[Path], asked: Sequence[str]) -> Iterator[str]:
+def _implicit_override_notes(paths: Sequence[Path], asked: Sequence[str]) -> Iterator[str]:
     """Warn about override files that were merged implicitly.
 
     They usually hold development settings, and `docker stack deploy` reads one only when it is named.
@@ -175,7 +179,9 @@ def _unasked_overrides(paths: Sequence[Path], asked: Sequence[str]) -> Iterator[
             yield f"{path.name} is merged although it was not asked for; to leave it out, use: -c {base.name}"
 
 
-def _chosen(context: Context, arguments: Arguments, default: tuple[str, ...] = ()) -> tuple[tuple[Path, ...], Choice]:
+def _select_files(
+    context: Context, arguments: Arguments, default: tuple[str, ...] = ()
+) -> tuple[tuple[Path, ...], Choice]:
     """Return the files of -c, or else `default`, or else the nearest project's."""
     names = arguments.texts("compose_file") or default
     if names and not any(names):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from functools import partial
 
-from swarmtui.commands.deploy.apply_secrets import noting, values_of
+from swarmtui.commands.deploy.apply_secrets import collect_rejection, values_of
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
@@ -57,16 +57,16 @@ async def _remove(context: Context, stack: str, *, detach: bool) -> None:
     await remove_services(context, services)
     refused: list[str] = []
     for kind, name in values:
-        with noting(refused):  # a service outside the stack may use it
+        with collect_rejection(refused):  # a service outside the stack may use it
             await values_of(context, kind).remove(name)
             context.out.show(Line(f"removed {kind} {name}"))
     if not detach:
-        await _clear_away(context, stack, services)
+        await _wait_and_remove_network(context, stack, services)
     if refused:
         raise CommandFailed("; ".join(refused))
 
 
-async def _clear_away(context: Context, stack: str, services: Sequence[Service]) -> None:
+async def _wait_and_remove_network(context: Context, stack: str, services: Sequence[Service]) -> None:
     for service in services:
         await until_stopped(context, service, see=f"swarmtui stack ps {stack}")
     if any(service.spec.task_template.is_container for service in services):

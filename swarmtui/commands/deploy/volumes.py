@@ -24,19 +24,19 @@ _UNITS = ("B", "kB", "MB", "GB", "TB")
 
 @attrs.frozen
 class Volume:
-    """A volume and its size. `is_more` means that the size is only a lower bound."""
+    """A volume and its size. `is_lower_bound` means that the size is only a lower bound."""
 
     name: str
     size_bytes: int | None
-    is_more: bool = False
+    is_lower_bound: bool = False
 
     def __str__(self) -> str:
         if self.size_bytes is None:
             return f"{self.name} (size unknown)"
-        return f"{self.name} ({'more than ' if self.is_more else ''}{size_words(self.size_bytes)})"
+        return f"{self.name} ({'more than ' if self.is_lower_bound else ''}{format_size(self.size_bytes)})"
 
 
-def size_words(size_bytes: float) -> str:
+def format_size(size_bytes: float) -> str:
     """Format a size in powers of 1000, as Docker does: `3 kB`, `1.2 GB`."""
     unit = 0
     while size_bytes >= 1000 and unit < len(_UNITS) - 1:
@@ -45,7 +45,7 @@ def size_words(size_bytes: float) -> str:
     return f"{size_bytes:.3g} {_UNITS[unit]}"
 
 
-def volumes_of(directory: Path) -> list[Volume]:
+def list_volumes(directory: Path) -> list[Volume]:
     """Return the volumes in the cluster directory, sorted by name."""
     try:
         paths = sorted(
@@ -53,14 +53,14 @@ def volumes_of(directory: Path) -> list[Volume]:
         )
     except OSError:
         return []
-    return [_measured(path) for path in paths]
+    return [_measure(path) for path in paths]
 
 
-def _measured(path: Path) -> Volume:
+def _measure(path: Path) -> Volume:
     total = 0
     for count, size in enumerate(_sizes(path)):
         if count >= FILES_MAX:
-            return Volume(path.name, total, is_more=True)
+            return Volume(path.name, total, is_lower_bound=True)
         total += size
     return Volume(path.name, total)
 
@@ -80,7 +80,7 @@ async def agree_to_delete(context: Context, arguments: Arguments, directory: Pat
 
     Raises CommandFailed if the user declines.
     """
-    volumes = [*volumes_of(directory), *more]
+    volumes = [*list_volumes(directory), *more]
     if volumes:
         context.out.show(Note(f"volumes to be deleted: {', '.join(map(str, volumes))}"))
     if arguments.flag(YES.name) or context.confirm is None or not is_typed():

@@ -120,15 +120,15 @@ def known_fields(value: Json, shape: Json) -> tuple[Json, list[str]]:
     As in Go, names match in any case and empty values are left out. Raises ApiError for a wrong type.
     """
     others: list[str] = []
-    return _known(value, shape, "", others), list(dict.fromkeys(others))
+    return _filter_fields(value, shape, "", others), list(dict.fromkeys(others))
 
 
-def _known(value: Any, shape: Any, path: str, others: list[str]) -> Any:
+def _filter_fields(value: Any, shape: Any, path: str, others: list[str]) -> Any:
     _check_type(value, shape, path)
     if shape is dict:
-        return {key: _known(item, str, f"{path}.{key}", others) for key, item in value.items()}
+        return {key: _filter_fields(item, str, f"{path}.{key}", others) for key, item in value.items()}
     if isinstance(shape, list):
-        return [_known(item, shape[0], path, others) for item in value]
+        return [_filter_fields(item, shape[0], path, others) for item in value]
     if not isinstance(shape, dict):
         return value
     names, kept = {name.lower(): name for name in shape}, {}
@@ -138,7 +138,7 @@ def _known(value: Any, shape: Any, path: str, others: list[str]) -> Any:
         if name not in shape:
             others += [inner] if _is_set(item) else []
         elif item is not False and item not in (None, "", []):
-            kept[name] = _known(item, shape[name], inner, others)
+            kept[name] = _filter_fields(item, shape[name], inner, others)
     return kept
 
 

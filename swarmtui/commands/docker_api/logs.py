@@ -19,18 +19,18 @@ UNSENT_BYTES_MAX = 64 * 1024 * 1024
 STDOUT, STDERR, SERVER_ERROR = 1, 2, 3
 
 
-async def of_service(context: Context, request: Request) -> Stream:
+async def service_logs(context: Context, request: Request) -> Stream:
     service = find("service", request.name, (await read(context, "service")).services)
-    lines = _Lines(context, request, service.id, service.spec.task_template.container_spec.tty)
+    lines = _LogBuffer(context, request, service.id, service.spec.task_template.container_spec.tty)
     return _stream(lines, Kind.SERVICE, service.id)
 
 
-async def of_task(context: Context, request: Request) -> Stream:
+async def task_logs(context: Context, request: Request) -> Stream:
     task = find("task", request.name, (await read(context, "task")).tasks)
-    return _stream(_Lines(context, request, task.service_id, task.spec.container_spec.tty), Kind.TASK, task.id)
+    return _stream(_LogBuffer(context, request, task.service_id, task.spec.container_spec.tty), Kind.TASK, task.id)
 
 
-def _stream(lines: _Lines, kind: Kind, id: str) -> Stream:
+def _stream(lines: _LogBuffer, kind: Kind, id: str) -> Stream:
     arguments = _arguments(lines.request)
 
     async def write(send: Send) -> None:
@@ -56,7 +56,7 @@ def _arguments(request: Request) -> Arguments:
 
 
 @attrs.define
-class _Lines:
+class _LogBuffer:
     """Buffers the output of `logs`. `show` cannot block, so it cancels `reading` if the client falls too far behind."""
 
     context: Context

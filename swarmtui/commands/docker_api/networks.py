@@ -82,7 +82,7 @@ async def all_networks(context: Context, services: Sequence[Service]) -> list[Ne
         found += networks_of(service.spec.task_template, context.cluster.manifest)
     for record in await context.cluster.kv.list(KEY_PREFIX):
         with suppress(ValueError, msgspec.DecodeError, ApiError):  # anyone can write to the key-value store
-            found.append(_defined(known_fields(msgspec.json.decode(record.value), NETWORK)[0]))
+            found.append(_parse_network(known_fields(msgspec.json.decode(record.value), NETWORK)[0]))
     return list({network.name: network for network in found}.values())
 
 
@@ -101,7 +101,7 @@ async def create(context: Context, request: Request) -> Response:
     if fields.get("Driver", "overlay") not in ("overlay", "bridge"):
         raise ApiError(f"network driver {fields['Driver']} is not supported", HTTPStatus.NOT_IMPLEMENTED)
     try:
-        name = _defined(fields).name
+        name = _parse_network(fields).name
     except ValueError as error:
         raise ApiError(str(error)) from None
     if name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS):
@@ -133,7 +133,7 @@ def find_network(word: str, networks: Sequence[Network]) -> Network:
     return find("network", word, [one for one in networks if word in (one.name, one.id[:SHORT_ID_LENGTH])])
 
 
-def _defined(fields: Json) -> Network:
+def _parse_network(fields: Json) -> Network:
     """Build a network from the fields of `network create`. Raises ValueError."""
     name, labels = check_value_name(fields.get("Name", "")), fields.get("Labels", {})
     stack = stack_of(labels) if name.startswith(prefix_of(stack_of(labels))) else ""

@@ -26,7 +26,7 @@ from swarmtui.project.compose.container_options import check_container_signal
 from swarmtui.project.compose.deploy import check_constraint, check_spread
 
 RUNTIME_LABEL = "swarmtui.runtime"
-CONFINING = ("readonly", "capabilitydrop", "privileges", "readonlyforcerecursive")
+RESTRICTING_FIELDS = ("readonly", "capabilitydrop", "privileges", "readonlyforcerecursive")
 """Fields that restrict a task. Ignoring one would be unsafe, so the spec is rejected if one is not supported."""
 
 
@@ -43,7 +43,7 @@ def read_spec(
     """Convert the posted spec, and return it with the paths of the ignored fields. Raises ApiError."""
     is_container = runtime is Runtime.CONTAINER
     fields, ignored = known_fields(_with_task_networks(body), service_shape(is_container))
-    if refused := [path for path in ignored if path.rpartition(".")[2].lower() in CONFINING]:
+    if refused := [path for path in ignored if path.rpartition(".")[2].lower() in RESTRICTING_FIELDS]:
         raise ApiError(f"not supported for a {runtime}: {', '.join(refused)}", HTTPStatus.NOT_IMPLEMENTED)
     for key in ("UpdateConfig", "RollbackConfig"):
         if fields.get(key, {}).get("Monitor") == 0:  # Go cannot distinguish 0 from a missing value

@@ -27,15 +27,17 @@ FILTERS: Mapping[str, Match[Secret | Config]] = {
 
 
 async def list_all(kind: str, context: Context, request: Request) -> Response:
-    return Response([versioned(value) for value in select(await _current(kind, context), request.filters(), FILTERS)])
+    return Response(
+        [versioned(value) for value in select(await _read_newest(kind, context), request.filters(), FILTERS)]
+    )
 
 
 async def inspect(kind: str, context: Context, request: Request) -> Response:
-    return Response(versioned(find(kind, request.name, await _current(kind, context))))
+    return Response(versioned(find(kind, request.name, await _read_newest(kind, context))))
 
 
 async def create(kind: str, context: Context, request: Request) -> Response:
-    name, labels, data = _posted(kind, request)
+    name, labels, data = _read_posted(kind, request)
     if not data:
         raise ApiError(f"{kind} data must be larger than 0 bytes")
     await read(context, "cluster")  # waits out an election
@@ -47,9 +49,9 @@ async def update(kind: str, context: Context, request: Request) -> Response:
 
     Unchanged data does nothing, because each `docker stack deploy` posts it again.
     """
-    found, values = find(kind, request.name, await _current(kind, context)), values_of(context, kind)
+    found, values = find(kind, request.name, await _read_newest(kind, context)), values_of(context, kind)
     check_version(request, found)
-    name, labels, data = _posted(kind, request)
+    name, labels, data = _read_posted(kind, request)
     if name != found.name:
         raise ApiError(f"a {kind} cannot be renamed")
     if data and data != found.data:
@@ -63,15 +65,15 @@ async def update(kind: str, context: Context, request: Request) -> Response:
 
 
 async def remove(kind: str, context: Context, request: Request) -> Response:
-    await values_of(context, kind).remove(find(kind, request.name, await _current(kind, context)).name)
+    await values_of(context, kind).remove(find(kind, request.name, await _read_newest(kind, context)).name)
     return Response(status=HTTPStatus.NO_CONTENT)
 
 
-async def _current(kind: str, context: Context) -> list[Secret | Config]:
+async def _read_newest(kind: str, context: Context) -> list[Secret | Config]:
     return list(newest((await read(context, kind)).values).values())
 
 
-def _posted(kind: str, request: Request) -> tuple[str, dict[str, str], bytes]:
+def _read_posted(kind: str, request: Request) -> tuple[str, dict[str, str], bytes]:
     fields, others = known_fields(request.json(), VALUE)
     if others:  # the response has no place for warnings
         raise ApiError(f"not supported for a {kind}: {', '.join(others)}", HTTPStatus.NOT_IMPLEMENTED)

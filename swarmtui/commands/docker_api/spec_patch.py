@@ -26,7 +26,7 @@ def patched(stored: ServiceSpec, served: ServiceSpec, posted: ServiceSpec) -> Se
 
 
 def _patch(name: str, stored: Any, served: Any, posted: Any) -> Any:
-    if served == posted or (name == "image" and _familiar(served) == _familiar(posted)):
+    if served == posted or (name == "image" and _normalize_image(served) == _normalize_image(posted)):
         return stored
     if type(stored) is type(served) is type(posted) and attrs.has(type(stored)):
         sides, names = (stored, served, posted), attrs.fields_dict(type(stored))
@@ -52,7 +52,7 @@ def _is_unchanged(name: str, served: Any, posted: Any) -> bool:
     return bool(served == posted)
 
 
-def _familiar(image: str) -> str:
+def _normalize_image(image: str) -> str:
     """Normalize an image name as the docker command does: `docker.io/library/redis` becomes `redis:latest`."""
     name = image.removeprefix("index.docker.io/").removeprefix("docker.io/").removeprefix("library/")
     return name if ":" in name.rpartition("/")[2] else f"{name}:latest"

@@ -15,7 +15,7 @@ def quorum_unchanged(view: View) -> list[str]:
     return [f"quorum is not affected: {standing(view)}"]
 
 
-def is_asked(context: Context, arguments: Arguments) -> bool:
+def needs_confirmation(context: Context, arguments: Arguments) -> bool:
     return context.confirm is not None and not arguments.flag(YES.name)
 
 
@@ -35,7 +35,7 @@ async def confirm(
 
     Call this once per command, before the first write: the console answers by running the command again.
     """
-    if context.confirm is None or not is_asked(context, arguments):
+    if context.confirm is None or not needs_confirmation(context, arguments):
         return
     interrupted, context.interrupted = context.interrupted, "nothing was changed"
     agreed = ""

@@ -14,7 +14,7 @@ from typing import Any
 import attrs
 
 from swarmtui.commands.deploy.stack_files import Translated, translate_project
-from swarmtui.commands.docker_swarm.confirmation import announcement, confirm, is_asked
+from swarmtui.commands.docker_swarm.confirmation import announcement, confirm, needs_confirmation
 from swarmtui.commands.docker_swarm.deploy_access import check_restrictions, check_subpaths
 from swarmtui.commands.docker_swarm.deploy_diff import compare, read_deployed
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
@@ -67,8 +67,8 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     if arguments.flag("dry_run"):
         context.out.show(Document(ready.report.json(), text=_diff_text(context, ready)))
         return
-    if is_asked(context, arguments):
-        ready = await _confirmed(context, arguments, project, reader, ready)
+    if needs_confirmation(context, arguments):
+        ready = await _confirm_diff(context, arguments, project, reader, ready)
     else:
         for line in _diff_text(context, ready).splitlines():
             context.out.show(Note(line))
@@ -79,7 +79,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     await set_labels(context.swarm, ready.values.relabelled)
     context.interrupted = f"stack {stack} may be partly deployed; deploy it again to finish"
     try:
-        await _hand_over(context, arguments, ready)
+        await _execute(context, arguments, ready)
     except (CommandFailed, SwarmError) as error:
         raise FailedWith(f"{error}; {context.interrupted}", error.exit_code) from None
     if not arguments.flag("detach"):
@@ -93,7 +93,7 @@ def _diff_text(context: Context, ready: _Deploy) -> str:
     return announcement(context, f"deploy stack {ready.plan.stack}", ready.report.lines())
 
 
-async def _confirmed(
+async def _confirm_diff(
     context: Context, arguments: Arguments, project: Translated, reader: ValueReader, ready: _Deploy
 ) -> _Deploy:
     """Ask for confirmation, and again if another user or a new image changed the diff meanwhile."""
@@ -116,7 +116,9 @@ async def _prepare(
     try:
         if not plan.errors:
             file = _file_for_docker(plan)
-            preview = await preview_deploy(swarm, plan, values.new, registries, _docker_words(arguments, plan), file)
+            preview = await preview_deploy(
+                swarm, plan, values.new, registries, _docker_arguments(arguments, plan), file
+            )
             plan.warnings += _docker_warnings(preview)
             report = await _report(context, project, plan, preview, services)
             check_subpaths(plan, preview.specs, report.services)
@@ -206,7 +208,7 @@ def _file_for_docker(plan: Plan) -> bytes:
     return _UNSAFE_IN_YAML.sub(lambda found: f"\\u{ord(found[0]):04x}", text).encode()
 
 
-def _docker_words(arguments: Arguments, plan: Plan, *options: str) -> tuple[str, ...]:
+def _docker_arguments(arguments: Arguments, plan: Plan, *options: str) -> tuple[str, ...]:
     resolve = f"--resolve-image={arguments.text('resolve_image') or 'always'}"
     return ("stack", "deploy", resolve, *options, "--compose-file=-", plan.stack)
 
@@ -215,7 +217,7 @@ def _docker_warnings(preview: Preview) -> list[str]:
     return list(filter(None, _REDUNDANT_WARNINGS.sub("", preview.stderr).splitlines()))
 
 
-async def _hand_over(context: Context, arguments: Arguments, ready: _Deploy) -> None:
+async def _execute(context: Context, arguments: Arguments, ready: _Deploy) -> None:
     plan, quiet = ready.plan, arguments.flag("quiet")
     for value in ready.values.new:
         words = (value.kind, "create", *value.options, "--", value.name, "-")
@@ -228,7 +230,7 @@ async def _hand_over(context: Context, arguments: Arguments, ready: _Deploy) -> 
             context.out.show(Line(f"Removing {kind} {one['Spec']['Name']}"))
     await run_docker(
         context,
-        _docker_words(arguments, plan, *(["--with-registry-auth"] if plan.sends_logins else [])),
+        _docker_arguments(arguments, plan, *(["--with-registry-auth"] if plan.sends_logins else [])),
         specs=list(ready.preview.specs.values()),
         stdin=ready.file,
         quiet=quiet,

@@ -135,7 +135,7 @@ class ServiceHealth:
         if count != self._count:
             self._count, self._unchanged_since = count, now
         self._record_exits(tasks, count, now)
-        mark, reason = self._judge(service, count, now - self._unchanged_since, others_healthy_at)
+        mark, reason = self._evaluate(service, count, now - self._unchanged_since, others_healthy_at)
         if mark is SlotMark.RUNNING and self.healthy_at is None:
             self.healthy_at = now
         text = f"{len(count.ready)}/{count.wanted} {count.word}" + (f"; {reason}" if reason else "")
@@ -149,7 +149,7 @@ class ServiceHealth:
                 self._exits[task.slot] += task.is_current
                 self._last_exit_at, self._last_error = now, task.error or "exit code 0"
 
-    def _judge(
+    def _evaluate(
         self, service: Mapping[str, Any], count: _Count, unchanged_s: float, others_healthy_at: float
     ) -> tuple[SlotMark, str]:
         update = service.get("UpdateStatus") or {}

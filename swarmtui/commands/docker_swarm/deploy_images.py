@@ -56,7 +56,7 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
     deployed = plan.in_stack("services")
     for key, service in plan.tables["services"].items():
         image = service.get("image", "")
-        if not (refusal := await _refusal(registries, image)):
+        if not (refusal := await _pull_error(registries, image)):
             continue
         problem = f"{key}: the swarm cannot pull {image} ({refusal})"
         old = deployed.get(plan.name_of(key))
@@ -79,7 +79,7 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
             )
 
 
-async def _refusal(registries: Registries, image: str) -> str:
+async def _pull_error(registries: Registries, image: str) -> str:
     """Return Docker's error, or "" if the image can be pulled."""
     try:
         await registries.look_up(image)

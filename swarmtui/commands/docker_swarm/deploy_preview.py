@@ -87,9 +87,9 @@ class _Recorder:
             case "GET", "services":
                 return Response(list(self._plan.in_stack("services").values()))
             case "GET", "secrets" | "configs" as kind:
-                return Response([_named(name) for name in self._names[kind]])
+                return Response([_stub_json(name) for name in self._names[kind]])
             case "GET", "secrets" | "configs" as kind, name if name in self._names[kind]:
-                return Response(_named(name))
+                return Response(_stub_json(name))
             case "GET", "distribution", *image, "json":
                 return Response(await self._registries.look_up("/".join(image)))
             case "GET", "networks", *name:
@@ -115,11 +115,11 @@ class _Recorder:
             raise
 
 
-def _named(name: str) -> dict[str, Any]:
+def _stub_json(name: str) -> dict[str, Any]:
     return {"ID": name, "Spec": {"Name": name}}
 
 
-def _explain(error: BaseException) -> ApiError:
+def _to_api_error(error: BaseException) -> ApiError:
     if isinstance(error, ApiError):
         return error
     if not isinstance(error, SwarmError):
@@ -135,7 +135,7 @@ async def _serving(recorder: _Recorder, api_version: str) -> AsyncIterator[str]:
     """
 
     async def serve(stream: trio.SocketStream) -> None:
-        await Connection(stream, recorder.answer, _explain, api_version).serve()
+        await Connection(stream, recorder.answer, _to_api_error, api_version).serve()
 
     # TMPDIR may be too long for the path of a socket.
     with tempfile.TemporaryDirectory(prefix="swarmtui-", dir="/tmp") as directory, socket.socket(socket.AF_UNIX) as raw:

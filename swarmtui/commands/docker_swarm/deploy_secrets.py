@@ -20,7 +20,7 @@ from typing import Any
 import attrs
 from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
-from swarmtui.commands.deploy.apply_secrets import noting, value_from
+from swarmtui.commands.deploy.apply_secrets import collect_rejection, value_from
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, external_name, labels_of
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.docker_swarm.client import DockerSwarm
@@ -110,7 +110,7 @@ def plan_values(
     missing, relabelled = [], []
     names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same value
     for source in sources:
-        with noting(plan.errors):
+        with collect_rejection(plan.errors):
             wanted = _wanted(plan, source, reader.read(source), cluster_id)
             identity = (wanted.kind, wanted.base, wanted.data)
             if identity not in names:

@@ -49,7 +49,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
     context.out = _HintingOutput(out, target.context)
     try:
         if command.on_docker is None:
-            raise CommandFailed(_refusal(command.words, target.context))
+            raise CommandFailed(_unavailable_message(command.words, target.context))
         is_dry_run = arguments.flag("dry_run")
         if command.risk is not Risk.READ and not target.may_write and not is_dry_run:
             raise CommandFailed(
@@ -86,7 +86,7 @@ def with_context(text: str, name: str) -> str:
     return _HINT.sub(completed, text)
 
 
-def _refusal(words: str, name: str) -> str:
+def _unavailable_message(words: str, name: str) -> str:
     text = f"{words} is not available on a Docker swarm"
     if words in IN_DOCKER:
         return f"{words} is not available with --docker; use: {docker_line(name, words)}"

@@ -37,7 +37,9 @@ HANDED_OVER = {"image", "env_add", "env_rm", "container_label_add", "container_l
 async def scale(context: Context, arguments: Arguments) -> None:
     services = (await fetch(context, "service")).services
     counts = dict(arguments.values["services"])
-    changes = {word: _scaled(await _begin(context, find_service(word, services)), counts[word]) for word in counts}
+    changes = {
+        word: _scaled(await _begin_change(context, find_service(word, services)), counts[word]) for word in counts
+    }
     if needed := [change for change in changes.values() if change.is_needed]:
         steps = (f"{one.name} from {one.before(key)} to {new}" for one in needed for key, new in one.values.items())
         await confirm(
@@ -65,7 +67,7 @@ async def restart(context: Context, arguments: Arguments) -> None:
         target = resolve(word, view)
         if not isinstance(target, ServiceTarget):
             raise CommandFailed(f"only services can be restarted on a Docker swarm; {target.name} is a {target.kind}")
-        changes[target.name] = _forced(await _begin(context, target.service))
+        changes[target.name] = _forced(await _begin_change(context, target.service))
     details = ["every task is replaced in a rolling update", *_warnings(list(changes.values()))]
     await confirm(context, arguments, f"restart {', '.join(changes)}", details)
 
@@ -77,8 +79,8 @@ async def restart(context: Context, arguments: Arguments) -> None:
 
 
 async def rollback(context: Context, arguments: Arguments) -> None:
-    service = await _named(context, arguments)
-    change = attrs.evolve(await _begin(context, service), is_rollback=True)
+    service = await _find_named_service(context, arguments)
+    change = attrs.evolve(await _begin_change(context, service), is_rollback=True)
     if not change.seen.get("PreviousSpec"):
         raise CommandFailed(f"service {service.name} has no previous spec to roll back to")
     details = change.describe() or ["the previous spec is the same as the current one"]
@@ -100,8 +102,8 @@ async def update(context: Context, arguments: Arguments) -> None:
         flag = _flag("args" if others[0] == "command" else others[0])
         instead = docker_line(context.swarm.context, f"service update {flag}")
         raise CommandFailed(f"service update {flag} is not available with --docker; use: {instead}")
-    service = await _named(context, arguments)
-    change = with_labels(await _begin(context, service), arguments)
+    service = await _find_named_service(context, arguments)
+    change = with_labels(await _begin_change(context, service), arguments)
     if (replicas := arguments.get("replicas")) is not None:
         change = _scaled(change, replicas)
     if arguments.flag("force"):
@@ -127,7 +129,7 @@ async def update(context: Context, arguments: Arguments) -> None:
 
 def _docker_options(arguments: Arguments, names: Sequence[str], *, hide_values: bool = False) -> list[str]:
     return [
-        f"{_flag(name)}={_shown(name, text) if hide_values else text}"
+        f"{_flag(name)}={_redact_option(name, text) if hide_values else text}"
         for name in names
         for text in _option_values(arguments, name)
     ]
@@ -139,7 +141,7 @@ def _option_values(arguments: Arguments, name: str) -> list[str]:
     return ["=".join(value) if isinstance(value, tuple) else str(value) for value in values]
 
 
-def _shown(name: str, text: str) -> str:
+def _redact_option(name: str, text: str) -> str:
     return text.partition("=")[0] if name.startswith("env") else redacted_error(text, None)
 
 
@@ -147,11 +149,11 @@ def _flag(name: str) -> str:
     return f"--{name.replace('_', '-')}"
 
 
-async def _named(context: Context, arguments: Arguments) -> Service:
+async def _find_named_service(context: Context, arguments: Arguments) -> Service:
     return find_service(arguments.text("service"), (await fetch(context, "service")).services)
 
 
-async def _begin(context: Context, service: Service) -> Change:
+async def _begin_change(context: Context, service: Service) -> Change:
     return await begin_change(context.swarm, Service.TABLE, service.id, service.name)
 
 

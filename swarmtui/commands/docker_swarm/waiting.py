@@ -10,24 +10,24 @@ import trio
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.convergence import Convergence
-from swarmtui.commands.waiting.services import UpdateVerdict, wait_for_service
+from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.docker_swarm.errors import NoLeader, OutcomeUnknown, Unreachable
 from swarmtui.objects.records import Service, Task
 from swarmtui.placement.node_usage import has_failed
 
 POLL_S = 0.5
 OUTAGE_MAX_S = 60.0  # Docker needs 10 to 30 s for an election
-STILL_S = 600.0  # Docker reports no progress while it pulls an image
+PULL_STALL_TIMEOUT_S = 600.0  # Docker reports no progress while it pulls an image
 
 
-async def through_outages(context: Context, wait: Callable[[], Awaitable[None]]) -> None:
+async def retry_through_outages(context: Context, wait: Callable[[], Awaitable[None]]) -> None:
     """Run `wait`, restarting it after each outage. Raises OutcomeUnknown if an outage lasts too long."""
     while True:
         try:
             return await wait()
         except (NoLeader, Unreachable) as error:
             context.out.show(Note(f"{error}; still waiting"))
-            if not await _comes_back(context):
+            if not await _wait_for_recovery(context):
                 raise OutcomeUnknown(f"the change was accepted, but its result is unknown: {error}") from None
 
 
@@ -36,10 +36,10 @@ async def wait_until(context: Context, condition: Callable[[], Awaitable[bool]])
         while not await condition():  # noqa: ASYNC110  (the state is on another machine)
             await trio.sleep(POLL_S)
 
-    await through_outages(context, poll)
+    await retry_through_outages(context, poll)
 
 
-async def _comes_back(context: Context) -> bool:
+async def _wait_for_recovery(context: Context) -> bool:
     with trio.move_on_after(OUTAGE_MAX_S):
         while True:
             await trio.sleep(POLL_S)
@@ -63,20 +63,20 @@ async def wait_until_converged(
     if arguments.flag("detach"):
         return
     for id in ids:
-        verdict = DockerVerdict(fails_on_rollback=until_updated and not is_rollback)
+        outcome = DockerUpdateOutcome(fails_on_rollback=until_updated and not is_rollback)
         wait = partial(
             wait_for_service,
             context,
             id,
-            verdict,
+            outcome,
             quiet=arguments.flag("quiet"),
             until_updated=until_updated,
-            still_s=STILL_S,
+            stall_timeout_s=PULL_STALL_TIMEOUT_S,
         )
-        await through_outages(context, wait)
+        await retry_through_outages(context, wait)
 
 
-class DockerVerdict(UpdateVerdict):
+class DockerUpdateOutcome(UpdateOutcome):
     """The result of an update on Docker. Every write clears the update status, so any rollback began after our
     write.
     """
@@ -86,8 +86,8 @@ class DockerVerdict(UpdateVerdict):
         self._fails_on_rollback = fails_on_rollback
         self._cause = ""
 
-    def look(self, service: Service, own: Sequence[Task], standing: Convergence) -> None:
-        super().look(service, own, standing)
+    def observe(self, service: Service, own: Sequence[Task], standing: Convergence) -> None:
+        super().observe(service, own, standing)
         status = service.update_status
         if not self._fails_on_rollback or status is None or not status.state.is_rollback:
             self.rolled_back = ""

@@ -20,7 +20,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext
-from swarmtui.commands.machine.docker_command import ask_docker, docker_of, image_id, run_docker
+from swarmtui.commands.machine.docker_command import ask_docker, docker_for_shell, image_id, run_docker
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.objects.dependencies import in_order, names_of
@@ -110,7 +110,7 @@ def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> 
 async def make_image(context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()) -> None:
     shell = {**STABLE_IMAGE_ID, **build.variables, **context.place.environment}
     stdin: IO[bytes] | bytes = b""
-    file_flags = await _flag_words(context, name, build, directory, shell)
+    file_flags = await _supported_flags(context, name, build, directory, shell)
     with ExitStack() as stack:
         try:
             scratch = Path(stack.enter_context(scratch_directory(directory, "build")))
@@ -129,13 +129,13 @@ async def make_image(context: Context, name: str, build: Build, directory: Path,
                 stdin = stack.enter_context((scratch / "context.tar").open("rb"))
         except (OSError, ValueError) as error:
             raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None
-        command = (*docker_of(shell), "build", *build.options, *file_flags, *flags, *source)
+        command = (*docker_for_shell(shell), "build", *build.options, *file_flags, *flags, *source)
         done = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
     if done.returncode:
         raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {done.returncode}")
 
 
-async def _flag_words(
+async def _supported_flags(
     context: Context, name: str, build: Build, directory: Path, shell: Mapping[str, str]
 ) -> list[str]:
     """Return the build's flags, without the optional ones that the installed builder would reject."""

@@ -24,7 +24,7 @@ class DockerIgnore:
         for line in (line.strip() for line in lines if line.strip() and not line.startswith("#")):
             ignores, pattern = not line.startswith("!"), posixpath.normpath(line.removeprefix("!").strip()).lstrip("/")
             try:
-                self._patterns.append((ignores, re.compile(f"{_translated(pattern)}(/.*)?", re.DOTALL)))
+                self._patterns.append((ignores, re.compile(f"{_to_regex(pattern)}(/.*)?", re.DOTALL)))
             except re.error:
                 raise ValueError(f"invalid pattern {line!r}") from None
             if not ignores:
@@ -40,7 +40,7 @@ class DockerIgnore:
         return not self.ignores(directory) or any(f"{one}/".startswith(f"{directory}/") for one in self._exceptions)
 
 
-def _translated(pattern: str) -> str:
+def _to_regex(pattern: str) -> str:
     tokens = _TOKEN.findall(pattern)
     parts = [_WILD.get(token) or (token if token[0] == "[" else re.escape(token[-1])) for token in tokens]
     if tokens[-1:] == ["**"]:

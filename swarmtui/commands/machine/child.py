@@ -30,11 +30,11 @@ from swarmtui.platforms.processes import LIBRARY_PATH
 STANDARD_INPUT = 0
 NOT_FOUND, NOT_EXECUTABLE = 127, 126  # the exit codes that shells use
 SIGNALED = 128  # plus the signal number
-HANDED_ON = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT)
+FORWARDED = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT)
 PROGRAM_PARENT = PACKAGE_PARENT / "swarmtui" / "agent" / "launcher" / "program_parent.py"
-TELL_S = 0.25  # interval at which the supervisor is sent the remaining time
-LOOK_S = 0.2
-ANSWER_BYTES = 256
+TIME_UPDATE_INTERVAL_S = 0.25  # interval at which the supervisor is sent the remaining time
+POLL_INTERVAL_S = 0.2
+RESULT_BYTES = 256
 
 
 async def run_program(
@@ -52,19 +52,19 @@ async def run_program(
     process is suspended or hangs. An empty `directory` means the current one.
     """
     own_group = not os.isatty(STANDARD_INPUT)
-    heard = [number for number in HANDED_ON if signal.getsignal(number) is not signal.SIG_IGN]
-    with trio.open_signal_receiver(*heard) as signals:
+    handled = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]
+    with trio.open_signal_receiver(*handled) as signals:
         terminal = LentTerminal()
         program = _start(argv, environment, own_group, directory)
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(_hand_on, signals, program, own_group)
+            nursery.start_soon(_forward_signals, signals, program, own_group)
             if left_s is not None:
-                nursery.start_soon(_tell_time, program, left_s)
+                nursery.start_soon(_send_time_left, program, left_s)
             try:
-                await program.ended()
+                await program.wait_for_exit()
             finally:
                 with trio.CancelScope(shield=True):
-                    await program.end(grace_s)
+                    await program.stop(grace_s)
                 if program.was_killed:
                     terminal.take_back()
                 nursery.cancel_scope.cancel()
@@ -77,7 +77,7 @@ async def process_ended(pid: int) -> None:
         while True:
             with contextlib.suppress(PermissionError):  # the process exists but belongs to another user
                 os.kill(pid, 0)
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
 
 
 @attrs.define(eq=False)
@@ -86,47 +86,49 @@ class _Program:
 
     _supervisor: subprocess.Popen[bytes]
     _control: trio.socket.SocketType
-    _answer: bytes = b""
-    _is_over: bool = False
+    _result: bytes = b""
+    _has_exited: bool = False
 
     @property
     def was_killed(self) -> bool:
-        return self._answer.decode() in ("", f"ended {-signal.SIGKILL}", f"ended {-signal.SIGTERM}")
+        return self._result.decode() in ("", f"ended {-signal.SIGKILL}", f"ended {-signal.SIGTERM}")
 
-    def tell(self, order: str, value: float) -> None:
+    def send(self, command: str, value: float) -> None:
         """Send a command to the supervisor. It is too short for a partial write."""
         with contextlib.suppress(OSError):
-            os.write(self._control.fileno(), f"{order} {value}\n".encode())
+            os.write(self._control.fileno(), f"{command} {value}\n".encode())
 
-    async def ended(self) -> None:
+    async def wait_for_exit(self) -> None:
         """Wait until the supervisor closes the socket, which means that all of the program's processes are gone."""
-        while not self._is_over:
+        while not self._has_exited:
             try:
-                data = await self._control.recv(ANSWER_BYTES)
+                data = await self._control.recv(RESULT_BYTES)
             except ConnectionResetError:
                 data = b""
-            self._answer += data
-            self._is_over = not data
+            self._result += data
+            self._has_exited = not data
 
-    async def end(self, grace_s: float) -> None:
+    async def stop(self, grace_s: float) -> None:
         """Send SIGTERM, kill the program after `grace_s`, and wait until it has exited."""
-        if not self._is_over:
-            self.tell("signal", signal.SIGTERM)
-            self.tell("signal", signal.SIGCONT)  # a suspended program cannot handle SIGTERM
+        if not self._has_exited:
+            self.send("signal", signal.SIGTERM)
+            self.send("signal", signal.SIGCONT)  # a suspended program cannot handle SIGTERM
             with trio.move_on_after(grace_s):
-                await self.ended()
+                await self.wait_for_exit()
         with contextlib.suppress(OSError):
             self._control.shutdown(socket.SHUT_WR)
-        await self.ended()
+        await self.wait_for_exit()
         self._control.close()
         self._supervisor.wait()
 
     def exit_code(self, name: str) -> int:
         """Return the exit code as a shell reports it. Raises FailedWith if the program could not be started."""
-        word, _, number = self._answer.decode().partition(" ")
-        if word == "refused":
+        status, _, number = self._result.decode().partition(" ")
+        if status == "refused":
             raise FailedWith(f"{name}: {os.strerror(int(number))}", NOT_EXECUTABLE)
-        code = int(number) if word else -signal.SIGKILL  # no result: the supervisor was killed, and the program with it
+        code = (
+            int(number) if status else -signal.SIGKILL
+        )  # no result: the supervisor was killed, and the program with it
         return code if code >= 0 else SIGNALED - code
 
 
@@ -137,10 +139,10 @@ def _start(argv: Sequence[str], environment: Mapping[str, str], own_group: bool,
         raise FailedWith(f"{argv[0]}: no such program in PATH", NOT_FOUND)
     ours, theirs = socket.socketpair()
     with theirs:
-        words = [LIBRARY_PATH, str(theirs.fileno()), str(int(own_group)), path, *argv]
+        arguments = [LIBRARY_PATH, str(theirs.fileno()), str(int(own_group)), path, *argv]
         try:
             supervisor = subprocess.Popen(
-                [sys.executable, "-S", "-E", str(PROGRAM_PARENT), *words],
+                [sys.executable, "-S", "-E", str(PROGRAM_PARENT), *arguments],
                 env=dict(environment),
                 cwd=directory or None,
                 pass_fds=(theirs.fileno(),),
@@ -152,13 +154,13 @@ def _start(argv: Sequence[str], environment: Mapping[str, str], own_group: bool,
     return _Program(supervisor, trio.socket.from_stdlib_socket(ours))
 
 
-async def _hand_on(signals: AsyncIterator[int], program: _Program, own_group: bool) -> None:
+async def _forward_signals(signals: AsyncIterator[int], program: _Program, own_group: bool) -> None:
     async for number in signals:
         if own_group or number != signal.SIGINT:  # the terminal has already sent SIGINT to the whole group
-            program.tell("signal", number)
+            program.send("signal", number)
 
 
-async def _tell_time(program: _Program, left_s: Callable[[], float]) -> None:
+async def _send_time_left(program: _Program, left_s: Callable[[], float]) -> None:
     while True:
-        program.tell("left", left_s())
-        await trio.sleep(TELL_S)
+        program.send("left", left_s())
+        await trio.sleep(TIME_UPDATE_INTERVAL_S)

@@ -23,19 +23,19 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 
 CANNOT_RUN = 125  # the exit code that `docker run` uses
-ASKED_AT_ONCE = 32
+CONCURRENT_REQUESTS_MAX = 32
 
 
 async def run_container(context: Context, service: ServiceSpec, request: Request, project: Project) -> int:
     """Run a one-off container in the foreground and return its exit code."""
 
-    def tell(text: str, trouble: str = "") -> None:
+    def show_note(text: str, trouble: str = "") -> None:
         context.out.show(Note(text))
 
     shell = context.place.environment
     grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
     try:
-        async with one_off_container(service, request, project, shell, tell) as (engine, id):
+        async with one_off_container(service, request, project, shell, show_note) as (engine, id):
             return await run_in_foreground(engine, id, is_terminal=request.is_terminal, grace_s=grace_s)
     except CannotRun as error:
         raise FailedWith(str(error), CANNOT_RUN) from None
@@ -53,7 +53,7 @@ async def container_usage(cluster: Cluster, tasks: Sequence[Task], nodes: Mappin
     names.
     """
     used: dict[str, Usage] = {}
-    limiter = trio.CapacityLimiter(ASKED_AT_ONCE)
+    limiter = trio.CapacityLimiter(CONCURRENT_REQUESTS_MAX)
 
     async def ask(task: Task) -> None:
         async with limiter:

@@ -21,7 +21,7 @@ def docker_at(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
     return ("docker", "--host", address)
 
 
-def docker_of(shell: Mapping[str, str]) -> tuple[str, ...]:
+def docker_for_shell(shell: Mapping[str, str]) -> tuple[str, ...]:
     """Return the command prefix for this shell's engine.
 
     It omits the address if docker finds the engine itself, because --host would bypass the current context's builder.
@@ -35,11 +35,11 @@ def docker_of(shell: Mapping[str, str]) -> tuple[str, ...]:
 
 
 async def run_docker(
-    shell: Mapping[str, str], command: tuple[str, ...], **how: Any
+    shell: Mapping[str, str], command: tuple[str, ...], **options: Any
 ) -> subprocess.CompletedProcess[bytes]:
     """Run the command without checking its exit code. Keyword arguments go to `trio.run_process`."""
     try:
-        return await trio.run_process(command, env=dict(shell), check=False, **how)
+        return await trio.run_process(command, env=dict(shell), check=False, **options)
     except FileNotFoundError:
         raise CommandFailed(
             "the docker command is not installed; it is needed to build images and copy files"
@@ -48,9 +48,11 @@ async def run_docker(
         raise CommandFailed(f"cannot run {command[0]}: {error.strerror}") from None
 
 
-async def ask_docker(shell: Mapping[str, str], *words: str) -> str:
+async def ask_docker(shell: Mapping[str, str], *arguments: str) -> str:
     """Run docker with these arguments and return its output, or "" if it fails."""
-    done = await run_docker(shell, (*docker_of(shell), *words), capture_stdout=True, stderr=subprocess.DEVNULL)
+    done = await run_docker(
+        shell, (*docker_for_shell(shell), *arguments), capture_stdout=True, stderr=subprocess.DEVNULL
+    )
     return "" if done.returncode else done.stdout.decode(errors="replace").strip()
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.commands.machine.start_host import LOOK_S, START_LIMIT_S, HostFailed, explain_unseen
+from swarmtui.commands.machine.start_host import POLL_INTERVAL_S, START_LIMIT_S, HostFailed, explain_lock
 from swarmtui.datadir.files import PRIVATE_FILE
 from swarmtui.datadir.host_info import HostInfo, is_held, running_host
 from swarmtui.datadir.host_lock import LOCK_NAME
@@ -33,8 +33,8 @@ async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo
                 return info
             if not is_held(directory):
                 return None
-            await trio.sleep(LOOK_S)
-    raise HostFailed(explain_unseen(directory))
+            await trio.sleep(POLL_INTERVAL_S)
+    raise HostFailed(explain_lock(directory))
 
 
 def signal_shutdown(info: HostInfo) -> None:

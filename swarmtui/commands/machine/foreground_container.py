@@ -48,13 +48,13 @@ async def _forward_signals(signals: AsyncIterator[int], engine: Engine, id: str,
     for.
     """
     interrupts = 0
-    with trio.CancelScope() as patience:
+    with trio.CancelScope() as kill_timer:
         async for number in signals:
             interrupts += number == signal.SIGINT
             if interrupts == INTERRUPTS_TO_KILL:
                 break
             if number in TERMINATING:
-                patience.deadline = min(patience.deadline, trio.current_time() + grace_s)
+                kill_timer.deadline = min(kill_timer.deadline, trio.current_time() + grace_s)
             await _send(engine, id, signal.Signals(number))
     await _send(engine, id, signal.SIGKILL)
 

@@ -86,7 +86,7 @@ class LastRun:
             if not isinstance(record, Task):
                 found.append(record)
             elif service_id in ("", record.service_id) and node_id in ("", record.node_id):
-                found.append(attrs.evolve(record, desired_state=TaskState.SHUTDOWN, status=self._end_of(record)))
+                found.append(attrs.evolve(record, desired_state=TaskState.SHUTDOWN, status=self._final_status(record)))
         return attrs.evolve(self._saved.records, stale=False, records=tuple(found))
 
     def output(self, node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
@@ -100,7 +100,7 @@ class LastRun:
         self._saved = attrs.evolve(self._saved, records=attrs.evolve(records, records=kept))
         _write(self.directory, self._saved)
 
-    def _end_of(self, task: Task) -> TaskStatus:
+    def _final_status(self, task: Task) -> TaskStatus:
         if task.status.state.is_terminal:
             return task.status
         node = self._node_names.get(task.node_id)

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["CLUSTER_DIRECTORY", "CLUSTER_FILE", "ThisMachine"]
 
 
-def permit(directory: Path) -> str:
+def permission_advice(directory: Path) -> str:
     """Return the advice for a cluster directory that is not writable."""
     return f"restore write permission with: chmod -R u+w {shlex.quote(str(directory))}"
 
@@ -191,7 +191,9 @@ class ThisMachine:
         try:
             shutil.rmtree(directory)
         except PermissionError as error:
-            raise CommandFailed(f"cannot delete {directory}: {error.strerror}; {permit(directory)}") from None
+            raise CommandFailed(
+                f"cannot delete {directory}: {error.strerror}; {permission_advice(directory)}"
+            ) from None
         except OSError as error:
             raise CommandFailed(f"cannot delete {directory}: {error.strerror}") from None
 

@@ -12,7 +12,7 @@ from swarmtui.engine.leftovers import forget_last_run
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
-GONE_LIMIT_S = 90.0  # the host limits its own shutdown to the longest stop grace period
+EXIT_TIMEOUT_S = 90.0  # the host limits its own shutdown to the longest stop grace period
 
 
 async def shut_down(
@@ -55,5 +55,5 @@ async def _stop_host(context: Context, directory: Path, name: str, progress: Dow
         if error.exit_code == CommandFailed.exit_code:
             raise  # the host responded, but refused
         context.machine.force_shutdown(directory)
-    if not await context.machine.wait_gone(directory, GONE_LIMIT_S):
-        raise CommandFailed(f"{name} did not stop within {GONE_LIMIT_S:g} s; see {directory / 'host.log'}")
+    if not await context.machine.wait_gone(directory, EXIT_TIMEOUT_S):
+        raise CommandFailed(f"{name} did not stop within {EXIT_TIMEOUT_S:g} s; see {directory / 'host.log'}")

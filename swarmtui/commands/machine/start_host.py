@@ -19,8 +19,8 @@ from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.program import command as program_command
 
 START_LIMIT_S = 20.0
-LEAVE_LIMIT_S = 60.0  # longer than most tasks take to stop
-LOOK_S = 0.01
+RENAMED_HOST_TIMEOUT_S = 60.0  # longer than most tasks take to stop
+POLL_INTERVAL_S = 0.01
 _TIME = re.compile(r"^[\d-]+ [\d:.]+ ")  # the timestamp of a line in the host's log
 
 
@@ -41,7 +41,7 @@ async def ensure_host(
     """
     layout = locate(directory)
     directory = layout.directory
-    await _wait_for_leaving(directory)
+    await _wait_for_renamed_host(directory)
     started: subprocess.Popen[bytes] | None = None
     with trio.move_on_after(limit_s):
         while True:
@@ -53,29 +53,29 @@ async def ensure_host(
                 started = _spawn(layout, command)
             elif (status := started.poll()) is not None:
                 if status != LOCKED_STATUS:
-                    raise HostFailed(_last_words(layout) or f"the host exited with code {status}")
+                    raise HostFailed(_last_log_line(layout) or f"the host exited with code {status}")
                 started = None  # another host is starting or has not quite exited
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
     if is_held(directory):
-        raise HostFailed(explain_unseen(directory))
+        raise HostFailed(explain_lock(directory))
     raise HostFailed(f"the host did not respond within {limit_s:g} s; see {layout.host_log}")
 
 
-async def _wait_for_leaving(directory: Path) -> None:
+async def _wait_for_renamed_host(directory: Path) -> None:
     """If the directory was renamed under a running host, wait until that host has noticed and shut down."""
-    with trio.move_on_after(LEAVE_LIMIT_S):
+    with trio.move_on_after(RENAMED_HOST_TIMEOUT_S):
         while (info := running_host(directory)) is not None:
             served = served_directory(info)
             if served is None or is_same(served, directory):
                 return
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
         return
     raise HostFailed(
         f"{directory.parent} was renamed while running, and its cluster is still stopping; try again in a moment"
     )
 
 
-def explain_unseen(directory: Path) -> str:
+def explain_lock(directory: Path) -> str:
     """Return the error message for a directory that is locked although no host can be found."""
     if read_info(Layout(directory)) is None:
         return f"a host has locked {directory} but is not listening yet; see {Layout(directory).host_log}"
@@ -85,7 +85,7 @@ def explain_unseen(directory: Path) -> str:
     )
 
 
-def _last_words(layout: Layout) -> str:
+def _last_log_line(layout: Layout) -> str:
     """Return the last line of the host's log, without its timestamp."""
     return _TIME.sub("", last_line(layout.host_log), count=1)
 
@@ -96,7 +96,7 @@ async def wait_gone(directory: Path, limit_s: float) -> bool:
         while True:
             if running_host(directory) is None and not is_held(directory):
                 return True
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
     return False
 
 

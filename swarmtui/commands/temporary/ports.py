@@ -46,7 +46,7 @@ Take = Callable[[int], int]
 
 
 @attrs.frozen
-class _Move:
+class _PortChange:
     """A port that was replaced, and the service that it belongs to."""
 
     service: ServiceSpec
@@ -118,7 +118,7 @@ def with_own_ports(file: ClusterFile, take: Take, inherited: Mapping[str, str], 
 
     `inherited` are the variables that processes get from the shell and `.env`.
     """
-    services, moves = {}, list[_Move]()
+    services, moves = {}, list[_PortChange]()
     for name, spec in file.services.items():
         services[name], moved = _with_new_ports(spec, take, free_ports)
         moves += moved
@@ -133,12 +133,12 @@ def _is_replaced(port: PortConfig, free_ports: bool) -> bool:
     return bool(port.published_range) or (free_ports and taken_by_program(port) != port.published_port)
 
 
-def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[ServiceSpec, list[_Move]]:
+def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[ServiceSpec, list[_PortChange]]:
     if free_ports and not spec.endpoint_spec.ports and (old := slot_ports(spec)):  # a Procfile service
         first, container = take(len(old)), spec.task_template.container_spec
         variable = f"PORT={{{{add {first - 1} .Task.Slot}}}}"
         env = tuple(variable if entry.startswith("PORT=") else entry for entry in container.env)
-        moves = [_Move(spec, port, first + slot) for slot, port in enumerate(old)]
+        moves = [_PortChange(spec, port, first + slot) for slot, port in enumerate(old)]
         return with_container(spec, attrs.evolve(container, env=env)), moves
     ports, moves = [], []
     for port in spec.endpoint_spec.ports:
@@ -146,15 +146,17 @@ def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[Se
             ports.append(attrs.evolve(port, published_port=take(1), published_range=()))
             # No address can refer to a random port.
             if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS:
-                moves.append(_Move(spec, port.published_port, ports[-1].published_port))
+                moves.append(_PortChange(spec, port.published_port, ports[-1].published_port))
         else:
             ports.append(port)
     return attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports))), moves
 
 
-def _with_new_addresses(spec: ServiceSpec, moves: list[_Move], inherited: Mapping[str, str]) -> ServiceSpec:
+def _with_new_addresses(spec: ServiceSpec, moves: list[_PortChange], inherited: Mapping[str, str]) -> ServiceSpec:
     container = spec.task_template.container_spec
-    new_ports = {(host.lower(), move.old): move.new for move in moves for host in _hosts_of(move.service, spec)}
+    new_ports = {
+        (host.lower(), move.old): move.new for move in moves for host in _reachable_host_names(move.service, spec)
+    }
 
     changed = partial(_with_ports_replaced, new_ports)
     variables = () if spec.task_template.is_container else (f"{key}={value}" for key, value in inherited.items())
@@ -179,7 +181,7 @@ def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], text: str) ->
     return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1].lower(), int(found[2])), found[2])}", text)
 
 
-def _probe_at_new_port(spec: ServiceSpec, test: tuple[str, ...], moves: list[_Move]) -> tuple[str, ...]:
+def _probe_at_new_port(spec: ServiceSpec, test: tuple[str, ...], moves: list[_PortChange]) -> tuple[str, ...]:
     """Return a `tcp` or `http` health check with the service's ports replaced, or () for other checks."""
     targets = {port.target_port for port in spec.endpoint_spec.ports}
     own = {move.old: move.new for move in moves if move.service.name == spec.name and move.old not in targets}
@@ -191,7 +193,7 @@ def _probe_at_new_port(spec: ServiceSpec, test: tuple[str, ...], moves: list[_Mo
     return ()
 
 
-def _hosts_of(service: ServiceSpec, caller: ServiceSpec) -> tuple[str, ...]:
+def _reachable_host_names(service: ServiceSpec, caller: ServiceSpec) -> tuple[str, ...]:
     """Return the host names under which `caller` reaches the service's published ports."""
     if not caller.task_template.is_container or caller.task_template.container_spec.network_mode == "host":
         return (*LOCAL_HOSTS, service.name)

@@ -15,7 +15,7 @@ from swarmtui.client.errors import ClientError
 from swarmtui.client.health import has_failed, last_output
 from swarmtui.client.temporary import StartRequest
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
-from swarmtui.commands.deploy.plan import UpPlan, name_of
+from swarmtui.commands.deploy.plan import UpPlan, cluster_name_for
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
@@ -46,15 +46,15 @@ async def start_project(context: Context, request: StartRequest, base: Path, res
     """
     options = UpOptions(names=request.services, detach=True, quiet_build=True, wait_timeout=request.timeout_s)
     plan = await _plan(context, request, base, reservations)
-    said = Recorder()
-    context = attrs.evolve(context, out=said)
+    recorder = Recorder()
+    context = attrs.evolve(context, out=recorder)
     try:
         deployment = create_deployment(context, options, await prepare_plan(context, options, plan))
         with trio.CancelScope(shield=True):  # a host that has not taken its lock yet could not be found and stopped
             await context.machine.ensure_host(plan.directory, options.timeout_s)
         await up_detached(context, deployment)
     except (CommandFailed, ClientError) as error:
-        raise CommandFailed(await _describe_failure(context, plan, error, said)) from None
+        raise CommandFailed(await _describe_failure(context, plan, error, recorder)) from None
     return plan.directory
 
 
@@ -66,7 +66,7 @@ async def _plan(context: Context, request: StartRequest, base: Path, reservation
         raise CommandFailed(f"{NO_PROJECT}; pass its path to swarmtui.start")
     project, choice = paths[0].parent, Choice(profiles=request.profiles, services=request.services)
     file = read_project_files(
-        paths, choice, place.start, place.environment, name_of(project), request.managers, request.workers
+        paths, choice, place.start, place.environment, cluster_name_for(project), request.managers, request.workers
     )
     file = isolated(file, project, request.allow_volumes)
     refuse_port_conflicts(file.services)
@@ -98,18 +98,18 @@ def _inherited_variables(file: ClusterFile, project: Path, shell: Mapping[str, s
     return {key: value for key, value in variables.items() if key not in withheld and not key.startswith("SWARMTUI_")}
 
 
-async def _describe_failure(context: Context, plan: UpPlan, error: Exception, said: Recorder) -> str:
-    failures = [item.text for item in said.items if isinstance(item, Failure)]
+async def _describe_failure(context: Context, plan: UpPlan, error: Exception, recorder: Recorder) -> str:
+    failures = [item.text for item in recorder.items if isinstance(item, Failure)]
     lines = [_without_advice(text) for text in (*failures, str(error)) if text]
-    lines += [f"note: {item.text}" for item in said.items if isinstance(item, Note)]
+    lines += [f"note: {item.text}" for item in recorder.items if isinstance(item, Note)]
     if plan.is_there:
         with suppress(CommandFailed, ClientError):
             async with context.machine.connect(plan.directory) as cluster:
-                lines += await last_output(cluster.tasks, _suspects(await cluster.tasks.list()))
+                lines += await last_output(cluster.tasks, _services_to_show(await cluster.tasks.list()))
     return "\n".join(lines)
 
 
-def _suspects(tasks: Sequence[Task]) -> set[str]:
+def _services_to_show(tasks: Sequence[Task]) -> set[str]:
     """Return the services that have failed, or else those that are still starting, or else all."""
     failed = {task.service_name for task in tasks if has_failed(task)}
     starting = {task.service_name for task in tasks if task.status.state is TaskState.STARTING}

@@ -22,9 +22,22 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.free_ports import apply_with_free_port
 from swarmtui.commands.up.recreate import mark_for_recreation, recreate
-from swarmtui.commands.waiting.cluster import OFF, HealthWait, is_away, once_it_answers, status_now, summary, why_off
+from swarmtui.commands.waiting.cluster import (
+    OFF,
+    HealthWait,
+    is_off_or_cut_off,
+    retry_until_reachable,
+    summary,
+    try_status,
+    why_node_is_off,
+)
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.commands.waiting.stop_start import release_held, start_if_all_stopped, start_lost, start_or_say
+from swarmtui.commands.waiting.stop_start import (
+    release_held,
+    start_if_all_stopped,
+    start_lost_services,
+    start_or_report_stopped,
+)
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.specs import with_tasks_anew
 from swarmtui.objects.states import TaskState
@@ -41,12 +54,12 @@ REGISTRATION_LIMIT_S = 20.0
 async def apply_and_wait(
     context: Context,
     deployment: Deployment,
-    patience_s: float = math.inf,
+    health_timeout_s: float = math.inf,
     on_applied: Callable[[], None] = lambda: None,
 ) -> int:
     """Apply the project once there is a leader, wait until it is healthy, and return the number of failures.
 
-    Raises CommandFailed after --wait-timeout without progress. When `patience_s` runs out, the health wait ends without
+    Raises CommandFailed after --wait-timeout without progress. When `health_timeout_s` runs out, the health wait ends without
     failing.
     """
     plan, limit_s = deployment.plan, deployment.options.timeout_s
@@ -58,12 +71,12 @@ async def apply_and_wait(
         def moved(since: float) -> None:
             waiting.deadline = max(waiting.deadline, since + limit_s)
 
-        await once_it_answers(context, missing, partial(_start_all, context))
+        await retry_until_reachable(context, missing, partial(_start_stopped_nodes, context))
         prepare(NodeReport, Records, Propose, Proposed)  # done now, while the nodes are still starting
-        await once_it_answers(context, missing, partial(_wait_for_leader, context, missing, progress))
+        await retry_until_reachable(context, missing, partial(_wait_for_leader, context, missing, progress))
         if not deployment.was_running:
             moved(trio.current_time())
-            await once_it_answers(context, missing, partial(_wait_for_registrations, context, missing, progress))
+            await retry_until_reachable(context, missing, partial(_wait_for_registrations, context, missing, progress))
             moved(trio.current_time())
         file = plan.file_to_apply
         counted = file.services if file is not None else None
@@ -74,10 +87,10 @@ async def apply_and_wait(
         await release_held(context)
         applied = True
         on_applied()
-        with trio.move_on_after(patience_s):
+        with trio.move_on_after(health_timeout_s):
             outcome = await health.wait()
             untried = set(counted or ())
-            while outcome.troubles and (lost := await start_lost(context, untried)):
+            while outcome.troubles and (lost := await start_lost_services(context, untried)):
                 untried -= lost
                 outcome = await health.wait()
             progress.finish()
@@ -86,7 +99,7 @@ async def apply_and_wait(
             context.out.show(Line(await summary(context, outcome, refused)))
             return refused + len(outcome.failures)
     progress.finish()
-    if applied and patience_s < math.inf:
+    if applied and health_timeout_s < math.inf:
         context.out.show(Note(f"not healthy yet: {'; '.join(missing)}"))
         return refused
     if not applied and (way := await way_back(context.cluster)):
@@ -100,7 +113,7 @@ async def _apply(context: Context, deployment: Deployment, file: ClusterFile, mi
     """Apply the file and the options of `up`. Return the number of settings and services that were rejected."""
     options, plan = deployment.options, deployment.plan
     read = partial(fetch, context, "node", "cluster", "service", consistent=not deployment.was_running)
-    tables = await once_it_answers(context, missing, read)
+    tables = await retry_until_reachable(context, missing, read)
     for line in differing_nodes(file, deployment.manifest, tables.nodes):
         context.out.show(Note(line))
     settings = differing_settings(file, deployment.manifest)
@@ -122,14 +135,14 @@ async def _apply(context: Context, deployment: Deployment, file: ClusterFile, mi
 
         await change_spec(context, name, partial(scaled_spec, replicas=replicas))
     await recreate(context, marked)
-    await _restart_for(context, deployment.changed_programs)
+    await _restart_changed_programs(context, deployment.changed_programs)
     if deployment.was_running and not options.names and plan.path is not None and is_yaml(plan.path.name):
         await start_if_all_stopped(context, file.services)
-    await start_or_say(context, file.services, by_name=bool(options.names) and not options.for_run)
+    await start_or_report_stopped(context, file.services, by_name=bool(options.names) and not options.for_run)
     return len(settings) + refused
 
 
-async def _start_all(context: Context) -> None:
+async def _start_stopped_nodes(context: Context) -> None:
     """Start the nodes that were killed or stopped or have exited. Paused and refused nodes are left alone."""
     report = await context.cluster.host.report()
     for node in report.nodes:
@@ -142,14 +155,14 @@ async def _start_all(context: Context) -> None:
 
 async def _wait_for_leader(context: Context, missing: list[str], progress: UpProgress) -> None:
     async for _ in Poller(FIRST_POLL_S):
-        status = await status_now(context)
+        status = await try_status(context)
         if status is not None and status.leader is not None and status.quorum.held:
             return
         if status is not None:
             quorum = status.quorum
             leader = "no leader" if quorum.known else "leader unknown"
             missing[:] = [f"{leader}, {quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"]
-            await _give_up_on_lost(context, status, needed=quorum.needed)
+            await _fail_if_quorum_impossible(context, status, needed=quorum.needed)
         progress.waits_for_cluster("waiting for a leader")
 
 
@@ -166,7 +179,9 @@ async def _wait_for_registrations(context: Context, missing: list[str], progress
             awaited = [name for name, one in zip(awaited, reports, strict=True) if one is None or one.is_behind]
             if awaited:
                 host = await context.cluster.host.report()
-                awaited = [node.name for node in host.nodes if node.name in awaited and not is_away(node, host)]
+                awaited = [
+                    node.name for node in host.nodes if node.name in awaited and not is_off_or_cut_off(node, host)
+                ]
             if not awaited:
                 break
             missing[:] = [f"{name} has not registered" for name in awaited]
@@ -174,7 +189,7 @@ async def _wait_for_registrations(context: Context, missing: list[str], progress
         await fetch(context, "node", consistent=True)  # ensures that later reads include the registrations
 
 
-async def _give_up_on_lost(context: Context, status: ClusterStatus, needed: int) -> None:
+async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus, needed: int) -> None:
     """Raise CommandFailed if too many managers are refused, exited or paused for a quorum to form.
 
     The quorum size is known only once a manager has reported the voters, because a refused manager may have been
@@ -182,14 +197,14 @@ async def _give_up_on_lost(context: Context, status: ClusterStatus, needed: int)
     """
     report = await context.cluster.host.report()
     managers = [node for node in report.nodes if node.role == "manager"]
-    off = [why for node in managers if (why := why_off(node, report))]
+    off = [why for node in managers if (why := why_node_is_off(node, report))]
     can_run = len(managers) - len(off)
     if managers and can_run < (needed if status.term else 1):
         way = await only_way(context.cluster)  # the fixes in `off` only work with a quorum
         raise CommandFailed(way or "; ".join(off))
 
 
-async def _restart_for(context: Context, programs: Mapping[str, str]) -> None:
+async def _restart_changed_programs(context: Context, programs: Mapping[str, str]) -> None:
     """Restart the services whose command now resolves to another program, unless they are already being updated."""
     if not programs:
         return

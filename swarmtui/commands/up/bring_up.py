@@ -22,11 +22,11 @@ from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.up_behind_console import RestOfUp
-from swarmtui.commands.machine.machine import permit
+from swarmtui.commands.machine.machine import permission_advice
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment, create_deployment
 from swarmtui.commands.up.prepare import prepare_project
-from swarmtui.commands.up.versions import take_over
+from swarmtui.commands.up.versions import upgrade_if_older
 from swarmtui.engine.recreate import request_new_volumes
 
 STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # shown after Ctrl-C
@@ -52,12 +52,12 @@ async def bring_up(context: Context, options: UpOptions) -> None:
 
 
 async def _up_in_foreground(context: Context, deployment: Deployment) -> None:
-    from swarmtui.commands.up.foreground import stay
+    from swarmtui.commands.up.foreground import stay_in_foreground
 
     async def apply(context: Context, on_applied: Callable[[], None]) -> int:
         return await _apply(context, deployment, on_applied)
 
-    await stay(context, deployment, partial(_start, deployment=deployment), apply)
+    await stay_in_foreground(context, deployment, partial(_start, deployment=deployment), apply)
 
 
 async def _up_with_console(context: Context, deployment: Deployment) -> None:
@@ -65,13 +65,13 @@ async def _up_with_console(context: Context, deployment: Deployment) -> None:
     if deployment.was_running:  # an upgrade asks for confirmation, which needs the terminal
         await _start(context, deployment)
 
-    async def steps(context: Context, patience_s: float, on_applied: Callable[[], None]) -> None:
+    async def steps(context: Context, health_timeout_s: float, on_applied: Callable[[], None]) -> None:
         if not deployment.was_running:
             await _start(context, deployment)
         from swarmtui.commands.up.apply import apply_and_wait
 
         async with context.machine.connect(directory) as cluster:
-            await apply_and_wait(attrs.evolve(context, found=cluster), deployment, patience_s, on_applied)
+            await apply_and_wait(attrs.evolve(context, found=cluster), deployment, health_timeout_s, on_applied)
 
     context.follow_up = OpenConsole(directory, rest_of_up=RestOfUp(context, deployment.options.project_words, steps))
 
@@ -105,20 +105,20 @@ async def _start(context: Context, deployment: Deployment) -> None:
     plan, timeout_s = deployment.plan, deployment.options.timeout_s
     was_running = context.machine.is_running(plan.directory)
     if not os.access(plan.directory, os.W_OK):
-        said = f"{plan.directory} is not writable: {permit(plan.directory)}"
+        problem = f"{plan.directory} is not writable: {permission_advice(plan.directory)}"
         if not was_running:
-            raise CommandFailed(said)
-        context.out.show(Note(f"{said}; otherwise its managers will eventually fail"))
+            raise CommandFailed(problem)
+        context.out.show(Note(f"{problem}; otherwise its managers will eventually fail"))
     context.interrupted = STILL_RUNNING if was_running else MAY_START
-    await together(partial(context.machine.ensure_host, plan.directory, timeout_s), _import_the_rest)
+    await together(partial(context.machine.ensure_host, plan.directory, timeout_s), _preload_next_step)
     context.interrupted = STILL_RUNNING
     if was_running:
-        await take_over(context, plan, deployment.manifest.name, timeout_s)
+        await upgrade_if_older(context, plan, deployment.manifest.name, timeout_s)
     if why_not := context.machine.register(plan.directory):
         context.out.show(Note(why_not))
 
 
-async def _import_the_rest() -> None:
+async def _preload_next_step() -> None:
     """Import the modules of the next step while the host and the nodes start, which takes about as long."""
     await trio.lowlevel.checkpoint()  # let the task that starts the host run first
     for name in ("swarmtui.commands.up.apply", "swarmtui.client.cluster"):

@@ -17,7 +17,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.prepare import is_running
-from swarmtui.commands.up.shell_change import bring_shell
+from swarmtui.commands.up.shell_change import save_shell_path
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.left_out import expect_digests, leave_out
 from swarmtui.objects.file_labels import FILE_LABEL
@@ -38,14 +38,14 @@ class Deployment:
 def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Deployment:
     running = is_running(context, plan)
     is_new = not plan.is_there or plan.copied is not None
-    manifest = _manifest(context, plan)
+    manifest = _ensure_cluster(context, plan)
     keep_files(context, options, plan, is_new=is_new)
-    _note_left_out(options, plan, running, existed=not is_new)
-    _note_purpose(plan.directory, options.for_run, is_new=not running)
-    return Deployment(options, plan, manifest, running, bring_shell(context, plan))
+    _record_left_out(options, plan, running, existed=not is_new)
+    _update_run_marker(plan.directory, options.for_run, is_new=not running)
+    return Deployment(options, plan, manifest, running, save_shell_path(context, plan))
 
 
-def _note_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed: bool) -> None:
+def _record_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed: bool) -> None:
     """Record which services the cluster must leave stopped, and which specs to expect, when it next starts.
 
     Services that were deleted from the file keep running in a running cluster, even across an upgrade, and in a
@@ -63,7 +63,7 @@ def _note_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed: 
         expect_digests(plan.directory, None)
 
 
-def _note_purpose(directory: Path, for_run: bool, is_new: bool) -> None:
+def _update_run_marker(directory: Path, for_run: bool, is_new: bool) -> None:
     with suppress(OSError):  # `bring_up` reports an unwritable directory later
         if not for_run:
             Layout(directory).for_run.unlink()
@@ -71,7 +71,7 @@ def _note_purpose(directory: Path, for_run: bool, is_new: bool) -> None:
             Layout(directory).for_run.touch()
 
 
-def _manifest(context: Context, plan: UpPlan) -> Manifest:
+def _ensure_cluster(context: Context, plan: UpPlan) -> Manifest:
     """Return the cluster's manifest, creating the cluster if needed. Of two concurrent calls, only one creates it."""
     if plan.is_there and plan.copied is None:
         return context.machine.manifest(plan.directory)
@@ -85,20 +85,20 @@ def _manifest(context: Context, plan: UpPlan) -> Manifest:
             f"cannot create {plan.base}: {error.strerror}; create a cluster in this directory with: swarmtui up --managers 3"
         ) from None
     backup = plan.backup.with_held(plan.services) if plan.backup is not None else None
-    made = context.machine.create(file, plan.base, plan.paths, backup)
+    created = context.machine.create(file, plan.base, plan.paths, backup)
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
-    if made is not None:
-        context.out.show(Line(f"created cluster {_with_nodes(made)}{_origin(plan)}"))
+    if created is not None:
+        context.out.show(Line(f"created cluster {_describe_cluster(created)}{_describe_origin(plan)}"))
         # Needed now, because restored services start at once.
         withhold_variables(plan.directory, (plan.file or file).sources)
-        _say_lost_secrets(context, plan)
-        return made
+        _warn_of_lost_secrets(context, plan)
+        return created
     found = context.machine.manifest(plan.directory)
-    context.out.show(Line(f"found cluster {_with_nodes(found)}; another swarmtui up has just created it"))
+    context.out.show(Line(f"found cluster {_describe_cluster(found)}; another swarmtui up has just created it"))
     return found
 
 
-def _say_lost_secrets(context: Context, plan: UpPlan) -> None:
+def _warn_of_lost_secrets(context: Context, plan: UpPlan) -> None:
     """Warn about each secret that has no value in the backup, unless the project's file provides it again."""
     again = {one.name for one in plan.file.sources if not one.external} if plan.file is not None else set()
     for name in plan.backup.lost_secrets if plan.backup is not None else ():
@@ -107,12 +107,12 @@ def _say_lost_secrets(context: Context, plan: UpPlan) -> None:
             context.out.show(Note(f"{what}; set it again with: swarmtui secret update {name} FILE"))
 
 
-def _with_nodes(manifest: Manifest) -> str:
+def _describe_cluster(manifest: Manifest) -> str:
     managers = len(manifest.managers)
     return f"{manifest.name}: {counted(managers, 'manager')}, {counted(len(manifest.nodes) - managers, 'worker')}"
 
 
-def _origin(plan: UpPlan) -> str:
+def _describe_origin(plan: UpPlan) -> str:
     """Return the part of the "created cluster" message that names the backup, or "" if there is none."""
     if plan.backup is None:
         return ""

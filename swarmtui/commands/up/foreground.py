@@ -18,92 +18,94 @@ from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment
-from swarmtui.commands.waiting.task_exits import Endings
+from swarmtui.commands.waiting.task_exits import ExitWatcher
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import leading_error
 
-AGAIN_S = 1.0  # delay before reopening the log stream
+LOG_RETRY_S = 1.0  # delay before reopening the log stream
 
 Step = Callable[[Context], Awaitable[object]]
 BringUp = Callable[[Context, Callable[[], None]], Awaitable[object]]
 """Applies the project, calls the callback, and then waits until the project is healthy."""
 
 
-class _WhileSeen:
-    """An output that calls `when_lost` on the first write error and then discards everything.
+class _FailSafeOutput:
+    """An output that calls `on_error` on the first write error and then discards everything.
 
     Writes to a closed terminal often fail before SIGHUP arrives.
     """
 
-    def __init__(self, out: Output, when_lost: Callable[[], None]) -> None:
-        self._out, self._when_lost, self._lost = out, when_lost, False
+    def __init__(self, out: Output, on_error: Callable[[], None]) -> None:
+        self._out, self._on_error, self._has_failed = out, on_error, False
 
     def show(self, item: Item) -> None:
-        if self._lost:
+        if self._has_failed:
             return
         try:
             self._out.show(item)
         except (OSError, CommandFailed) as error:
             if not isinstance(error, OSError) and not isinstance(error.__cause__, OSError):
                 raise
-            self._lost = True
-            self._when_lost()
+            self._has_failed = True
+            self._on_error()
 
 
-class _TillItStops:
+class _QuietOnShutdown:
     """An output that shows only task logs once shutdown has begun, because connection errors are expected then."""
 
-    def __init__(self, out: Output, over: trio.Event) -> None:
-        self._out, self._over = out, over
+    def __init__(self, out: Output, stopping: trio.Event) -> None:
+        self._out, self._stopping = out, stopping
 
     def show(self, item: Item) -> None:
-        if isinstance(item, Document) or not self._over.is_set():
+        if isinstance(item, Document) or not self._stopping.is_set():
             self._out.show(item)
 
 
-async def stay(context: Context, deployment: Deployment, start: Step, bring_up: BringUp) -> None:
+async def stay_in_foreground(context: Context, deployment: Deployment, start: Step, bring_up: BringUp) -> None:
     """Start the cluster, show all output, and shut down on a signal or when the service of --exit-code-from exits.
 
     Raises SomeFailed with that service's exit code unless it is 0. A run that is cut short never counts as a success.
     """
     directory, name = deployment.plan.directory, deployment.manifest.name
-    options, over, applied = deployment.options, trio.Event(), trio.Event()
+    options, stopping, applied = deployment.options, trio.Event(), trio.Event()
     code = 1 if options.awaits_exit else 0
-    seen = attrs.evolve(context, out=_WhileSeen(context.out, over.set))
-    watched = attrs.evolve(seen, out=_TillItStops(seen.out, over))
-    endings = Endings(context.wall(), options)
+    fail_safe = attrs.evolve(context, out=_FailSafeOutput(context.out, stopping.set))
+    quiet = attrs.evolve(fail_safe, out=_QuietOnShutdown(fail_safe.out, stopping))
+    exits = ExitWatcher(context.wall(), options)
 
     async def show_all() -> None:
-        await _unless(over, start, watched)
-        if over.is_set():
+        await _run_until(stopping, start, quiet)
+        if stopping.is_set():
             return
         async with context.machine.connect(directory) as cluster, trio.open_nursery() as nursery:
-            inner = attrs.evolve(watched, found=cluster)
-            nursery.start_soon(watch_endings, inner)
+            inner = attrs.evolve(quiet, found=cluster)
+            nursery.start_soon(watch_exits, inner)
             nursery.start_soon(follow_output, inner)
-            went_well = await _unless(over, partial(_goes_well, lambda one: bring_up(one, applied.set)), inner)
-            endings.cannot_start = not went_well
+            succeeded = await _run_until(
+                stopping, partial(_run_showing_errors, lambda one: bring_up(one, applied.set)), inner
+            )
+            exits.cannot_start = not succeeded
             applied.set()
 
     async def follow_output(inner: Context) -> None:
         await applied.wait()  # do not wait for health: the output matters most during a slow start
         while True:
-            await _goes_well(partial(_follow_output, options), inner)
-            await trio.sleep(AGAIN_S)
+            await _run_showing_errors(partial(_follow_output, options), inner)
+            await trio.sleep(LOG_RETRY_S)
 
     async def watch_signals(signals: AsyncIterator[int]) -> None:
         nonlocal code
         async for number in signals:
-            if options.awaits_exit and not over.is_set():
+            if options.awaits_exit and not stopping.is_set():
                 code = SIGNALED + number
-            over.set()
+            stopping.set()
 
-    async def watch_endings(inner: Context) -> None:
+    async def watch_exits(inner: Context) -> None:
         nonlocal code
-        ended_with = await endings.watch(inner)
-        if not over.is_set():
+        ended_with = await exits.watch(inner)
+        if not stopping.is_set():
             code = ended_with
-            over.set()
+            stopping.set()
 
     outlives_terminal = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN  # as under nohup
     with trio.open_signal_receiver(signal.SIGHUP) as hangups:  # kept open during shutdown: SIGHUP may arrive twice
@@ -114,22 +116,22 @@ async def stay(context: Context, deployment: Deployment, start: Step, bring_up: 
                     signals.start_soon(watch_signals, interruptions)
                     if not outlives_terminal:
                         signals.start_soon(watch_signals, hangups)
-                    await over.wait()
+                    await stopping.wait()
                     signals.cancel_scope.cancel()
             await context.machine.ensure_host(directory)  # a host that is still starting would miss the shutdown
-            seen.out.show(Note(f"stopping {name} …"))
+            fail_safe.out.show(Note(f"stopping {name} …"))
             context.interrupted = f"{name} is still stopping"
-            await shut_down(seen, directory, name, with_progress=True, keep_run=True)
+            await shut_down(fail_safe, directory, name, with_progress=True, keep_run=True)
             nursery.cancel_scope.cancel()
     if code:
         raise SomeFailed(code)
 
 
-async def _unless(over: trio.Event, step: Step, context: Context) -> object:
-    """Run `step` and return its result. If `over` is set first, cancel the step and return None."""
+async def _run_until(stopping: trio.Event, step: Step, context: Context) -> object:
+    """Run `step` and return its result. If `stopping` is set first, cancel the step and return None."""
 
     async def leave() -> None:
-        await over.wait()
+        await stopping.wait()
         nursery.cancel_scope.cancel()
 
     result: object = None
@@ -140,7 +142,7 @@ async def _unless(over: trio.Event, step: Step, context: Context) -> object:
     return result
 
 
-async def _goes_well(act: Step, context: Context) -> bool:
+async def _run_showing_errors(act: Step, context: Context) -> bool:
     """Run `act` and return whether it succeeded. Expected errors are shown, not raised, so that the cluster keeps
     running.
     """

@@ -12,12 +12,12 @@ from pathlib import Path
 from swarmtui.objects.specs import ServiceSpec
 
 HOSTS = Path("/etc/hosts")
-_CALLED = re.compile(r"(?<![\w.-])([\w.-]+)(?=:\d)")
+_HOST_BEFORE_PORT = re.compile(r"(?<![\w.-])([\w.-]+)(?=:\d)")
 
 
 def hosts_line(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
     """Return a hint with the line to add to `/etc/hosts`, or "" if all names resolve."""
-    missing = sorted(_called(services) - _known(hosts))
+    missing = sorted(_addressed_services(services) - _read_host_names(hosts))
     if not missing:
         return ""
     verb = "is" if len(missing) == 1 else "are"
@@ -25,22 +25,22 @@ def hosts_line(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
     return f"{', '.join(missing)} {verb} addressed by name; to resolve to this machine, run: echo '{line}' | sudo tee -a {HOSTS}"
 
 
-def _called(services: Mapping[str, ServiceSpec]) -> set[str]:
+def _addressed_services(services: Mapping[str, ServiceSpec]) -> set[str]:
     """Return the services that appear as `name:port` in another service's command or environment."""
     found: set[str] = set()
     for name, spec in services.items():
         if spec.task_template.is_container:
             continue  # containers resolve service names through the engine
         container = spec.task_template.container_spec
-        found |= {called for called in _names_in((*container.args, *container.env)) if called != name}
+        found |= {host for host in _host_names_in((*container.args, *container.env)) if host != name}
     return found & services.keys()
 
 
-def _names_in(texts: Iterable[str]) -> set[str]:
-    return {name for text in texts for name in _CALLED.findall(text)}
+def _host_names_in(texts: Iterable[str]) -> set[str]:
+    return {name for text in texts for name in _HOST_BEFORE_PORT.findall(text)}
 
 
-def _known(hosts: Path) -> set[str]:
+def _read_host_names(hosts: Path) -> set[str]:
     try:
         lines = hosts.read_text(errors="replace").splitlines()
     except OSError:

@@ -30,7 +30,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
-    plan = _scaled(plan_with_chosen_files(context, options), options)
+    plan = _apply_scale_option(plan_with_chosen_files(context, options), options)
     refuse_second_project(context, options, plan)
     return await prepare_plan(context, options, plan)
 
@@ -43,7 +43,7 @@ async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> Up
     if file is not None:
         refuse_port_conflicts(file.services)
         if not running:
-            await _refuse_ports_of_others(context, file.services, plan.directory)
+            await _refuse_ports_of_other_clusters(context, file.services, plan.directory)
         await check_declared_networks(context, file.services.values(), existing if running else None)
         await check_declared_volumes(context, file.services.values(), plan.base, None if plan.copied else existing)
     if plan.introduction:
@@ -85,7 +85,7 @@ async def _with_existing_data(
     return file
 
 
-def _scaled(plan: UpPlan, options: UpOptions) -> UpPlan:
+def _apply_scale_option(plan: UpPlan, options: UpOptions) -> UpPlan:
     """Apply --scale as if it were in the file, so that the next `up` restores the file's count, as in Compose."""
     for name, replicas in options.scale:
         from swarmtui.commands.options.service import scaled_spec
@@ -112,7 +112,9 @@ def _check_service_names(plan: UpPlan, options: UpOptions) -> None:
         raise WrongUsage(f"--exit-code-from: no such service: {name}; {nearest(name, plan.services)}")
 
 
-async def _refuse_ports_of_others(context: Context, services: Mapping[str, ServiceSpec], directory: Path) -> None:
+async def _refuse_ports_of_other_clusters(
+    context: Context, services: Mapping[str, ServiceSpec], directory: Path
+) -> None:
     """Raise CommandFailed if another cluster holds the port of a service that other services depend on.
 
     Otherwise a second checkout of a project would connect to the first one's database and migrate it.

@@ -39,7 +39,7 @@ async def recreate(context: Context, marked: Sequence[Service]) -> None:
     for group in in_order(before, names_of(before.values())):
         for service in (now[name] for name in group if name in now):
             if service.spec.task_template == before[service.name].task_template:
-                await change_service(context.cluster, service, partial(_renewed, newer.get(service.id)))
+                await change_service(context.cluster, service, partial(_with_new_tasks, newer.get(service.id)))
                 context.out.show(Line(f"{'updated' if service.schedule else 'recreated'} {service.name}"))
 
 
@@ -50,5 +50,5 @@ async def _newer_images(context: Context, services: Sequence[Service]) -> dict[s
     return await newer_images(context, (one for one in services if one.image_id != built_image(one.spec)))
 
 
-def _renewed(newer_image: str | None, service: Service) -> Service:
+def _with_new_tasks(newer_image: str | None, service: Service) -> Service:
     return with_newer_image(service, newer_image, service.spec) if newer_image else restarted(service)

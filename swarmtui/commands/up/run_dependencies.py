@@ -31,7 +31,7 @@ from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.up.create import create_deployment
 from swarmtui.commands.up.prepare import prepare_project
-from swarmtui.commands.waiting.polling import STILL_S, Poller
+from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import say_stopped
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.dependencies import known_from, unmet, waits_for
@@ -41,7 +41,7 @@ from swarmtui.project.selection import chosen
 
 
 @attrs.frozen
-class _Aside:
+class _StderrOutput:
     """An output that sends lines to stderr, because stdout is reserved for the command that `run` executes."""
 
     _out: Output
@@ -55,15 +55,15 @@ async def dependencies_up(context: Context, options: UpOptions, name: str, plan:
     """Keep the dependencies of the service `name` running. Raises CommandFailed if a required one does not start."""
     directory = plan.directory
     marker = Layout(directory).for_run
-    context = attrs.evolve(context, out=_Aside(context.out))
-    needs = _Needs(context, options, plan, name)
+    context = attrs.evolve(context, out=_StderrOutput(context.out))
+    needs = _Dependencies(context, options, plan, name)
     try:
         with ExitStack() as locks:
             _lock(marker, fcntl.LOCK_SH, locks)
             if not await needs.are_met():
-                await _unless_signalled(needs.start)
+                await _run_until_signal(needs.start)
                 _lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
-                await _unless_signalled(needs.wait)
+                await _run_until_signal(needs.wait)
             yield
     finally:
         with ExitStack() as locks, trio.CancelScope(shield=True):
@@ -73,19 +73,19 @@ async def dependencies_up(context: Context, options: UpOptions, name: str, plan:
 
 async def create_for_run(context: Context, options: UpOptions, name: str) -> None:
     """Create the cluster without starting it, because the volumes of the service `name` need a cluster to belong to."""
-    context = attrs.evolve(context, out=_Aside(context.out))
+    context = attrs.evolve(context, out=_StderrOutput(context.out))
     options = attrs.evolve(options, names=(name,), no_deps=True, for_run=True, build=False, pull="")
     create_deployment(context, options, await prepare_project(context, options))
 
 
-async def _unless_signalled(step: Callable[[], Awaitable[None]]) -> None:
+async def _run_until_signal(step: Callable[[], Awaitable[None]]) -> None:
     """Run `step`, turning SIGTERM and SIGHUP into an exception so that the caller can still shut the cluster down."""
-    heard = [one for one in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(one) is not signal.SIG_IGN]
+    handled = [one for one in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(one) is not signal.SIG_IGN]
     listening = trio.CancelScope()
 
     async def listen() -> None:
-        if heard:
-            with listening, trio.open_signal_receiver(*heard) as signals:
+        if handled:
+            with listening, trio.open_signal_receiver(*handled) as signals:
                 raise FailedWith("", SIGNALED + await anext(signals))
 
     async def work() -> None:
@@ -105,7 +105,7 @@ def _lock(path: Path, kind: int, held: ExitStack) -> bool:
     return False
 
 
-class _Needs:
+class _Dependencies:
     """The dependencies of one service. One that the user stopped stays stopped, since they may be running it by
     hand.
     """
@@ -114,20 +114,20 @@ class _Needs:
         self._context, self._options, self._plan, self._name = context, options, plan, name
         self._directory, self._services = plan.directory, plan.services
         self._direct = tuple(one for one in plan.services[name].depends_on if one.service in plan.services)
-        self._way_out = f"run it alone with: swarmtui run --no-deps {name}"
+        self._advice = f"run it alone with: swarmtui run --no-deps {name}"
 
     async def are_met(self) -> bool:
-        machine, names = self._context.machine, self._with_theirs(self._direct)
+        machine, names = self._context.machine, self._transitive_names(self._direct)
         if not names or not machine.is_running(self._directory):
             return not names
         async with machine.connect(self._directory) as cluster:
             tables = await fetch(attrs.evolve(self._context, found=cluster), "service", "task", "node")
-        there = [one for one in tables.services if one.name in names and not one.left_out]
-        if len(there) < len(names) or self._unmet(tables) or self._trouble(tables, self._direct):
+        deployed = [one for one in tables.services if one.name in names and not one.left_out]
+        if len(deployed) < len(names) or self._unmet(tables) or self._find_trouble(tables, self._direct):
             return False
-        if await self._differ_from_file(there):
+        if await self._differ_from_file(deployed):
             return False
-        say_stopped(self._context, there)
+        say_stopped(self._context, deployed)
         return True
 
     async def _differ_from_file(self, services: list[Service]) -> bool:
@@ -141,36 +141,36 @@ class _Needs:
 
     async def start(self) -> None:
         names = tuple(one.service for one in self._direct)
-        up = attrs.evolve(self._options, names=names, detach=True, wait_timeout=STILL_S, for_run=True)
+        up = attrs.evolve(self._options, names=names, detach=True, wait_timeout=STALL_TIMEOUT_S, for_run=True)
         try:
             await bring_up(self._context, up)
         except SomeFailed:
             if all(one.required for one in self._direct):
-                raise CommandFailed(f"the dependencies of {self._name} failed to start; {self._way_out}") from None
+                raise CommandFailed(f"the dependencies of {self._name} failed to start; {self._advice}") from None
 
     async def wait(self) -> None:
         """Wait until every dependency's condition holds. `up` can return while a migration is still running."""
-        said = ""
+        last_note = ""
         async with self._context.machine.connect(self._directory) as cluster:
             context = attrs.evolve(self._context, found=cluster)
             async for _ in Poller():
                 tables = await fetch(context, "service", "task", "node", consistent=True)
                 if not (missing := self._unmet(tables)):
                     return
-                if trouble := self._trouble(tables, missing):
-                    raise CommandFailed(f"{trouble}\n{self._name} depends on it; {self._way_out}")
-                if said != (said := f"{self._name} {waits_for(missing)}"):
-                    context.out.show(Note(said))
+                if trouble := self._find_trouble(tables, missing):
+                    raise CommandFailed(f"{trouble}\n{self._name} depends on it; {self._advice}")
+                if last_note != (last_note := f"{self._name} {waits_for(missing)}"):
+                    context.out.show(Note(last_note))
 
-    def _with_theirs(self, dependencies: tuple[Dependency, ...]) -> set[str]:
+    def _transitive_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:
         return set(chosen(self._services, [one.service for one in dependencies]))
 
     def _unmet(self, tables: Tables) -> tuple[Dependency, ...]:
         return unmet(self._direct, known_from(tables.services, tables.tasks, tables.nodes, self._context.wall()))
 
-    def _trouble(self, tables: Tables, dependencies: tuple[Dependency, ...]) -> str:
+    def _find_trouble(self, tables: Tables, dependencies: tuple[Dependency, ...]) -> str:
         """Return why one of the dependencies cannot become ready, or "" if all still can."""
-        names, tasks = self._with_theirs(dependencies), tables.tasks_by_service()
+        names, tasks = self._transitive_names(dependencies), tables.tasks_by_service()
         missing = {one.service for one in self._unmet(tables)}
         for service in (one for one in tables.services if one.name in names):
             standing = convergence_of(service, tasks[service.id], tables.nodes)

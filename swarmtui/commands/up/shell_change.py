@@ -10,7 +10,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.objects.shell_variables import programs_changed, save_shell, with_saved
 
 
-def bring_shell(context: Context, plan: UpPlan) -> Mapping[str, str]:
+def save_shell_path(context: Context, plan: UpPlan) -> Mapping[str, str]:
     """Save this shell's PATH for new tasks. Return the new program of each service whose command resolves
     differently.
     """

@@ -14,7 +14,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.version import __version__, rank
 
 
-async def take_over(context: Context, plan: UpPlan, name: str, timeout_s: float) -> None:
+async def upgrade_if_older(context: Context, plan: UpPlan, name: str, timeout_s: float) -> None:
     """Restart a cluster that runs an older version, unless the user declines. Raises CommandFailed if it is newer."""
     async with context.machine.connect(plan.directory) as cluster:
         running = (await cluster.host.report()).version

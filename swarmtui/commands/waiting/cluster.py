@@ -40,8 +40,8 @@ from swarmtui.commands.query.service_health import (
 )
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.dependencies import is_any_running, unfinished_one_shots
-from swarmtui.commands.waiting.env_notes import outdated_by_env
-from swarmtui.commands.waiting.jobs import next_run_words
+from swarmtui.commands.waiting.env_notes import outdated_env_notes
+from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import POLL_S, Poller
 from swarmtui.commands.waiting.services import STEADY_S
 from swarmtui.objects.crashing import ends_of
@@ -56,19 +56,19 @@ from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
 
 T = TypeVar("T")
 
-PORT_PATIENCE_S = 1.5  # how long a port may be taken: its holder may be exiting, and the host retries every second
-START_S = 5.0  # a node that is younger than this may simply still be starting
+PORT_TAKEN_TIMEOUT_S = 1.5  # how long a port may be taken: its holder may be exiting, and the host retries every second
+NODE_START_S = 5.0  # a node that is younger than this may simply still be starting
 IN_USE = "already in use"  # part of the error message for a port that is taken
-CALM_S = 10.0  # a service that crashed before `up` counts as recovered after this long without an exit
+RECOVERED_AFTER_S = 10.0  # a service that crashed before `up` counts as recovered after this long without an exit
 
 OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
 _LOST = (Power.REFUSED, Power.EXITED)  # `up` has already tried to start such nodes, and nothing retries
 
-_Ends = Mapping[str, Mapping[str, float]]  # service name -> task ID -> time of the exit
+_Exits = Mapping[str, Mapping[str, float]]  # service name -> task ID -> time of the exit
 
 
 @attrs.frozen
-class Outcome:
+class HealthOutcome:
     """The nodes and services that cannot become healthy, each with a suggested fix."""
 
     lost_nodes: tuple[str, ...] = ()
@@ -80,13 +80,13 @@ class Outcome:
 
 
 @attrs.frozen
-class _Standing:
+class _ServiceState:
     """One service with its tasks and its progress towards the desired state."""
 
     service: Service
-    own: Sequence[Task]
+    tasks: Sequence[Task]
     convergence: Convergence
-    waits: str  # why a task is not running yet, or ""
+    waits_for: str  # why a task is not running yet, or ""
     must_complete: bool = False  # other services need this one to complete, and it has not
 
     @property
@@ -96,7 +96,7 @@ class _Standing:
         return not self.convergence.is_settled and self.convergence.running < self.convergence.wanted
 
     def __str__(self) -> str:
-        why = self.waits or why_behind(self.service, self.own, self.convergence)
+        why = self.waits_for or why_behind(self.service, self.tasks, self.convergence)
         one = self.convergence
         if self.must_complete and one.running:
             return f"{one.service} has not completed yet"
@@ -106,11 +106,13 @@ class _Standing:
         return f"{one.service} has {one.running} of {one.wanted} tasks running{f': {why}' if why else ''}"
 
 
-def _standing_of(
-    service: Service, own: Sequence[Task], tables: Tables, known: Known, one_shots: Collection[str]
-) -> _Standing:
-    waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
-    return _Standing(service, own, convergence_of(service, own, tables.nodes), waits, service.name in one_shots)
+def _service_state(
+    service: Service, tasks: Sequence[Task], tables: Tables, known: Known, one_shots: Collection[str]
+) -> _ServiceState:
+    waits_for = next(filter(None, (why_not_running(task, known) for task in tasks)), "")
+    return _ServiceState(
+        service, tasks, convergence_of(service, tasks, tables.nodes), waits_for, service.name in one_shots
+    )
 
 
 @attrs.define
@@ -127,42 +129,42 @@ class HealthWait:
     _options: UpOptions
     _progress: UpProgress
     _services: Collection[str] | None = None
-    _moved: Callable[[float], None] = lambda since: None
+    _on_progress: Callable[[float], None] = lambda since: None
     _poller: Poller = attrs.field(init=False)
     _began: float = attrs.field(init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True))
-    _well_since: float | None = None
+    _healthy_since: float | None = None
     _silent_since: float | None = attrs.field(default=None, init=False)
     # Service name -> the port it has yet to open.
     _silent_ports: Mapping[str, int] = attrs.field(factory=dict, init=False)
     _taken_since: dict[str, float] = attrs.field(factory=dict, init=False)
     _ports: Sequence[tuple[str, int]] = attrs.field(default=(), init=False)  # (service name, published port)
-    _ends: _Ends = attrs.field(factory=dict, init=False)
-    _ends_before: _Ends | None = attrs.field(default=None, init=False)  # the exits from before this wait
+    _exits: _Exits = attrs.field(factory=dict, init=False)
+    _earlier_exits: _Exits | None = attrs.field(default=None, init=False)  # the exits from before this wait
 
     def __attrs_post_init__(self) -> None:
         self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
 
-    async def wait(self) -> Outcome:
+    async def wait(self) -> HealthOutcome:
         while True:
             await self._poller.pause()  # also before the first poll: a new service has no tasks yet
-            outcome = await once_it_answers(self._context, self._missing, self._look)
+            outcome = await retry_until_reachable(self._context, self._missing, self._poll)
             if outcome is not None:
-                self._say_holders(outcome.troubles)
+                self._report_port_holders(outcome.troubles)
                 return outcome
 
-    def _say_holders(self, troubles: Iterable[Trouble]) -> None:
+    def _report_port_holders(self, troubles: Iterable[Trouble]) -> None:
         """Report which process holds the port of each service that failed with "already in use"."""
         lacking = {one.service for one in troubles if IN_USE in one.text.lower()}
         for name, port in self._ports:
             if name in lacking and (holder := self._context.machine.holder_of(port)):
                 self._context.out.show(Note(f"port {port} is taken by {holder}"))
 
-    async def _look(self) -> Outcome | None:
+    async def _poll(self) -> HealthOutcome | None:
         """Poll once. Return the outcome, or None to keep waiting."""
         context = self._context
-        status = await status_now(context)
+        status = await try_status(context)
         if status is None or status.leader is None or not status.quorum.held:
-            self._missing[:], self._well_since = ["no leader"], None
+            self._missing[:], self._healthy_since = ["no leader"], None
             self._progress.waits_for_cluster("no leader")
             return None
         report = await context.cluster.host.report()
@@ -174,49 +176,51 @@ class HealthWait:
         now, unready = context.wall(), {node.name for node in status.nodes if not _is_ready(node)}
         known = known_from(tables.services, tables.tasks, tables.nodes, now)
         one_shots = unfinished_one_shots(filter(self._is_awaited, tables.services), known)
-        every = [_standing_of(one, by_service[one.id], tables, known, one_shots) for one in tables.services]
-        standings = [one for one in every if self._is_awaited(one.service)]
+        every = [_service_state(one, by_service[one.id], tables, known, one_shots) for one in tables.services]
+        states = [one for one in every if self._is_awaited(one.service)]
         self._poller.observe(
-            [task for one in standings for task in one.own],
+            [task for one in states for task in one.tasks],
             status.leader,
             frozenset(unready),
             one_shot_runs=is_any_running(one_shots, known),
         )
-        self._moved(self._poller.progress_at)
-        away = {node.name: _why_away(node, report, now) for node in report.nodes if node.name in unready}
-        gone = tuple(filter(None, away.values()))
-        troubles = self._troubles(standings, tables, report)
-        nodes = nodes_line(len(status.nodes) - len(unready), len(gone), len(status.nodes))
-        if hopeless := tuple(filter(self._is_hopeless, troubles)):
-            self._show(nodes, standings, hopeless)
-            return Outcome(gone, hopeless)
-        waiting = self._waiting(status, report, standings, [name for name in unready if not away.get(name)])
-        mended = [one for one in troubles if one.kind in (Kind.CRASHING, Kind.NOT_STARTING)]
-        crashed = [one for one in mended if one.kind is Kind.CRASHING]
+        self._on_progress(self._poller.progress_at)
+        away = {node.name: _why_off_or_cut_off(node, report, now) for node in report.nodes if node.name in unready}
+        lost_nodes = tuple(filter(None, away.values()))
+        troubles = self._find_troubles(states, tables, report)
+        nodes = nodes_line(len(status.nodes) - len(unready), len(lost_nodes), len(status.nodes))
+        if fatal := tuple(filter(self._is_fatal, troubles)):
+            self._show(nodes, states, fatal)
+            return HealthOutcome(lost_nodes, fatal)
+        waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not away.get(name)])
+        recoverable = [one for one in troubles if one.kind in (Kind.CRASHING, Kind.NOT_STARTING)]
+        crashed = [one for one in recoverable if one.kind is Kind.CRASHING]
         waiting += [
             f"{one.service} crashed recently and is being monitored"
             for one in crashed
-            if not self._is_calm(one.service)
+            if not self._has_recovered(one.service)
         ]
         if waiting:
-            self._well_since = None
-        stable = not waiting and self._is_stable(standings)
-        if stable and (waiting := await self._silent(standings)):
+            self._healthy_since = None
+        stable = not waiting and self._is_stable(states)
+        if stable and (waiting := await self._check_listening(states)):
             stable = False
-        self._missing[:] = [*waiting, *gone] if waiting else [] if stable else ["tasks are not stable yet"]
-        lasting = tuple(one for one in troubles if one not in mended)
-        self._show(nodes, standings, lasting if stable else ())
+        self._missing[:] = [*waiting, *lost_nodes] if waiting else [] if stable else ["tasks are not stable yet"]
+        lasting = tuple(one for one in troubles if one not in recoverable)
+        self._show(nodes, states, lasting if stable else ())
         if not stable:
             return None
-        for text in outdated_by_env(self._env_file, tables.services, by_service, withheld(context.cluster.directory)):
+        for text in outdated_env_notes(
+            self._env_file, tables.services, by_service, withheld(context.cluster.directory)
+        ):
             context.out.show(Note(text))
-        for task in (task for one in standings for task in one.own):
+        for task in (task for one in states for task in one.tasks):
             if task.status.state is TaskState.COMPLETE and task.status.error and task.status.timestamp >= self._began:
                 context.out.show(Note(f"{task.name} exited: {task.status.error}"))
-        self._say_beside([one for one in every if not self._is_awaited(one.service)], report)
+        self._show_other_notes([one for one in every if not self._is_awaited(one.service)], report)
         for one in crashed:
             context.out.show(Note(f"{one.service} crashed recently but is running now"))
-        return Outcome(gone, lasting)
+        return HealthOutcome(lost_nodes, lasting)
 
     def _is_awaited(self, service: Service) -> bool:
         """Whether to wait for the service. Scheduled jobs are excluded, so that an earlier failed run does not fail
@@ -227,41 +231,45 @@ class HealthWait:
     def _counts(self, name: str) -> bool:
         return self._services is None or name in self._services
 
-    def _troubles(self, standings: Sequence[_Standing], tables: Tables, report: HostReport) -> tuple[Trouble, ...]:
+    def _find_troubles(
+        self, states: Sequence[_ServiceState], tables: Tables, report: HostReport
+    ) -> tuple[Trouble, ...]:
         now = self._context.wall()
-        found = [trouble_of(one.service, one.own, one.convergence, now) for one in standings]
-        self._ends = {
-            one.service.name: {end.task_id: end.at for end in ends_of(one.service, one.own)} for one in standings
+        found = [trouble_of(one.service, one.tasks, one.convergence, now) for one in states]
+        self._exits = {
+            one.service.name: {end.task_id: end.at for end in ends_of(one.service, one.tasks)} for one in states
         }
-        if self._ends_before is None:
-            self._ends_before = {
+        if self._earlier_exits is None:
+            self._earlier_exits = {
                 name: {task_id: at for task_id, at in ends.items() if at < self._began}
-                for name, ends in self._ends.items()
+                for name, ends in self._exits.items()
             }
-        found += [rolled_back_since(one.service, self._began) for one in standings]
-        return worst_first([*filter(None, found), *self._taken(port_troubles(report, tables.services))])
+        found += [rolled_back_since(one.service, self._began) for one in states]
+        return worst_first([*filter(None, found), *self._lasting_port_troubles(port_troubles(report, tables.services))])
 
-    def _is_hopeless(self, trouble: Trouble) -> bool:
+    def _is_fatal(self, trouble: Trouble) -> bool:
         """Whether the trouble ends the wait at once. Failures from before the wait do not, since `up` may have fixed
         them.
         """
         if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
-            return not self._ends[trouble.service].keys() <= (self._ends_before or {}).get(trouble.service, {}).keys()
+            return (
+                not self._exits[trouble.service].keys() <= (self._earlier_exits or {}).get(trouble.service, {}).keys()
+            )
         return trouble.kind in (Kind.PAUSED, Kind.UNREACHABLE, Kind.UNHEALTHY)
 
-    def _is_calm(self, name: str) -> bool:
-        return self._context.wall() - max(self._ends[name].values()) >= CALM_S
+    def _has_recovered(self, name: str) -> bool:
+        return self._context.wall() - max(self._exits[name].values()) >= RECOVERED_AFTER_S
 
-    def _taken(self, troubles: Sequence[Trouble]) -> list[Trouble]:
-        """Return the troubles of the ports that have been taken for at least PORT_PATIENCE_S."""
+    def _lasting_port_troubles(self, troubles: Sequence[Trouble]) -> list[Trouble]:
+        """Return the troubles of the ports that have been taken for at least PORT_TAKEN_TIMEOUT_S."""
         now = trio.current_time()
         self._taken_since = {
             one.text: self._taken_since.get(one.text, now) for one in troubles if self._counts(one.service)
         }
-        return [one for one in troubles if now - self._taken_since.get(one.text, now) >= PORT_PATIENCE_S]
+        return [one for one in troubles if now - self._taken_since.get(one.text, now) >= PORT_TAKEN_TIMEOUT_S]
 
-    def _waiting(
-        self, status: ClusterStatus, report: HostReport, standings: Sequence[_Standing], nodes: Collection[str]
+    def _reasons_to_wait(
+        self, status: ClusterStatus, report: HostReport, states: Sequence[_ServiceState], nodes: Collection[str]
     ) -> list[str]:
         """Return the reasons to keep waiting, starting with the unready `nodes`."""
         powers = {node.name: node for node in report.nodes}
@@ -271,22 +279,22 @@ class HealthWait:
             if node.name in nodes
         ]
         # While nodes are missing, a task that fits no node may still be placed, so keep waiting for it.
-        waiting += [str(one) for one in standings if one.is_behind or (waiting and one.convergence.stuck)]
+        waiting += [str(one) for one in states if one.is_behind or (waiting and one.convergence.stuck)]
         if waiting:  # a full disk may be the cause: it blocks all writes
             waiting += [node.disk for node in status.nodes if node.disk]
         waiting += [f"port {port} is not listening yet" for port in ports_not_yet(report)]
         return [*waiting, *self._taken_since]
 
-    async def _silent(self, standings: Sequence[_Standing]) -> list[str]:
+    async def _check_listening(self, states: Sequence[_ServiceState]) -> list[str]:
         """Return a reason to wait for each task that is not listening on its published port yet.
 
         After LISTEN_PATIENCE_S, show a note and stop waiting, because a program need not use its port.
         """
-        silent = await silent_tasks([(one.service, one.own) for one in standings], self._context.machine.accepts)
+        silent = await silent_tasks([(one.service, one.tasks) for one in states], self._context.machine.accepts)
         self._silent_since = self._silent_since or trio.current_time()
-        is_patient = trio.current_time() - self._silent_since < LISTEN_PATIENCE_S
-        self._silent_ports = {one.task.service_name: one.port for one in silent if is_patient}
-        if is_patient:
+        keeps_waiting = trio.current_time() - self._silent_since < LISTEN_PATIENCE_S
+        self._silent_ports = {one.task.service_name: one.port for one in silent if keeps_waiting}
+        if keeps_waiting:
             return [f"{one.task.name} is not listening on port {one.port} yet" for one in silent]
         for one in {
             one.task.service_id: one for one in reversed(silent)
@@ -294,47 +302,47 @@ class HealthWait:
             self._context.out.show(Note(str(one)))
         return []
 
-    def _is_stable(self, standings: Sequence[_Standing]) -> bool:
+    def _is_stable(self, states: Sequence[_ServiceState]) -> bool:
         """Whether everything has been running for STEADY_S. Tasks with a health check are stable at once.
 
         Either the tasks' wall-clock ages or our own monotonic clock may show this, because the wall clock can be set
         back.
         """
         now, wall = trio.current_time(), self._context.wall()
-        if self._well_since is None:
-            self._well_since = now
+        if self._healthy_since is None:
+            self._healthy_since = now
         runs = [
             task.status
-            for one in standings
-            for task in one.own
+            for one in states
+            for task in one.tasks
             if task.status.state is TaskState.RUNNING and check_of(task.spec.container_spec) is None
         ]
         ages = [wall - status.timestamp for status in runs]
-        return now - self._well_since >= STEADY_S or all(age >= STEADY_S for age in ages)
+        return now - self._healthy_since >= STEADY_S or all(age >= STEADY_S for age in ages)
 
-    def _show(self, nodes: ProgressLine, standings: Sequence[_Standing], troubles: Sequence[Trouble]) -> None:
-        lines = {one.service.name: self._line(one) for one in standings if not one.service.stopped}
+    def _show(self, nodes: ProgressLine, states: Sequence[_ServiceState], troubles: Sequence[Trouble]) -> None:
+        lines = {one.service.name: self._line(one) for one in states if not one.service.stopped}
         lines |= {one.service: trouble_line(one) for one in reversed(troubles)}  # reversed, so the worst trouble wins
         self._progress.update(nodes, lines.values())
 
-    def _line(self, one: _Standing) -> ProgressLine:
+    def _line(self, one: _ServiceState) -> ProgressLine:
         name, quiet = one.service.name, self._options.quiet_pull
         if name in self._silent_ports:
             return ProgressLine(
                 name, SlotMark.MOVING, "waiting", f"for it to listen on port {self._silent_ports[name]}"
             )
-        why = one.waits or why_behind(one.service, one.own, one.convergence)
+        why = one.waits_for or why_behind(one.service, one.tasks, one.convergence)
         return service_line(
-            one.service, one.own, one.convergence, why, must_complete=one.must_complete, quiet_pull=quiet
+            one.service, one.tasks, one.convergence, why, must_complete=one.must_complete, quiet_pull=quiet
         )
 
-    def _say_beside(self, others: Sequence[_Standing], report: HostReport) -> None:
+    def _show_other_notes(self, others: Sequence[_ServiceState], report: HostReport) -> None:
         """Show notes that do not fail `up`: troubles of other services, scheduled runs, and ports with waiting
         connections.
         """
         now = self._context.wall()
-        troubles = [trouble_of(one.service, one.own, one.convergence, now) for one in others]
-        coming = [next_run_words(one.service) for one in others if status_of(one.service).next_at]
+        troubles = [trouble_of(one.service, one.tasks, one.convergence, now) for one in others]
+        coming = [next_run_text(one.service) for one in others if status_of(one.service).next_at]
         for text in [*map(str, filter(None, troubles)), *coming, *ports_in_trouble(report)]:
             self._context.out.show(Note(text))
 
@@ -342,7 +350,7 @@ class HealthWait:
 # ---------------------------------------------------------------------------------------------------------------- nodes
 
 
-async def once_it_answers(context: Context, missing: list[str], ask: Callable[[], Awaitable[T]]) -> T:
+async def retry_until_reachable(context: Context, missing: list[str], ask: Callable[[], Awaitable[T]]) -> T:
     """Call `ask` until it no longer raises a try-later error, and return its result.
 
     A cluster that starts on a busy machine can be slower than one request's timeout. The retries last as long as the
@@ -358,7 +366,7 @@ async def once_it_answers(context: Context, missing: list[str], ask: Callable[[]
         await trio.sleep(POLL_S)
 
 
-async def status_now(context: Context) -> ClusterStatus | None:
+async def try_status(context: Context) -> ClusterStatus | None:
     """Return the cluster's status, or None if no node responds yet."""
     try:
         return await context.cluster.status()
@@ -366,7 +374,7 @@ async def status_now(context: Context) -> ClusterStatus | None:
         return None
 
 
-def why_off(node: NodePower, report: HostReport) -> str:
+def why_node_is_off(node: NodePower, report: HostReport) -> str:
     """Return why the node will not run without the user's help, with the fix, or "". Temporary faults do not count."""
     if node.power in _LOST:
         retry = f"; try again with: swarmtui start {node.name}" if node.power is Power.EXITED else ""
@@ -376,17 +384,17 @@ def why_off(node: NodePower, report: HostReport) -> str:
     return ""
 
 
-def is_away(node: NodePower, report: HostReport) -> bool:
+def is_off_or_cut_off(node: NodePower, report: HostReport) -> bool:
     """Whether the node is off, or a lasting fault may cut it off from the leader."""
-    return bool(why_off(node, report) or _lasting_faults(node, report, "partition", "cut"))
+    return bool(why_node_is_off(node, report) or _lasting_faults(node, report, "partition", "cut"))
 
 
-def _why_away(node: NodePower, report: HostReport, now: float) -> str:
-    """Like `why_off`, but also report a network fault. Only for a node that is not ready."""
+def _why_off_or_cut_off(node: NodePower, report: HostReport, now: float) -> str:
+    """Like `why_node_is_off`, but also report a network fault. Only for a node that is not ready."""
     cuts = _lasting_faults(node, report, "partition", "cut")
-    if cuts and node.power is Power.RUNNING and not 0 <= now - node.since < START_S:
+    if cuts and node.power is Power.RUNNING and not 0 <= now - node.since < NODE_START_S:
         return f"{node.name} is cut off ({cuts[-1].text}); reconnect it with: swarmtui heal"
-    return why_off(node, report)
+    return why_node_is_off(node, report)
 
 
 def _lasting_faults(node: NodePower, report: HostReport, *kinds: str) -> list[FaultReport]:
@@ -408,17 +416,17 @@ def _why_not_ready(node: NodeStatus, power: NodePower | None) -> str:
     return f"not ready ({node.status})"
 
 
-async def summary(context: Context, outcome: Outcome, refused: int) -> str:
+async def summary(context: Context, outcome: HealthOutcome, refused: int) -> str:
     """Return the last line of `up`, such as "shop is up: …". `refused` is the number of changes that were rejected."""
     status = await context.cluster.status()
     ready = sum(_is_ready(node) for node in status.nodes)
     running = counted(status.tasks.get("running", 0), "task")
     names = ", ".join(sorted({trouble.service for trouble in outcome.troubles}))
     if names:
-        stands = f"{status.name} is running, but there are problems with {names}"
+        verdict = f"{status.name} is running, but there are problems with {names}"
     elif refused:
-        stands = f"{status.name} is running, but some changes were not applied"
+        verdict = f"{status.name} is running, but some changes were not applied"
     else:
-        stands = f"{status.name} is running, but not on all nodes" if outcome.lost_nodes else f"{status.name} is up"
+        verdict = f"{status.name} is running, but not on all nodes" if outcome.lost_nodes else f"{status.name} is up"
     leader = f"leader {status.leader}, " if status.quorum.voters > 1 else ""
-    return f"{stands}: {leader}{ready} of {len(status.nodes)} nodes ready, {running} running"
+    return f"{verdict}: {leader}{ready} of {len(status.nodes)} nodes ready, {running} running"

@@ -10,7 +10,7 @@ from swarmtui.commands.framework.output import Progress
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.service_health import Kind, trouble_of
 from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.commands.waiting.polling import STILL_S, Poller
+from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
 from swarmtui.objects.crashing import ENDS_MIN
 from swarmtui.objects.dependencies import Condition, Known, known_from, unmet, wait_s
 from swarmtui.objects.records import Service, Task
@@ -32,12 +32,12 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
         if not names:
             return
         one_shots, first = [one for one in services if one.name in names], min(names)
-        _fail_for(one_shots, tables, known)
+        _raise_if_failed(one_shots, tables, known)
         if not quiet:
             context.out.show(Progress(first, (), 0, 1, text=f"waiting for {first} to complete", word="completed"))
         runs = not tables.stale and is_any_running(names, known)
-        poller.observe(_first_attempts(one_shots, known), one_shot_runs=runs)
-        if poller.has_stalled(STILL_S):
+        poller.observe(_tasks_not_looping(one_shots, known), one_shot_runs=runs)
+        if poller.has_stalled(STALL_TIMEOUT_S):
             raise CommandFailed(f"{first} has not completed; see: swarmtui service ps {first}")
 
 
@@ -46,9 +46,9 @@ def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, 
     fails.
     """
     needed = _unmet_dependencies(service, known)
-    _fail_for(needed, tables, known)
+    _raise_if_failed(needed, tables, known)
     one_shots = unfinished_one_shots([service, *needed], known) if needed and not tables.stale else set()
-    tasks = [*known.tasks(service.id), *_first_attempts(needed, known)]
+    tasks = [*known.tasks(service.id), *_tasks_not_looping(needed, known)]
     poller.observe(tasks, tables.stale, service.spec_version, one_shot_runs=is_any_running(one_shots, known))
 
 
@@ -87,7 +87,7 @@ def _unmet_dependencies(service: Service, known: Known) -> list[Service]:
     return found[1:]
 
 
-def _fail_for(services: Iterable[Service], tables: Tables, known: Known) -> None:
+def _raise_if_failed(services: Iterable[Service], tables: Tables, known: Known) -> None:
     for service in services:
         own = list(known.tasks(service.id))
         trouble = trouble_of(service, own, convergence_of(service, own, tables.nodes), known.wall)
@@ -95,7 +95,7 @@ def _fail_for(services: Iterable[Service], tables: Tables, known: Known) -> None
             raise CommandFailed(str(trouble))
 
 
-def _first_attempts(services: Iterable[Service], known: Known) -> list[Task]:
+def _tasks_not_looping(services: Iterable[Service], known: Known) -> list[Task]:
     """Return the services' live tasks, except those in a restart loop, whose changes are not progress."""
     tasks = (task for service in services for task in known.tasks(service.id))
     return [task for task in tasks if not task.status.state.is_terminal and task.restarts < ENDS_MIN]

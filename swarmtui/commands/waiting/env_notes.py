@@ -19,10 +19,10 @@ from swarmtui.parsing.user_files import read_user_file
 from swarmtui.platforms.psutil_errors import UNREADABLE
 
 NAMES_SHOWN_MAX = 5
-_ALWAYS_OTHERS = ("PATH", "PYTHONUNBUFFERED", "PORT")  # the agent sets or extends these itself
+_SET_BY_AGENT = ("PATH", "PYTHONUNBUFFERED", "PORT")  # the agent sets or extends these itself
 
 
-def outdated_by_env(
+def outdated_env_notes(
     path: Path, services: Iterable[Service], tasks: Mapping[str, Iterable[Task]], withheld: Collection[str] = ()
 ) -> list[str]:
     """Return a warning for each service that runs with values that differ from the env file at `path`.
@@ -44,7 +44,7 @@ def outdated_by_env(
         names: set[str] = set()
         for task in tasks[service.id]:
             if task.status.state is TaskState.RUNNING and task.status.timestamp < changed_at:
-                names |= _differing(text, named, task.status.pid).difference(own, withheld)
+                names |= _changed_variables(text, named, task.status.pid).difference(own, withheld)
         if names:
             shown = [*sorted(names)[:NAMES_SHOWN_MAX], *(["…"] if len(names) > NAMES_SHOWN_MAX else [])]
             lines.append(
@@ -54,7 +54,7 @@ def outdated_by_env(
     return lines
 
 
-def _differing(text: str, named: Collection[str], pid: int) -> set[str]:
+def _changed_variables(text: str, named: Collection[str], pid: int) -> set[str]:
     """Return the file's variables that are missing or different in the process. Empty if its environment is
     unreadable.
     """
@@ -69,5 +69,5 @@ def _differing(text: str, named: Collection[str], pid: int) -> set[str]:
     return {
         name
         for name, value in wanted.items()
-        if given.get(name) != value and not name.startswith("SWARMTUI_") and name not in _ALWAYS_OTHERS
+        if given.get(name) != value and not name.startswith("SWARMTUI_") and name not in _SET_BY_AGENT
     }

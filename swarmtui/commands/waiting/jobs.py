@@ -9,7 +9,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, Progress
 from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.commands.waiting.polling import STILL_S, STUCK_S, Poller
+from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.jobs import Run, is_run_ordered, run_of, status_of
@@ -25,36 +25,36 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
     """
     poller = Poller()
     async for _ in poller:
-        service, tables = await _look(context, service)
+        service, tables = await _fetch_job(context, service)
         name, status, run = service.name, status_of(service), run_of(service, tables.tasks)
         if service.stopped:
             context.out.show(Note(f"{name} is stopped; start it with: swarmtui start {name}"))
             return
         is_seen = status.spec_version == service.spec_version and not is_run_ordered(service)
         if service.schedule and is_seen and status.next_at and status.ordered_by != service.spec_version:
-            context.out.show(Note(next_run_words(service)))
+            context.out.show(Note(next_run_text(service)))
             return
         done = run.is_over and is_seen and (not service.schedule or status.next_at > 0)
         why = _why_waiting(run, tables, context.wall())
         if not quiet and (done or not run.is_over):
-            slots = tuple(_slot(task, tables.node_names) for task in run.active)
+            slots = tuple(_slot_progress(task, tables.node_names) for task in run.active)
             text = f"Job {name} is complete" if run.is_complete else why
             context.out.show(Progress(name, slots, run.completed, run.total, done, text, word="completed"))
-        _fail_for(service, run, tables, context.wall(), done)
+        _raise_if_failed(service, run, tables, context.wall(), done)
         if done:
             return
         poller.observe(run.active, tables.stale, run.completed, run.failed)
         works = not tables.stale and any(task.status.state >= TaskState.STARTING for task in run.active)
-        if not works and poller.has_stalled(STUCK_S if run.stuck else STILL_S):
+        if not works and poller.has_stalled(STUCK_S if run.stuck else STALL_TIMEOUT_S):
             raise CommandFailed(f"{name}: {run}: {why or 'no progress'}; see: swarmtui service ps {name}")
 
 
-def next_run_words(service: Service) -> str:
+def next_run_text(service: Service) -> str:
     when = local_time_words(status_of(service).next_at)
     return f"{service.name} runs next at {when}; run it now with: swarmtui start {service.name}"
 
 
-async def _look(context: Context, service: Service) -> tuple[Service, Tables]:
+async def _fetch_job(context: Context, service: Service) -> tuple[Service, Tables]:
     tables = await fetch(context, "service", "task", "node", service_id="" if service.spec.depends_on else service.id)
     for now in tables.services:
         if now.id == service.id:
@@ -62,7 +62,7 @@ async def _look(context: Context, service: Service) -> tuple[Service, Tables]:
     raise CommandFailed(f"{service.name} was removed before it completed")
 
 
-def _fail_for(service: Service, run: Run, tables: Tables, wall: float, done: bool) -> None:
+def _raise_if_failed(service: Service, run: Run, tables: Tables, wall: float, done: bool) -> None:
     name = service.name
     if done and run.failed:
         raise CommandFailed(f"{name}: {run}: {run.error}; see: swarmtui logs {name}")
@@ -81,7 +81,7 @@ def _why_waiting(run: Run, tables: Tables, wall: float) -> str:
     return next(filter(None, (*run.stuck, *(why_not_running(task, known) for task in run.active))), "")
 
 
-def _slot(task: Task, node_names: Mapping[str, str]) -> SlotProgress:
+def _slot_progress(task: Task, node_names: Mapping[str, str]) -> SlotProgress:
     state = task.status.state
     mark = SlotMark.WAITING if state < TaskState.ASSIGNED else SlotMark.MOVING
     text = state.name.lower() + (f", attempt {task.restarts + 1}" if task.restarts else "")

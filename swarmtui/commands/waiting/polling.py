@@ -16,7 +16,7 @@ from swarmtui.objects.states import TaskState
 POLL_S = 0.1
 BACKOFF = 1.2
 STUCK_S = 5.0  # limit for tasks that no node can run
-STILL_S = 60.0  # limit for a wait without any progress
+STALL_TIMEOUT_S = 60.0  # limit for a wait without any progress
 IMAGE_CHECK_S = 900.0  # allowed for an image's own health check, whose settings only the task's node knows
 
 
@@ -55,32 +55,34 @@ class Poller:
         has time left, or a running service that others need to complete.
         """
         now, tasks = trio.current_time(), list(tasks)
-        seen = frozenset([*others, *((task.id, task.status.state, _progress(task)) for task in tasks)])
+        seen = frozenset([*others, *((task.id, task.status.state, _pull_progress(task)) for task in tasks)])
         starting = [task for task in tasks if task.status.state is TaskState.STARTING]
         self._starting_since = {task.id: self._starting_since.get(task.id, now) for task in starting}
-        is_slow = one_shot_runs or any(now - self._starting_since[task.id] < _allowed_s(task) for task in starting)
+        is_slow = one_shot_runs or any(
+            now - self._starting_since[task.id] < _start_allowance_s(task) for task in starting
+        )
         if seen != self._seen or (is_slow and self._allows_slow_starts):
             self._seen, self.progress_at = seen, now
 
 
-def _progress(task: Task) -> str:
+def _pull_progress(task: Task) -> str:
     """Return the progress message of the task's image pull, or ""."""
     return task.status.message if task.status.state is TaskState.PREPARING else ""
 
 
-def _allowed_s(task: Task) -> float:
+def _start_allowance_s(task: Task) -> float:
     """Return how long the task may take to become healthy."""
     container = task.spec.container_spec
     if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
         return 0.0
     if (check := check_of(container)) is not None:
-        return _verdict_s(pace_of(check))
+        return _unhealthy_after_s(pace_of(check))
     own = container.healthcheck
     if not task.spec.is_container or (own is not None and own.test):  # the task has no health check
         return 0.0
-    return IMAGE_CHECK_S if own is None else max(IMAGE_CHECK_S, _verdict_s(pace_of(own)))
+    return IMAGE_CHECK_S if own is None else max(IMAGE_CHECK_S, _unhealthy_after_s(pace_of(own)))
 
 
-def _verdict_s(pace: Pace) -> float:
+def _unhealthy_after_s(pace: Pace) -> float:
     """Return the longest time that `agent.health` can take to declare a starting task unhealthy."""
     return pace.start_period_s + pace.retries * pace.interval_s + pace.start_interval_s + pace.timeout_s

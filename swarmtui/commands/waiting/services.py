@@ -20,7 +20,7 @@ from swarmtui.commands.query.service_health import paused_update
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.jobs import wait_for_job
-from swarmtui.commands.waiting.polling import STILL_S, STUCK_S, Poller
+from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.health import check_of, fails_health_check
@@ -45,7 +45,7 @@ async def wait_for_services(
     progress stalls.
     """
     for service_id in service_ids:
-        await wait_for_service(context, service_id, UpdateVerdict(), quiet=quiet, until_updated=until_updated)
+        await wait_for_service(context, service_id, UpdateOutcome(), quiet=quiet, until_updated=until_updated)
     if len(service_ids) > 1:
         await wait_for_one_shots(context, service_ids, quiet=quiet)
 
@@ -53,19 +53,19 @@ async def wait_for_services(
 async def wait_for_orders(context: Context, written: Sequence[Service], *, quiet: bool = False) -> None:
     """Wait for services that this command has just written, until their updates are over. See `wait_for_services`."""
     for service in written:
-        await wait_for_service(context, service.id, UpdateVerdict(service.version), quiet=quiet, until_updated=True)
+        await wait_for_service(context, service.id, UpdateOutcome(service.version), quiet=quiet, until_updated=True)
 
 
 async def wait_for_service(
     context: Context,
     service_id: str,
-    verdict: UpdateVerdict,
+    outcome: UpdateOutcome,
     *,
     quiet: bool,
     until_updated: bool,
-    still_s: float = STILL_S,
+    stall_timeout_s: float = STALL_TIMEOUT_S,
 ) -> None:
-    wait = _Wait(verdict, until_updated, still_s)
+    wait = _ServiceWait(outcome, until_updated, stall_timeout_s)
     only = service_id
     async for _ in wait.poller:
         tables = await fetch(context, "service", "task", "node", service_id=only)
@@ -78,8 +78,8 @@ async def wait_for_service(
         only = "" if service.spec.depends_on else service_id
         own = [task for task in tables.tasks if task.service_id == service_id]
         standing = convergence_of(service, own, tables.nodes)
-        verdict.look(service, own, standing)
-        wait.fail_for_tasks(service, own, standing, context.wall())
+        outcome.observe(service, own, standing)
+        wait.fail_if_tasks_failed(service, own, standing, context.wall())
         done = wait.is_done(service, standing, tables.stale)
         known = known_from(tables.services, tables.tasks, tables.nodes, context.wall())
         waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
@@ -87,43 +87,47 @@ async def wait_for_service(
         if not quiet:
             context.out.show(progress)
         if done:
-            _fail_for_result(service, standing, verdict)
+            _raise_if_failed(service, standing, outcome)
             await say_ports_in_trouble(context, {port.published_port for port in service.spec.endpoint_spec.ports})
             return
         observe_with_dependencies(wait.poller, service, tables, known)
         wait.fail_if_stalled(service, standing, progress.text)
 
 
-class UpdateVerdict:
+class UpdateOutcome:
     """Tracks the result of a service's update during a wait.
 
-    `ordered_at` is the version of the service that the command wrote. A rollback that began after it is the result,
+    `written_version` is the version of the service that the command wrote. A rollback that began after it is the result,
     even if it has finished before the first poll.
     """
 
-    def __init__(self, ordered_at: float = math.inf) -> None:
+    def __init__(self, written_version: float = math.inf) -> None:
         self.is_open = False
         self.rolled_back = ""
-        self._ordered_at = ordered_at
+        self._written_version = written_version
 
-    def look(self, service: Service, own: Sequence[Task], standing: Convergence) -> None:
+    def observe(self, service: Service, own: Sequence[Task], standing: Convergence) -> None:
         """Record a poll of the service. Raises CommandFailed if the update is paused."""
-        self._ordered_at = min(self._ordered_at, service.version)
+        self._written_version = min(self._written_version, service.version)
         update = None if service.wants_none else current_update(service)  # an update without tasks has no result
         if update is not None and update.state.is_paused:
             raise CommandFailed(str(paused_update(service, update.message, own, standing)))
         self.is_open = update is not None
         status = service.update_status
-        if status is not None and is_automatic_rollback(status) and (self.is_open or status.since >= self._ordered_at):
+        if (
+            status is not None
+            and is_automatic_rollback(status)
+            and (self.is_open or status.since >= self._written_version)
+        ):
             self.rolled_back = status.message
 
 
-class _Wait:
+class _ServiceWait:
     """The state that a wait for one service keeps between polls."""
 
-    def __init__(self, verdict: UpdateVerdict, until_updated: bool, still_s: float) -> None:
+    def __init__(self, outcome: UpdateOutcome, until_updated: bool, stall_timeout_s: float) -> None:
         self.poller = Poller()
-        self._verdict, self._until_updated, self._still_s = verdict, until_updated, still_s
+        self._outcome, self._until_updated, self._stall_timeout_s = outcome, until_updated, stall_timeout_s
         self._began = self._placeable_at = trio.current_time()
         self._steady_since: float | None = None
         self._ended_before: set[str] | None = None
@@ -133,21 +137,21 @@ class _Wait:
         return self._steady_since is not None
 
     @property
-    def _awaits_verdict(self) -> bool:
-        return self._until_updated and self._verdict.is_open
+    def _awaits_update(self) -> bool:
+        return self._until_updated and self._outcome.is_open
 
-    def fail_for_tasks(self, service: Service, own: Sequence[Task], standing: Convergence, wall: float) -> None:
+    def fail_if_tasks_failed(self, service: Service, own: Sequence[Task], standing: Convergence, wall: float) -> None:
         """Raise CommandFailed if the tasks cannot recover. Failures from before the wait do not count, as they may be
         fixed.
         """
         ends = ends_of(service, own)
         ended = {end.task_id for end in ends}
         self._ended_before = ended if self._ended_before is None else self._ended_before
-        if self._verdict.is_open:
+        if self._outcome.is_open:
             return
         wanted = (task for task in own if task.desired_state is TaskState.RUNNING and is_clean(task, service))
-        if sick := next(filter(fails_health_check, wanted), None):  # an unhealthy task that is not being replaced
-            raise CommandFailed(f"{service.name} is {sick.status.error}; see: swarmtui logs {service.name}")
+        if unhealthy := next(filter(fails_health_check, wanted), None):  # an unhealthy task that is not being replaced
+            raise CommandFailed(f"{service.name} is {unhealthy.status.error}; see: swarmtui logs {service.name}")
         if not ended <= self._ended_before:
             if (loop := crash_loop(ends, wall)) is not None and loop.failed:
                 raise CommandFailed(f"{service.name} is {loop.text(wall)}; {where_to_look(service, own)}")
@@ -164,36 +168,36 @@ class _Wait:
         self._steady_since = self._steady_since or now
         is_checked = check_of(service.spec.task_template.container_spec) is not None  # a passed check needs no wait
         steady_s = 0.0 if is_checked or not standing.wanted else STEADY_S
-        return now - self._steady_since >= steady_s and not self._awaits_verdict
+        return now - self._steady_since >= steady_s and not self._awaits_update
 
     def fail_if_stalled(self, service: Service, standing: Convergence, text: str) -> None:
         now, name = trio.current_time(), service.name
-        if self.is_reached and self._awaits_verdict and not standing.wanted and self.poller.has_stalled(STUCK_S):
+        if self.is_reached and self._awaits_update and not standing.wanted and self.poller.has_stalled(STUCK_S):
             raise CommandFailed(f"{name}: the update is waiting for an available node; see: swarmtui node ls")
         if not (standing.stuck and standing.is_settled):
             self._placeable_at = now
-        has_stalled = now - self._placeable_at >= STUCK_S or self.poller.has_stalled(self._still_s + _pause_s(service))
+        has_stalled = now - self._placeable_at >= STUCK_S or self.poller.has_stalled(
+            self._stall_timeout_s + _expected_pause_s(service)
+        )
         if has_stalled and not self.is_reached:
             why = "; ".join(standing.stuck) or text or "no progress"
             count = f"{standing.running} of {standing.wanted} tasks running"
             if standing.serving > standing.running:
-                count = (
-                    f"{standing.running} of {standing.wanted} tasks {_replaced(service)}, {standing.serving} serving"
-                )
+                count = f"{standing.running} of {standing.wanted} tasks {_replacement_verb(service)}, {standing.serving} serving"
             raise CommandFailed(f"{name}: {count}: {why}; see: swarmtui service ps {name}")
 
 
-def _pause_s(service: Service) -> float:
+def _expected_pause_s(service: Service) -> float:
     """Return how long the service's settings allow no visible progress: the stop grace period plus the update delay."""
     return (service.spec.task_template.container_spec.stop_grace_period_ns + config_of(service).delay_ns) / SECOND_NS
 
 
-def _replaced(service: Service) -> str:
+def _replacement_verb(service: Service) -> str:
     return "restarted" if is_only_restarted(service) else "updated"
 
 
-def _fail_for_result(service: Service, standing: Convergence, verdict: UpdateVerdict) -> None:
-    if why := verdict.rolled_back or standing.what_failed:
+def _raise_if_failed(service: Service, standing: Convergence, outcome: UpdateOutcome) -> None:
+    if why := outcome.rolled_back or standing.what_failed:
         raise CommandFailed(f"{service.name}: {why}; see: swarmtui service ps {service.name}")
 
 
@@ -216,5 +220,5 @@ def _progress(service: Service, standing: Convergence, done: bool, reached: bool
         text = f"{standing.surplus} to stop"
     else:
         text = waits
-    word = _replaced(service) if standing.updating else "ready"
+    word = _replacement_verb(service) if standing.updating else "ready"
     return Progress(standing.service, standing.slots, standing.running, standing.wanted, done, text, word=word)

@@ -60,7 +60,7 @@ async def until_stopped(context: Context, service: Service, see: str) -> None:
     grace_s = service.spec.task_template.container_spec.stop_grace_period_ns / SECOND_NS
     with trio.move_on_after(grace_s + STOP_MARGIN_S):
         async for _ in Poller():
-            if not await _runs(context, service.id):
+            if not await _has_live_tasks(context, service.id):
                 return
     raise CommandFailed(f"timed out waiting for {service.name} to stop; see: {see}")
 
@@ -106,7 +106,7 @@ async def until_replaced(context: Context, task: Task) -> None:
             await wait_for_orders(context, [service])
 
 
-async def start_or_say(context: Context, names: Collection[str], by_name: bool) -> None:
+async def start_or_report_stopped(context: Context, names: Collection[str], by_name: bool) -> None:
     """Start the stopped services among `names` if the user named them, without waiting. Otherwise only report them."""
     services = [service for service in (await fetch(context, "service")).services if service.name in names]
     if not by_name:
@@ -146,7 +146,7 @@ async def release_held(context: Context) -> None:
             await _change(context, service, lambda now: attrs.evolve(now, held=False))
 
 
-async def start_lost(context: Context, names: Collection[str]) -> set[str]:
+async def start_lost_services(context: Context, names: Collection[str]) -> set[str]:
     """Start the services whose tasks died with their node and are not restarted, and return their names.
 
     After a power cut, a node may report such tasks only after `up` has applied the file.
@@ -174,7 +174,7 @@ def say_stopped(context: Context, services: Iterable[Service]) -> None:
             context.out.show(Note(f"{service.name} is stopped; start it with: swarmtui start {service.name}"))
 
 
-async def _runs(context: Context, service_id: str) -> bool:
+async def _has_live_tasks(context: Context, service_id: str) -> bool:
     tables = await fetch(context, "task", "node", service_id=service_id)
     down = down_nodes(tables.nodes)
     return any(not task.status.state.is_terminal and task.node_id not in down for task in tables.tasks if task.node_id)

@@ -14,36 +14,36 @@ from swarmtui.objects.records import NODE_WAS_RESTARTED, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 
-LOOK_S = 0.5
-_BY_ITSELF = (TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED)
+POLL_INTERVAL_S = 0.5
+_EXITED_STATES = (TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED)
 
 
 @attrs.define
-class Endings:
+class ExitWatcher:
     """Watches for task exits after `since`, a Unix time. `options` select the exit that ends the command."""
 
     _since: float
     _options: UpOptions
     cannot_start: bool = attrs.field(default=False, init=False)  # set if the project did not become healthy
-    _told: set[str] = attrs.field(factory=set, init=False)
+    _reported: set[str] = attrs.field(factory=set, init=False)
 
     async def watch(self, context: Context) -> int:
         """Show each task exit. Return the exit code once an exit ends the command."""
         while True:
-            if (code := await self._look(context)) is not None:
+            if (code := await self._poll(context)) is not None:
                 return code
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
 
-    async def _look(self, context: Context) -> int | None:
+    async def _poll(self, context: Context) -> int | None:
         try:
             tables = await fetch(context, "task", "node")
         except ExpectedError:
             return None  # there is no leader at the moment
         ended = [task for task in tables.tasks if self._has_ended(task)]
         for task in sorted(ended, key=lambda task: task.status.timestamp):
-            if task.id not in self._told:
-                self._told.add(task.id)
-                context.out.show(Line(_end(task, tables)))
+            if task.id not in self._reported:
+                self._reported.add(task.id)
+                context.out.show(Line(_describe_exit(task, tables)))
         own = [task for task in ended if self._is_awaited(task)]
         if own:
             status = min(own, key=lambda task: task.status.timestamp).status
@@ -52,7 +52,7 @@ class Endings:
             )
         service = self._options.exit_code_from
         aborts = self._options.abort_on_container_exit or self._options.abort_on_container_failure
-        if self.cannot_start and (not self._runs(tables) if service else aborts):
+        if self.cannot_start and (not self._awaited_service_runs(tables) if service else aborts):
             context.out.show(Note(f"{service or 'the project'} cannot start"))
             return 1
         return None
@@ -67,16 +67,16 @@ class Endings:
 
     def _has_ended(self, task: Task) -> bool:
         status = task.status
-        return status.state in _BY_ITSELF and status.timestamp >= self._since and status.error != NODE_WAS_RESTARTED
+        return status.state in _EXITED_STATES and status.timestamp >= self._since and status.error != NODE_WAS_RESTARTED
 
-    def _runs(self, tables: Tables) -> bool:
+    def _awaited_service_runs(self, tables: Tables) -> bool:
         return any(
             task.service_name == self._options.exit_code_from and task.status.state is TaskState.RUNNING
             for task in tables.tasks
         )
 
 
-def _end(task: Task, tables: Tables) -> str:
+def _describe_exit(task: Task, tables: Tables) -> str:
     name, status = shown_name(task, tables.node_names), task.status
     if status.exit_code is None:
         return f"{name} stopped: {status.error or status.state.word.lower()}"

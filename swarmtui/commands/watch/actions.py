@@ -19,9 +19,9 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import make_image
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.watch.container_sync import places_of, remember, still_there, sync
+from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced, sync
 from swarmtui.commands.watch.file_changes import follow_changes
-from swarmtui.commands.watch.watched_directories import Enters
+from swarmtui.commands.watch.watched_directories import DirectoryFilter
 from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
@@ -61,14 +61,14 @@ async def watch_files(
     context.out.show(
         Note(f"watching {', '.join(sorted(name for name, own in rules.items() if own))}; press Ctrl-C to stop")
     )
-    loops = Loops()
+    loops = LoopDetector()
 
-    def meant(name: str, rule: WatchRule, changed: Iterable[Path]) -> list[Path]:
-        return list(WatchedFiles(rule, base, file.builds.get(name)).among(changed))
+    def matching(name: str, rule: WatchRule, changed: Iterable[Path]) -> list[Path]:
+        return list(WatchedFiles(rule, base, file.builds.get(name)).matching_files(changed))
 
-    async def take(changed: list[Path]) -> None:
+    async def on_changes(changed: list[Path]) -> None:
         for name, own in rules.items():
-            found = {rule: meant(name, rule, changed) for rule in own}
+            found = {rule: matching(name, rule, changed) for rule in own}
             due = [rule for rule in own if rule.restarts and found[rule]]
             build, copies = file.builds.get(name), all(rule.target for rule in due)
             if name in containers and (copies or build is None):
@@ -76,36 +76,36 @@ async def watch_files(
                     await _sync(context, name, found[rule], rule, base)
             if files := sorted({path for rule in due for path in found[rule]}):
                 await _restart(context, name, files, base, build, copies)
-                for path in loops.found(name, files, trio.current_time()):
-                    context.out.show(Note(_loop(name, _named([path], base))))
+                for path in loops.record(name, files, trio.current_time()):
+                    context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
 
-    async def sync_at_first() -> None:
+    async def initial_sync_all() -> None:
         for name in sorted(containers & rules.keys()):
             for rule in (rule for rule in rules[name] if rule.initial_sync):
-                await _sync(context, name, meant(name, rule, [base / rule.path]), rule, base)
+                await _sync(context, name, matching(name, rule, [base / rule.path]), rule, base)
 
-    await together(partial(_follow, base, rules, file.builds, take), sync_at_first)
+    await together(partial(_follow, base, rules, file.builds, on_changes), initial_sync_all)
 
 
 async def _follow(
     base: Path,
     rules: Mapping[str, Sequence[WatchRule]],
     builds: Mapping[str, Build],
-    take: Callable[[list[Path]], Awaitable[None]],
+    on_changes: Callable[[list[Path]], Awaitable[None]],
 ) -> None:
     """Watch the rules' paths, and the ignore files that decide which directories are scanned."""
 
     def read_rules() -> list[WatchedFiles]:
         return [WatchedFiles(rule, base, builds.get(name)) for name, own in rules.items() for rule in own]
 
-    def read_filter() -> Enters:
+    def read_filter() -> DirectoryFilter:
         current = read_rules()
         return lambda directory: any(files.enters(directory) for files in current)
 
-    await follow_changes(sorted({path for files in read_rules() for path in files.paths}), take, read_filter)
+    await follow_changes(sorted({path for files in read_rules() for path in files.paths}), on_changes, read_filter)
 
 
-def _loop(name: str, file: str) -> str:
+def _loop_warning(name: str, file: str) -> str:
     return (
         f"{name} was restarted {LOOP_MIN} times in a row for {file}; if the service writes this file, list it in "
         "develop.watch.ignore or in .gitignore"
@@ -113,21 +113,23 @@ def _loop(name: str, file: str) -> str:
 
 
 @attrs.define
-class Loops:
+class LoopDetector:
     """Detects restart loops, in which a service writes a watched file each time it starts.
 
     An editor with autosave looks the same, so a loop only causes a warning.
     """
 
-    _rows: dict[tuple[str, Path], tuple[int, float]] = attrs.field(factory=dict)  # restart count and time of the last
+    _streaks: dict[tuple[str, Path], tuple[int, float]] = attrs.field(
+        factory=dict
+    )  # restart count and time of the last
 
-    def found(self, name: str, files: Iterable[Path], now: float) -> list[Path]:
+    def record(self, name: str, files: Iterable[Path], now: float) -> list[Path]:
         """Record that the service was restarted for `files`, and return the files that have just become a loop."""
         new = []
         for path in files:
-            count, last = self._rows.get((name, path), (0, now))
+            count, last = self._streaks.get((name, path), (0, now))
             count = count + 1 if now - last <= LOOP_GAP_S else 1
-            self._rows[name, path] = count, now
+            self._streaks[name, path] = count, now
             if count == LOOP_MIN:
                 new.append(path)
         return new
@@ -141,17 +143,17 @@ async def _restart(
     Files that were `copied` need no build unless some were deleted, because only a build can remove a file from a
     container before it starts.
     """
-    with _going_on(context, name):
+    with _showing_errors(context, name):
         is_built = False
         if build is not None:
-            synced = await remember(context, name, {}) if copied else {}
-            kept = still_there(synced)
+            synced = await record_synced(context, name, {}) if copied else {}
+            kept = existing_files(synced)
             if is_built := not copied or kept != synced:
                 await make_image(context, name, build, base)
-                await remember(context, name, kept, alone=True)
+                await record_synced(context, name, kept, replace=True)
         service = await restart_service(context, name, has_new_image=is_built)
         outcome = f"{name} stays stopped" if service.stopped else f"restarted {name}"
-        context.out.show(Line(f"{outcome}: {_named(files, base)} changed"))
+        context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
 
 
 async def _sync(context: Context, name: str, files: Sequence[Path], rule: WatchRule, base: Path) -> None:
@@ -159,15 +161,15 @@ async def _sync(context: Context, name: str, files: Sequence[Path], rule: WatchR
     preserved.
     """
     if rule.target and files:
-        with _going_on(context, name):
-            count = await sync(context, name, places_of(files, rule, base), rule)
+        with _showing_errors(context, name):
+            count = await sync(context, name, container_paths(files, rule, base), rule)
             if not rule.restarts:
                 later = "" if count else f", for its next container; start one with: swarmtui start {name}"
-                context.out.show(Line(f"synced {name}: {_named(files, base)}{later}"))
+                context.out.show(Line(f"synced {name}: {_describe_files(files, base)}{later}"))
 
 
 @contextmanager
-def _going_on(context: Context, name: str) -> Iterator[None]:
+def _showing_errors(context: Context, name: str) -> Iterator[None]:
     """Show an expected error, such as a failed build or an unavailable cluster, and keep watching."""
     try:
         yield
@@ -175,7 +177,7 @@ def _going_on(context: Context, name: str) -> Iterator[None]:
         context.out.show(Failure(f"{name}: {error}"))
 
 
-def _named(files: Sequence[Path], base: Path) -> str:
+def _describe_files(files: Sequence[Path], base: Path) -> str:
     shown = [os.path.relpath(path, base) for path in files[:NAMES_SHOWN_MAX]]
     more = f" and {len(files) - NAMES_SHOWN_MAX} more" if len(files) > NAMES_SHOWN_MAX else ""
     return f"{', '.join(shown)}{more}"

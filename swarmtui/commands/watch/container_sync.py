@@ -23,7 +23,7 @@ from swarmtui.project.compose.watch import WatchRule
 from swarmtui.wire.task_calls import EnterTask
 
 
-def places_of(files: Iterable[Path], rule: WatchRule, base: Path) -> Places:
+def container_paths(files: Iterable[Path], rule: WatchRule, base: Path) -> Places:
     """Map container paths to local paths. As with COPY, a single file keeps its name if the target ends with a
     slash.
     """
@@ -35,20 +35,20 @@ def places_of(files: Iterable[Path], rule: WatchRule, base: Path) -> Places:
     return {str(PurePosixPath("/", rule.target, below(path))): str(path) for path in files}
 
 
-def still_there(places: Places) -> Places:
+def existing_files(places: Places) -> Places:
     return {place: path for place, path in places.items() if os.path.lexists(path)}
 
 
-async def remember(context: Context, name: str, places: Places, *, alone: bool = False) -> Places:
+async def record_synced(context: Context, name: str, places: Places, *, replace: bool = False) -> Places:
     """Record the synced files for future containers of the current image, and return the previous list.
 
-    `alone` replaces the list instead of extending it. Raises CommandFailed.
+    `replace` replaces the list instead of extending it. Raises CommandFailed.
     """
     service = find_service(name, (await fetch(context, "service")).services)
     image = await image_id(context.place.environment, service.spec.task_template.container_spec.image)
     before = read_synced(context.cluster.directory, name, image)
     try:
-        write_synced(context.cluster.directory, name, image, places if alone else {**before, **places})
+        write_synced(context.cluster.directory, name, image, places if replace else {**before, **places})
     except OSError as error:
         raise CommandFailed(f"cannot write the list of synced files: {error}") from None
     return before
@@ -56,7 +56,7 @@ async def remember(context: Context, name: str, places: Places, *, alone: bool =
 
 async def sync(context: Context, name: str, places: Places, rule: WatchRule) -> int:
     """Copy the files into each running container, run the rule's command there, and return the number of containers."""
-    before = await remember(context, name, places)
+    before = await record_synced(context, name, places)
     view = await fetch_view(context, "node", "service", "task")
     live = (TaskState.STARTING, TaskState.RUNNING)
     tasks = [task for task in view.tasks if task.service_name == name and task.status.state in live]
@@ -70,7 +70,7 @@ async def sync(context: Context, name: str, places: Places, rule: WatchRule) -> 
         except CommandFailed:
             # Forget the files, or the next container would reject them too and never start.
             if await _is_running(context, docker, found.container):
-                await remember(context, name, before, alone=True)
+                await record_synced(context, name, before, replace=True)
             raise
         if gone:  # after the copy, because the image may have no `rm`
             await _run(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *gone))

@@ -16,24 +16,24 @@ from watchfiles import Change, awatch
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.images import build_context
 from swarmtui.commands.watch import gitignore
-from swarmtui.commands.watch.watched_directories import Enters, WatchedDirectories, resolve_roots
+from swarmtui.commands.watch.watched_directories import DirectoryFilter, WatchedDirectories, resolve_roots
 from swarmtui.platforms.file_events import watches_whole_trees
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.util.threads import run_in_thread
 
-PAUSE_MS = 300  # a batch ends after this long without a change
-GROUP_MS_MAX = 5000  # a batch ends after this long even if changes continue
-LOOK_AGAIN_MS = 250  # poll interval for a missing path or a retargeted link
+QUIET_MS = 300  # a batch ends after this long without a change
+BATCH_MS_MAX = 5000  # a batch ends after this long even if changes continue
+POLL_INTERVAL_MS = 250  # poll interval for a missing path or a retargeted link
 START_RETRIES_MAX = 100  # a directory can vanish between the scan and the start of the watcher
 _IGNORE_FILES = (gitignore.IGNORE_FILE, build_context.IGNORE_FILE)
 
 
 async def follow_changes(
     paths: Sequence[Path],
-    take: Callable[[list[Path]], Awaitable[None]],
-    read_filter: Callable[[], Enters] = lambda: lambda _: True,
+    on_changes: Callable[[list[Path]], Awaitable[None]],
+    read_filter: Callable[[], DirectoryFilter] = lambda: lambda _: True,
 ) -> None:
-    """Call `take` with each batch of changed paths, until cancelled. Raises CommandFailed.
+    """Call `on_changes` with each batch of changed paths, until cancelled. Raises CommandFailed.
 
     `read_filter` is called before each scan, because the ignore files may have changed.
     """
@@ -42,10 +42,10 @@ async def follow_changes(
         return await run_in_thread(lambda: WatchedDirectories.scan(paths, read_filter()))
 
     _check_readable(paths)
-    async with aclosing(_groups(scan)) as groups:
-        async for changed in groups:
+    async with aclosing(_batches(scan)) as batches:
+        async for changed in batches:
             if changed:
-                await take(sorted(changed))
+                await on_changes(sorted(changed))
 
 
 def _check_readable(paths: Sequence[Path]) -> None:
@@ -66,21 +66,23 @@ class _Watcher:
         self._events = awatch(
             *(one for one in directories if not recursive or directories.isdisjoint(one.parents)),
             watch_filter=None,
-            step=PAUSE_MS,
-            debounce=GROUP_MS_MAX,
+            step=QUIET_MS,
+            debounce=BATCH_MS_MAX,
             recursive=recursive,
             ignore_permission_denied=recursive,
-            rust_timeout=LOOK_AGAIN_MS,
+            rust_timeout=POLL_INTERVAL_MS,
             yield_on_timeout=True,
         )
 
     async def read(self) -> set[Path]:
-        """Return the next batch, which is empty if nothing changed for LOOK_AGAIN_MS."""
-        changed = {name for change, path in await anext(self._events) for name in self._note(change, Path(path))}
+        """Return the next batch, which is empty if nothing changed for POLL_INTERVAL_MS."""
+        changed = {
+            name for change, path in await anext(self._events) for name in self._handle_event(change, Path(path))
+        }
         self.needs_scan |= resolve_roots(self.watched.roots) != self.watched.roots
         return changed
 
-    def _note(self, change: Change, path: Path) -> set[Path]:
+    def _handle_event(self, change: Change, path: Path) -> set[Path]:
         """Return the watched paths that the event affects, and record whether a new scan is needed."""
         if path.parent not in self._directories:  # a recursive watcher may report a path through a link
             path = Path(os.path.realpath(path.parent), path.name)
@@ -110,7 +112,7 @@ async def _start(scan: Callable[[], Awaitable[WatchedDirectories]]) -> tuple[_Wa
                 raise
 
 
-async def _groups(scan: Callable[[], Awaitable[WatchedDirectories]]) -> AsyncGenerator[set[Path], None]:
+async def _batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> AsyncGenerator[set[Path], None]:
     try:
         watcher, changed = await _start(scan)
         try:

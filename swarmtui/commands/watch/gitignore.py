@@ -94,7 +94,7 @@ def _translate_member(member: re.Match[str]) -> str:
     return _CLASSES[name]
 
 
-def kinds_of(path: Path) -> tuple[bool, ...]:
+def possible_kinds(path: Path) -> tuple[bool, ...]:
     """Return the possible values of `is_directory`: a deleted path may have been a file or a directory."""
     return (os.path.isdir(path),) if os.path.exists(path) else (False, True)
 
@@ -108,7 +108,7 @@ class GitIgnore:
         self._verdicts: dict[tuple[Path, bool], bool] = {}
 
     def ignores(self, path: Path) -> bool:
-        return any(self._ignores(path, is_directory) for is_directory in kinds_of(path))
+        return any(self._ignores(path, is_directory) for is_directory in possible_kinds(path))
 
     def _ignores(self, path: Path, is_directory: bool) -> bool:
         """Whether the path or a parent is ignored. No pattern can re-include a file in an ignored directory."""

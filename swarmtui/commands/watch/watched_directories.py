@@ -13,7 +13,7 @@ from pathlib import Path
 
 import attrs
 
-Enters = Callable[[Path], bool]
+DirectoryFilter = Callable[[Path], bool]
 """Returns whether changes below a directory can matter."""
 
 
@@ -39,7 +39,7 @@ class WatchedDirectories:
     names: Mapping[Path, set[Path]]  # real directory -> the watched paths that lead to it
 
     @classmethod
-    def scan(cls, paths: Sequence[Path], enters: Enters) -> WatchedDirectories:
+    def scan(cls, paths: Sequence[Path], enters: DirectoryFilter) -> WatchedDirectories:
         roots = resolve_roots(paths)
         names: dict[Path, set[Path]] = {}
         for path, root in roots.items():
@@ -62,7 +62,7 @@ class WatchedDirectories:
         return new | {path for path, root in self.roots.items() if root != before.roots[path]}
 
 
-def _walk(top: Path, real_top: Path, enters: Enters) -> Iterator[tuple[Path, Path]]:
+def _walk(top: Path, real_top: Path, enters: DirectoryFilter) -> Iterator[tuple[Path, Path]]:
     """Yield each directory with its real path. Each link is followed once, and never to one of its own parents."""
     pending = [(top, real_top)]
     followed: set[str] = set()

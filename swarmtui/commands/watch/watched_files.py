@@ -17,7 +17,7 @@ from watchfiles import Change, DefaultFilter
 
 from swarmtui.commands.images.build_context import IGNORE_FILE, BuildContext
 from swarmtui.commands.images.dockerignore import DockerIgnore
-from swarmtui.commands.watch.gitignore import GitIgnore, Pattern, kinds_of, parse_patterns
+from swarmtui.commands.watch.gitignore import GitIgnore, Pattern, parse_patterns, possible_kinds
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule
@@ -46,7 +46,7 @@ class WatchedFiles:
         """Whether the rule may match a file below the directory."""
         return directory.is_relative_to(self._root) and not self._skips(directory)
 
-    def among(self, paths: Iterable[Path]) -> Iterator[Path]:
+    def matching_files(self, paths: Iterable[Path]) -> Iterator[Path]:
         """Yield the matching files among `paths`. Directories are expanded, because a move reports only the
         directory.
         """
@@ -83,7 +83,7 @@ class WatchedFiles:
         follows.
         """
         name = Path(path.name) if path == self._root else path.relative_to(self._root)
-        candidates = [(name, kind) for kind in kinds_of(path)] + [(parent, True) for parent in name.parents[:-1]]
+        candidates = [(name, kind) for kind in possible_kinds(path)] + [(parent, True) for parent in name.parents[:-1]]
         for pattern in reversed(patterns):
             if any(pattern.matches(*candidate) for candidate in candidates):
                 return not pattern.negated

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.deploy.apply_file import COUNT_LABEL, FILE_LABEL, changes_of, differing_nodes, labelled
+from swarmtui.commands.deploy.apply_file import COUNT_LABEL, FILE_LABEL, differing_nodes, labelled, plan_changes
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
@@ -54,7 +54,7 @@ def test_another_count_in_the_file_replaces_no_task_that_was_restarted_by_hand()
 
     before = labelled(of_file(2))
     forced = attrs.evolve(before, task_template=attrs.evolve(before.task_template, force_update=3))
-    (change,) = changes_of({"web": of_file(3)}, [Service(id="1", spec=forced)]).write
+    (change,) = plan_changes({"web": of_file(3)}, [Service(id="1", spec=forced)]).write
     assert (change.wanted.mode, change.wanted.task_template) == (ReplicatedMode(3), forced.task_template)
 
 
@@ -65,21 +65,21 @@ def test_services_are_written_after_those_that_they_wait_for() -> None:
         '[services.c]\ncommand = "x"\n'
     )
     services = parse_cluster_file(text, environment={}, name="x").services
-    assert [change.wanted.name for change in changes_of(services, []).write] == ["c", "b", "a"]
+    assert [change.wanted.name for change in plan_changes(services, []).write] == ["c", "b", "a"]
 
 
 def test_up_starts_again_what_has_ended_for_good() -> None:
     """As Compose does. `up` said that it failed, whatever was mended since."""
     spec = parse_cluster_file('[services.once]\ncommand = "x"\n', environment={}, name="x").services["once"]
     there = [Service(id="1", spec=labelled(spec), file_spec=spec)]
-    assert changes_of({"once": spec}, there).write == ()
-    (change,) = changes_of({"once": spec}, there, ended={"once": ()}).write
+    assert plan_changes({"once": spec}, there).write == ()
+    (change,) = plan_changes({"once": spec}, there, ended={"once": ()}).write
     assert (str(change), change.wanted.task_template.force_update) == ("started once", 1)
 
 
 def test_services_that_the_file_has_and_that_are_not_meant_are_no_orphans() -> None:
     there = [Service(id=name, spec=labelled(ServiceSpec(name))) for name in ("web", "tools", "old")]
-    assert changes_of({"web": ServiceSpec("web")}, there, others=("tools",)).orphans == ("old",)
+    assert plan_changes({"web": ServiceSpec("web")}, there, others=("tools",)).orphans == ("old",)
 
 
 def test_a_cluster_that_remembers_only_digests_learns_what_the_file_says() -> None:
@@ -87,12 +87,12 @@ def test_a_cluster_that_remembers_only_digests_learns_what_the_file_says() -> No
     spec = parse_cluster_file('[services.web]\ncommand = "x"\n', environment={}, name="x").services["web"]
     old = attrs.evolve(labelled(spec), labels={**labelled(spec).labels, COUNT_LABEL: "1"})
     scaled = Service(id="1", spec=attrs.evolve(old, mode=ReplicatedMode(4)), version=7)
-    (change,) = changes_of({"web": spec}, [scaled]).write
+    (change,) = plan_changes({"web": spec}, [scaled]).write
     assert change.keeps_spec
     record = change.operation.record
     assert (record.file_spec, record.spec.mode, record.previous_spec) == (spec, ReplicatedMode(4), None)
     changed = attrs.evolve(spec, labels={"a": "b"})
-    (change,) = changes_of({"web": changed}, [scaled]).write
+    (change,) = plan_changes({"web": changed}, [scaled]).write
     assert (change.wanted.mode, change.wanted.labels["a"]) == (ReplicatedMode(4), "b")
 
 
@@ -103,4 +103,4 @@ def test_a_new_service_is_written_after_the_changed_one_that_it_depends_on() -> 
         parse_cluster_file(one, environment={}, name="x").services for one in (text, text.replace("old", "new"))
     )
     there = Service(id="1", spec=labelled(old["migrate"]), file_spec=old["migrate"])
-    assert [str(change) for change in changes_of(new, [there]).write] == ["updated migrate", "created web"]
+    assert [str(change) for change in plan_changes(new, [there]).write] == ["updated migrate", "created web"]

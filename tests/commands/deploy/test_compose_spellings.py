@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
-from swarmtui.commands.deploy.plan import name_of
+from swarmtui.commands.deploy.plan import cluster_name_for
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.compose.service import Surroundings
 from swarmtui.project.export.stack_file import swarm_file
@@ -22,7 +22,7 @@ def test_only_a_new_cluster_names_images_as_compose_does(tmp_path: Path, existin
     path = tmp_path / "My_app.v2" / "compose.yaml"
     path.parent.mkdir()
     path.write_text("services: {web: {build: .}}")
-    file = read_project_files([path], Choice(), path.parent, {}, name_of(path.parent), existing=existing)
+    file = read_project_files([path], Choice(), path.parent, {}, cluster_name_for(path.parent), existing=existing)
     assert (file.name, file.builds["web"].image) == ("My-app-v2", image)
 
 

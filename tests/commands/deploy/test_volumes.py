@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from swarmtui.commands.deploy import volumes
-from swarmtui.commands.deploy.volumes import Volume, agree_to_delete, size_words, volumes_of
+from swarmtui.commands.deploy.volumes import Volume, agree_to_delete, format_size, list_volumes
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
@@ -25,11 +25,11 @@ def directory(tmp_path: Path) -> Path:
 
 
 def test_sizes_are_those_of_all_files_and_of_nothing_elsewhere(directory: Path, monkeypatch) -> None:
-    assert volumes_of(directory) == [Volume("cache", 0), Volume("pgdata", 1_234_000)]
-    assert [size_words(size) for size in (0, 999, 1_234_000, 5e12)] == ["0 B", "999 B", "1.23 MB", "5 TB"]
+    assert list_volumes(directory) == [Volume("cache", 0), Volume("pgdata", 1_234_000)]
+    assert [format_size(size) for size in (0, 999, 1_234_000, 5e12)] == ["0 B", "999 B", "1.23 MB", "5 TB"]
     monkeypatch.setattr(volumes, "FILES_MAX", 1)
-    assert str(volumes_of(directory)[1]).startswith("pgdata (more than ")
-    assert volumes_of(directory / "nowhere") == []
+    assert str(list_volumes(directory)[1]).startswith("pgdata (more than ")
+    assert list_volumes(directory / "nowhere") == []
 
 
 @pytest.mark.parametrize(("answer", "typed", "asked"), [(True, True, 1), (False, True, 1), (False, False, 0)])

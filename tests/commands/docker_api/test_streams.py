@@ -29,7 +29,7 @@ def test_another_manager_repeats_no_event_and_invents_none():
 
 async def test_logs_that_nobody_reads_end_with_an_error(monkeypatch):
     monkeypatch.setattr(logs, "UNSENT_BYTES_MAX", 20)
-    lines = logs._Lines(None, Request("GET", "/", {"stdout": "1"}), "service", is_terminal=False)
+    lines = logs._LogBuffer(None, Request("GET", "/", {"stdout": "1"}), "service", is_terminal=False)
     with lines.reading:
         for _ in range(10):
             lines.show(Document({"task_id": "task"}, "line"))

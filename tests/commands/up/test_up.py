@@ -14,7 +14,7 @@ import trio
 
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster
 from swarmtui.client.errors import NoHost, NotReached
-from swarmtui.commands.deploy.plan import name_of, plan_up
+from swarmtui.commands.deploy.plan import cluster_name_for, plan_up
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Failure, Line, Note, ProjectProgress, Recorder
@@ -293,7 +293,7 @@ async def test_a_count_of_managers_that_cannot_be_is_refused_with_those_that_can
     [("Übungen für Öl", "Ubungen-fur-Ol"), ("my__project.2", "my-project-2"), ("日本", "swarm"), ("x" * 99, "x" * 63)],
 )
 def test_a_directorys_name_becomes_a_clusters(directory, name):
-    assert name_of(Path("/projects") / directory) == name
+    assert cluster_name_for(Path("/projects") / directory) == name
 
 
 def test_a_directory_whose_name_is_no_text_is_refused_in_a_sentence(tmp_path):

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.waiting.env_notes import outdated_by_env
+from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import TaskState
@@ -32,7 +32,7 @@ def said(env_file: Path, pid: int, *, started_at: float = 0.0, env: tuple[str, .
     spec = ServiceSpec("web", task_template=TaskSpec(ContainerSpec(args=("x",), env=env)))
     status = TaskStatus(TaskState.RUNNING, timestamp=started_at, pid=pid)
     task = Task(id="t", service_id="w", service_name="web", status=status)
-    return outdated_by_env(env_file, [Service(id="w", spec=spec)], {"w": [task]})
+    return outdated_env_notes(env_file, [Service(id="w", spec=spec)], {"w": [task]})
 
 
 def test_a_changed_value_is_named_with_the_command_that_applies_it(tmp_path, pid):

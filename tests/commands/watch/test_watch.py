@@ -13,8 +13,8 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.watch import actions as watching
 from swarmtui.commands.watch import file_changes
-from swarmtui.commands.watch.actions import Loops
-from swarmtui.commands.watch.container_sync import places_of
+from swarmtui.commands.watch.actions import LoopDetector
+from swarmtui.commands.watch.container_sync import container_paths
 from swarmtui.commands.watch.gitignore import GitIgnore
 from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.objects.records import Service
@@ -97,9 +97,9 @@ async def test_a_service_that_writes_what_is_watched_is_named(order, cluster, tm
 
 
 def test_changes_with_a_pause_between_them_are_no_loop(tmp_path: Path):
-    loops, file = Loops(), tmp_path / "app.py"
-    assert not any(loops.found("web", [file], now) for now in range(0, 100, 10))
-    assert [loops.found("web", [file], 100 + now) for now in range(6)] == [[], [], [], [], [file], []]
+    loops, file = LoopDetector(), tmp_path / "app.py"
+    assert not any(loops.record("web", [file], now) for now in range(0, 100, 10))
+    assert [loops.record("web", [file], 100 + now) for now in range(6)] == [[], [], [], [], [file], []]
 
 
 async def test_without_a_rule_there_is_nothing_to_watch(order, cluster, tmp_path):
@@ -122,8 +122,8 @@ def test_rules_as_compose_writes_them():
 def test_patterns_count_from_the_path_of_their_rule(tmp_path: Path):
     rule = WatchRule("src", ignore=("build/", "*.md"), include=("*.py", "*.md"))
     expected = {"src/a.py": True, "src/build/a.py": False, "src/a.md": False, "src/a.txt": False, "other/a.py": False}
-    assert {name: any(WatchedFiles(rule, tmp_path).among([tmp_path / name])) for name in expected} == expected
-    assert any(WatchedFiles(WatchRule("app.toml"), tmp_path).among([tmp_path / "app.toml"]))
+    assert {name: any(WatchedFiles(rule, tmp_path).matching_files([tmp_path / name])) for name in expected} == expected
+    assert any(WatchedFiles(WatchRule("app.toml"), tmp_path).matching_files([tmp_path / "app.toml"]))
 
 
 def test_the_nearest_gitignore_that_says_anything_decides(tmp_path: Path):
@@ -155,25 +155,25 @@ def test_the_files_that_a_rule_means(tmp_path: Path, rule: WatchRule, git: str, 
         (base / name).touch()
     (base / ".gitignore").write_text(git)
     (base / ".dockerignore").write_text(docker)
-    found = WatchedFiles(rule, base, Build("app", ".")).among([base / rule.path])
+    found = WatchedFiles(rule, base, Build("app", ".")).matching_files([base / rule.path])
     assert [path.resolve() for path in found if "ignore" not in path.name] == [base / name for name in expected.split()]
 
 
 def test_an_ignored_directory_that_is_deleted_here_stays_in_the_container(tmp_path: Path):
     (tmp_path / ".gitignore").write_text("vendor/")
     gone = [tmp_path / name for name in ("vendor", "build", "old", "../beside")]
-    assert list(WatchedFiles(WatchRule(".", ignore=("build/",)), tmp_path).among(gone)) == [tmp_path / "old"]
+    assert list(WatchedFiles(WatchRule(".", ignore=("build/",)), tmp_path).matching_files(gone)) == [tmp_path / "old"]
 
 
 @pytest.mark.parametrize(("target", "place"), [("/etc/", "/etc/a.conf"), ("/etc/b.conf", "/etc/b.conf")])
 def test_the_place_of_a_single_file(tmp_path: Path, target: str, place: str):
-    assert list(places_of([tmp_path / "a.conf"], WatchRule("a.conf", target=target), tmp_path)) == [place]
+    assert list(container_paths([tmp_path / "a.conf"], WatchRule("a.conf", target=target), tmp_path)) == [place]
 
 
 def test_nothing_is_synced_into_a_bind_or_over_one(tmp_path) -> None:
     files = [tmp_path / "src" / name for name in ("app.py", "static", "static/own/a.css")]
     mounts = [Mount(MountType.BIND, "./own", "/app/static/own")]
-    places = places_of(files, WatchRule("./src", target="/app"), tmp_path)
+    places = container_paths(files, WatchRule("./src", target="/app"), tmp_path)
     assert outside_binds(places, mounts) == {"/app/app.py": str(files[0])}
 
 

@@ -43,7 +43,7 @@ async def watching(base: Path, path: str) -> AsyncIterator[Callable[[str], Await
     rule, seen = WatchRule(path), set()
 
     async def take(changed: list[Path]) -> None:
-        seen.update(WatchedFiles(rule, base).among(changed))
+        seen.update(WatchedFiles(rule, base).matching_files(changed))
 
     async with trio.open_nursery() as nursery:
         paths = WatchedFiles(rule, base).paths
@@ -51,7 +51,7 @@ async def watching(base: Path, path: str) -> AsyncIterator[Callable[[str], Await
         with trio.fail_after(20):
             while not seen:  # it may not watch yet
                 write(base / path, f"ready{trio.current_time()}")
-                await trio.sleep(3 * file_changes.PAUSE_MS / 1000)
+                await trio.sleep(3 * file_changes.QUIET_MS / 1000)
         yield lambda name: until(lambda: base / name in seen, f"a change of {name}")
         nursery.cancel_scope.cancel()
 
@@ -107,7 +107,7 @@ def test_ignored_directories_and_link_cycles_are_not_entered(tmp_path: Path) -> 
     files = WatchedFiles(WatchRule(".", ignore=("docs", "!conf.py", "pgdata")), tmp_path)
     found = WatchedDirectories.scan([tmp_path], files.enters).directories
     assert found == {tmp_path / name for name in (".", "src", "src/lib", "docs")}
-    assert list(files.among([tmp_path / "docs"])) == [tmp_path / "docs/conf.py"]
+    assert list(files.matching_files([tmp_path / "docs"])) == [tmp_path / "docs/conf.py"]
 
 
 WATCH_BESIDE_UNREADABLE = """
