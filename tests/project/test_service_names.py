@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.up.host_names import hosts_line
+from swarmtui.commands.up.host_names import hosts_hint
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import in_stack
@@ -43,7 +43,7 @@ def test_an_error_names_the_line_of_the_service_with_the_dot(name: str, text: st
 
 def test_the_line_for_etc_hosts_has_names_with_dots(tmp_path: Path) -> None:
     file = project("services: {api.test: {command: x}, web: {command: 'x http://api.test:80'}}")
-    assert "127.0.0.1 api.test'" in hosts_line(file.services, tmp_path / "hosts")
+    assert "127.0.0.1 api.test'" in hosts_hint(file.services, tmp_path / "hosts")
 
 
 def test_the_way_to_docker_says_that_its_swarm_refuses_the_name() -> None:

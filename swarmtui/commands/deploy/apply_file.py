@@ -224,11 +224,11 @@ def plan_changes(
             )
         elif change := change_of(service, file, reset=name in reset, ended=ended.get(name)):
             (new if service.left_out else update).append(change)
-    orphans = [service.name for service in orphans_of(existing.values(), {*wanted, *others}, stack)]
+    orphans = [service.name for service in find_orphans(existing.values(), {*wanted, *others}, stack)]
     return Changes((*create, *update), tuple(refused), tuple(orphans))
 
 
-def orphans_of(services: Iterable[Service], known: Collection[str], stack: str) -> list[Service]:
+def find_orphans(services: Iterable[Service], known: Collection[str], stack: str) -> list[Service]:
     """Return the services of `stack` that are not in `known`. An empty `stack` means the project's own file."""
     own = (one for one in services if stack_of(one.spec.labels) == stack and (stack or FILE_LABEL in one.spec.labels))
     return [service for service in own if service.name not in known]

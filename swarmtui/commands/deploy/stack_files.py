@@ -9,7 +9,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.deploy.apply_file import apply_file, orphans_of
+from swarmtui.commands.deploy.apply_file import apply_file, find_orphans
 from swarmtui.commands.deploy.cluster_files import Choice, project_texts, read_project_files
 from swarmtui.commands.deploy.network_check import check_declared_networks
 from swarmtui.commands.deploy.plan import cluster_name_for
@@ -19,7 +19,7 @@ from swarmtui.commands.deploy.volume_check import check_declared_volumes
 from swarmtui.commands.framework.command import Arguments, Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Document, Note
-from swarmtui.commands.images.build import with_images
+from swarmtui.commands.images.build import with_built_images
 from swarmtui.commands.query.service_health import rolled_back_since
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
@@ -49,7 +49,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     )
     if arguments.flag("prune"):
         services = (await fetch(context, "service", consistent=True)).services
-        await remove_services(context, orphans_of(services, {*file.services, *file.others}, stack))
+        await remove_services(context, find_orphans(services, {*file.services, *file.others}, stack))
     reset = tuple(file.services) if stack else ()
     if await apply_file(context, file, reset, stack):
         raise SomeFailed(1)
@@ -83,7 +83,7 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
     refuse_port_conflicts(file.services)
     for note in file.notes:
         context.out.show(Note(note))
-    file = await with_images(context, file, directory, again=False)
+    file = await with_built_images(context, file, directory, again=False)
     if directory != project:
         moved = {name: from_directory(spec, directory, project) for name, spec in file.services.items()}
         file = attrs.evolve(file, services=moved)

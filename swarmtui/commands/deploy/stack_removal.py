@@ -11,7 +11,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.views import fetch
-from swarmtui.commands.waiting.stop_start import until_stopped
+from swarmtui.commands.waiting.stop_start import wait_until_stopped
 from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import KINDS
@@ -68,7 +68,7 @@ async def _remove(context: Context, stack: str, *, detach: bool) -> None:
 
 async def _wait_and_remove_network(context: Context, stack: str, services: Sequence[Service]) -> None:
     for service in services:
-        await until_stopped(context, service, see=f"swarmtui stack ps {stack}")
+        await wait_until_stopped(context, service, see=f"swarmtui stack ps {stack}")
     if any(service.spec.task_template.is_container for service in services):
         from swarmtui.commands.interactive.attach import NotReached
         from swarmtui.commands.interactive.containers import remove_stack_network

@@ -20,7 +20,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext
-from swarmtui.commands.machine.docker_command import ask_docker, docker_for_shell, image_id, run_docker
+from swarmtui.commands.machine.docker_command import docker_for_shell, docker_output, image_id, run_docker
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.objects.dependencies import in_order, names_of
@@ -36,7 +36,7 @@ STABLE_IMAGE_ID = {"BUILDX_NO_DEFAULT_ATTESTATIONS": "1"}
 ERROR_OUTPUT = 2  # build progress goes to stderr, because it is not the command's result
 
 
-async def with_images(
+async def with_built_images(
     context: Context,
     file: ClusterFile,
     directory: Path,
@@ -161,7 +161,7 @@ def _holds_a_cluster(top: Path, project: Path) -> bool:
 async def _has_buildkit(shell: Mapping[str, str]) -> bool:
     """Whether BuildKit is installed and enabled. The output is checked, because podman runs buildah for `buildx`."""
     is_allowed = shell.get(BUILDKIT_VARIABLE, "").lower() not in ("0", "f", "false")
-    return is_allowed and "buildx" in await ask_docker(shell, "buildx", "version")
+    return is_allowed and "buildx" in await docker_output(shell, "buildx", "version")
 
 
 def _with_label(spec: ServiceSpec, image: str) -> ServiceSpec:

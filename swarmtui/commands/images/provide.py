@@ -7,7 +7,7 @@ from pathlib import Path
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.images.build import with_images
+from swarmtui.commands.images.build import with_built_images
 from swarmtui.commands.images.pull_policy import due_images
 from swarmtui.commands.images.transfer import built_images, local_images, missing_images, pull_images, used_images
 from swarmtui.commands.options.up import UpOptions
@@ -31,4 +31,6 @@ async def provide_images(
         )
     flags = ("--quiet",) if options.quiet_build else ()
     always = [name for name, spec in file.services.items() if spec.task_template.container_spec.pull_policy == "build"]
-    return await with_images(context, file, directory, options.build, said, flags, () if options.no_build else always)
+    return await with_built_images(
+        context, file, directory, options.build, said, flags, () if options.no_build else always
+    )

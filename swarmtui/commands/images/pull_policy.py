@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.images.build import image_of
-from swarmtui.commands.machine.docker_command import ask_docker
+from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.project.cluster_file import ClusterFile
 
 _UNITS_S = {"w": 7 * 86_400, "d": 86_400, "h": 3600, "m": 60, "s": 1}
@@ -43,7 +43,7 @@ async def _is_older(context: Context, image: str, limit_s: int) -> bool:
     """
     words = ("image", "inspect", "--format", "{{json .Metadata.LastTagTime}}", "--", image)
     try:
-        tagged = datetime.fromisoformat((await ask_docker(context.place.environment, *words)).strip('"\n'))
+        tagged = datetime.fromisoformat((await docker_output(context.place.environment, *words)).strip('"\n'))
     except ValueError:
         return True
     return (datetime.now(UTC) - tagged).total_seconds() >= limit_s

@@ -13,7 +13,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.engine.address import PODMAN_SOCKET, NoEngine, find_engine
 
 
-def docker_at(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
+def docker_for_engine(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
     """Return the command prefix that targets the engine at this address."""
     address, path = engine.replace("http://", "tcp://"), shell.get("PATH")
     if shutil.which("docker", path=path) is None and shutil.which("podman", path=path):
@@ -30,7 +30,7 @@ def docker_for_shell(shell: Mapping[str, str]) -> tuple[str, ...]:
         engine = find_engine(shell)
     except NoEngine as error:
         raise CommandFailed(str(error)) from None
-    command = docker_at(engine, shell)
+    command = docker_for_engine(engine, shell)
     return command if command[0] == "podman" or engine.endswith(PODMAN_SOCKET) else command[:1]
 
 
@@ -48,7 +48,7 @@ async def run_docker(
         raise CommandFailed(f"cannot run {command[0]}: {error.strerror}") from None
 
 
-async def ask_docker(shell: Mapping[str, str], *arguments: str) -> str:
+async def docker_output(shell: Mapping[str, str], *arguments: str) -> str:
     """Run docker with these arguments and return its output, or "" if it fails."""
     done = await run_docker(
         shell, (*docker_for_shell(shell), *arguments), capture_stdout=True, stderr=subprocess.DEVNULL
@@ -58,4 +58,4 @@ async def ask_docker(shell: Mapping[str, str], *arguments: str) -> str:
 
 async def image_id(shell: Mapping[str, str], image: str) -> str:
     """Return the image's ID, or "" if there is no such image."""
-    return await ask_docker(shell, "image", "inspect", "--format", "{{.Id}}", image)
+    return await docker_output(shell, "image", "inspect", "--format", "{{.Id}}", image)

@@ -15,7 +15,7 @@ HOSTS = Path("/etc/hosts")
 _HOST_BEFORE_PORT = re.compile(r"(?<![\w.-])([\w.-]+)(?=:\d)")
 
 
-def hosts_line(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
+def hosts_hint(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
     """Return a hint with the line to add to `/etc/hosts`, or "" if all names resolve."""
     missing = sorted(_addressed_services(services) - _read_host_names(hosts))
     if not missing:

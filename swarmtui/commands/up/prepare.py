@@ -19,7 +19,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.up.host_names import hosts_line
+from swarmtui.commands.up.host_names import hosts_hint
 from swarmtui.commands.up.python_notes import inactive_venv_note
 from swarmtui.datadir.host_info import is_same
 from swarmtui.objects.dependencies import names_of
@@ -58,7 +58,7 @@ async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> Up
             from swarmtui.commands.images.provide import provide_images  # most projects build nothing
 
             file = await provide_images(context, file, plan.env_file.parent, options)
-        if not running and (line := hosts_line(file.services)):
+        if not running and (line := hosts_hint(file.services)):
             context.out.show(Note(line))
     plan = attrs.evolve(plan, file=file)
     if note := inactive_venv_note(plan.base, plan.services, context.place.environment):

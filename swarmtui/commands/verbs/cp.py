@@ -9,7 +9,7 @@ from pathlib import Path
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
-from swarmtui.commands.machine.docker_command import docker_at
+from swarmtui.commands.machine.docker_command import docker_for_engine
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.query.running_task import enter_task, replica_name, running_tasks
 from swarmtui.commands.query.targets import Kind, has_process, resolve, tasks_of
@@ -89,7 +89,7 @@ def _copy_command(
     if found.container:
         flags = [*(["--archive"] if archive else []), *(["--follow-link"] if follow else [])]
         paths = [f"{found.container}:{path}" if service else path for service, path in ends]
-        return [*docker_at(found.engine, context.place.environment), "cp", *flags, "--", *paths]
+        return [*docker_for_engine(found.engine, context.place.environment), "cp", *flags, "--", *paths]
     paths = [os.path.join(os.fsdecode(found.directory), path) if service else path for service, path in ends]
     if STREAM in paths:
         raise WrongUsage("- applies only to containers; for a process, use: swarmtui exec SERVICE tar")

@@ -69,9 +69,9 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
 
 def _inside(context: Context, found: TaskSurroundings, arguments: Arguments) -> tuple[str, ...]:
     """Build the `docker exec` command line. The docker CLI handles the terminal, for Podman too."""
-    from swarmtui.commands.machine.docker_command import docker_at
+    from swarmtui.commands.machine.docker_command import docker_for_engine
 
-    words = [*docker_at(found.engine, context.place.environment), "exec"]
+    words = [*docker_for_engine(found.engine, context.place.environment), "exec"]
     words.append("--detach" if arguments.flag("detach") else "--interactive")
     if wants_terminal(arguments):
         words.append("--tty")

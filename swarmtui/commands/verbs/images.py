@@ -8,10 +8,10 @@ from swarmtui.commands.deploy.plan import read_project
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Parameter, Risk, Run, flag, option
 from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.output import Column, Listing, Note, Row
-from swarmtui.commands.images.build import image_of, with_images
+from swarmtui.commands.images.build import image_of, with_built_images
 from swarmtui.commands.images.pull_policy import never_pulled
 from swarmtui.commands.images.transfer import built_images, for_images, local_images, pull_images, used_images
-from swarmtui.commands.machine.docker_command import ask_docker
+from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.commands.options.compose import SERVICES, parse_pull_policy
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
@@ -33,7 +33,7 @@ async def run_build(context: Context, arguments: Arguments) -> None:
     flags = [word for name, word in switches.items() if arguments.flag(name)]
     flags += [f"--build-arg={text}" for text in arguments.texts("build_arg")]
     flags += [f"--ssh={text}" for text in arguments.texts("ssh")]
-    await with_images(context, file, directory, again=True, said=Note, flags=flags)
+    await with_built_images(context, file, directory, again=True, said=Note, flags=flags)
     if arguments.flag("push"):
         await run_push(context, arguments)
 
@@ -66,7 +66,7 @@ async def run_images(context: Context, arguments: Arguments) -> None:
     for name, spec in file.services.items():
         image = image_of(spec)
         words = ("image", "inspect", "--format", "{{.Id}} {{.Size}}", image)
-        if image and (found := await ask_docker(context.place.environment, *words)):
+        if image and (found := await docker_output(context.place.environment, *words)):
             id, size = found.removeprefix("sha256:").split()
             values = {"Service": name, "Image": image, "ID": id, "Size": int(size)}
             rows.append(Row(values, {"ID": id[:12], "Size": human_bytes(int(size), 1000)}))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarmtui.commands.deploy.apply_file import ended_services, orphans_of
+from swarmtui.commands.deploy.apply_file import ended_services, find_orphans
 from swarmtui.commands.deploy.other_project import refuse_other_project
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
@@ -13,13 +13,13 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.compose import SERVICES
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
-from swarmtui.commands.waiting.stop_start import until_stopped
+from swarmtui.commands.waiting.stop_start import wait_until_stopped
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:
     tables = await fetch(context, "service", "task", "node", consistent=True)
     named = [find_service(word, tables.services) for word in arguments.texts("names")]
-    services = named or orphans_of(tables.services, known=(), stack="")
+    services = named or find_orphans(tables.services, known=(), stack="")
     if not arguments.flag("stop"):
         exited = {
             name for name, tasks in ended_services(tables).items() if all(one.status.state.is_terminal for one in tasks)
@@ -32,7 +32,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
     agree_to_remove(context, arguments, (service.name for service in services))
     await remove_services(context, services)
     for service in services:
-        await until_stopped(context, service, see="swarmtui ps")
+        await wait_until_stopped(context, service, see="swarmtui ps")
 
 
 def agree_to_remove(context: Context, arguments: Arguments, services: Iterable[str]) -> None:

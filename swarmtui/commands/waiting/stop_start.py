@@ -37,7 +37,7 @@ REPORT_TIMEOUT_S = 5.0
 async def stop_service(context: Context, service: Service) -> None:
     """Stop the service and wait until none of its tasks runs."""
     await _change(context, service, stopped)
-    await until_stopped(context, service, see=f"swarmtui service ps {service.name}")
+    await wait_until_stopped(context, service, see=f"swarmtui service ps {service.name}")
 
 
 async def warn_of_tasks_left(context: Context, service: Service) -> None:
@@ -55,7 +55,7 @@ async def warn_of_tasks_left(context: Context, service: Service) -> None:
             context.out.show(Note(f"warning: {runs}; to end it: swarmtui kill {node}"))
 
 
-async def until_stopped(context: Context, service: Service, see: str) -> None:
+async def wait_until_stopped(context: Context, service: Service, see: str) -> None:
     """Wait until no task of the service runs. Raises CommandFailed shortly after the stop grace period."""
     grace_s = service.spec.task_template.container_spec.stop_grace_period_ns / SECOND_NS
     with trio.move_on_after(grace_s + STOP_MARGIN_S):

@@ -14,7 +14,7 @@ from typing import IO
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.machine.docker_command import docker_at, image_id, run_docker
+from swarmtui.commands.machine.docker_command import docker_for_engine, image_id, run_docker
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.states import TaskState
@@ -64,7 +64,7 @@ async def sync(context: Context, name: str, places: Places, rule: WatchRule) -> 
         found = await context.cluster.ask(node_names(view).get(task.node_id, ""), EnterTask(task.id, False))
         if not found.container:
             continue  # the task has just ended
-        docker = docker_at(found.engine, context.place.environment)
+        docker = docker_for_engine(found.engine, context.place.environment)
         try:
             gone = await _copy(context, docker, found.container, outside_binds(places, task.spec.container_spec.mounts))
         except CommandFailed:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from swarmtui.commands.up.host_names import hosts_line
+from swarmtui.commands.up.host_names import hosts_hint
 from swarmtui.project.cluster_file import parse_cluster_file
 
 FILE = """
@@ -23,10 +23,10 @@ command = "postgres"
 def test_only_services_that_others_call_and_that_lead_nowhere_are_named(tmp_path: Path) -> None:
     services = parse_cluster_file(FILE, environment={}, name="x").services
     hosts = tmp_path / "hosts"
-    assert hosts_line(services, hosts) == (
+    assert hosts_hint(services, hosts) == (
         "rabbit, redis are addressed by name; to resolve to this machine, run: echo '127.0.0.1 rabbit redis' | sudo tee -a /etc/hosts"
     )
     hosts.write_text("127.0.0.1 localhost redis # rabbit\n")
-    assert hosts_line(services, hosts).startswith("rabbit is addressed by name")
+    assert hosts_hint(services, hosts).startswith("rabbit is addressed by name")
     hosts.write_text("127.0.0.1 localhost\n::1 rabbit\n127.0.0.1\tredis\n")
-    assert hosts_line(services, hosts) == ""
+    assert hosts_hint(services, hosts) == ""
