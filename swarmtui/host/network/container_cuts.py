@@ -1,11 +1,12 @@
 """Cuts the traffic between containers, which passes no proxy.
 
-Each container is told to drop what it sends to the addresses of the tasks that a cut separates it from (`engine.blocked_peers`).
-That is worked out again whenever faults or tasks change, and every second, because the engine may restart a container on its own.
+Each container is made to drop what it sends to the tasks that a cut separates it from (`engine.blocked_peers`). The
+addresses are recomputed whenever faults or tasks change, and every second, because the engine may restart a container
+on its own.
 
-A new container starts without blocked addresses. So the address of a container that has stopped stays blocked until another one
-gets it: the engine usually gives it to the replacement, whose peers then never answer. With a new address, traffic can pass until
-the next look, and an event says so.
+A new container starts without any blocked addresses. A stopped container's address therefore stays blocked at its peers
+until another container gets it: the engine usually gives it to the replacement, which is then cut off from its first
+packet. A replacement with a new address can exchange traffic until the next poll, and an event says so.
 """
 
 from __future__ import annotations
@@ -29,21 +30,21 @@ from swarmtui.objects.traffic import Place, TrafficRule
 
 LOOK_S = 1.0
 RETRY_S = 5.0  # after a failure
-PULL_LIMIT_S = 20.0  # the command waits for it
+PULL_LIMIT_S = 20.0  # short, because the fault command waits for the pull
 HELPER_LIMIT_S = 20.0
-HELPERS_MAX = 8  # at once
+HELPERS_MAX = 8  # helper containers that run at once
 NOT_CUT = "cannot cut the traffic between containers"
 NOT_HEALED = "cannot restore the traffic between containers yet"
 
 
 class _CutFailed(Exception):
-    """The cause, and the next step if there is one."""
+    """A cut could not be applied or lifted. The message gives the cause, and advice if there is any."""
 
 
 def blocked_addresses(
     rules: Iterable[TrafficRule], place: Place, networks: Iterable[str], owners: Mapping[Address, Place]
 ) -> frozenset[str]:
-    """The addresses on these networks to which the task at `place` may not send."""
+    """Return the addresses on these networks to which the task at `place` may not send."""
     sending = [rule for rule in rules if (side := rule.side_of(place)) is not None and not (rule.one_way and side)]
     own = set(networks)
     return frozenset(
@@ -54,7 +55,9 @@ def blocked_addresses(
 
 
 class ContainerCuts:
-    """`containers` lists all that run on the cluster's engines. `tell` is given the text of an event."""
+    """Applies cuts to containers. `containers` lists all that run on the cluster's engines, and `tell` emits an
+    event.
+    """
 
     def __init__(
         self,
@@ -68,18 +71,20 @@ class ContainerCuts:
         self._owners: dict[Address, Place] = {}
         self._blocked: dict[
             str, frozenset[str] | None
-        ] = {}  # by `Container.run`; None if a helper failed or is at work
-        self._seen: set[str] | None = None  # the runs at the last look, if a cut was in force
-        self._may_pull = False  # once for each change of the faults
+        ] = {}  # the blocked addresses by `Container.run`; None if a helper is running or has failed
+        self._seen: set[str] | None = None  # the `Container.run` values at the last poll, if a cut was active
+        self._may_pull = False  # the helper image is pulled at most once per change of the faults
         self._turn = trio.StrictFIFOLock()
         self._changed = trio.Event()
         self._settled = trio.Event()
         self._settled.set()
-        self.failure = ""  # of the last look
+        self.failure = ""  # the error of the last poll, or ""
 
     async def prepare(self, rule: TrafficRule) -> None:
-        """Applies a cut before it becomes a fault, so that it can be refused. It is taken back unless `set_rules` follows at once.
-        Raises InvalidFault."""
+        """Apply a cut before it enters the fault table, so that a failure can refuse it. Raises InvalidFault.
+
+        The cut is lifted again unless `set_rules` follows at once.
+        """
         try:
             async with self._turn:
                 self._may_pull = True
@@ -97,12 +102,12 @@ class ContainerCuts:
             self._wake()
 
     def changed(self) -> None:
-        """To be called when tasks have changed."""
+        """Schedule a poll, because the tasks have changed."""
         if self._rules and not self.failure:
             self._changed.set()
 
     async def settled(self) -> None:
-        """Returns when the containers obey the rules that were last set, or `failure` says why not."""
+        """Wait until the containers follow the latest rules, or `failure` says why they do not."""
         await self._settled.wait()
 
     def _wake(self) -> None:
@@ -111,7 +116,7 @@ class ContainerCuts:
         self._changed.set()
 
     async def run(self) -> None:
-        """Runs until it is cancelled. It can be restarted after an error."""
+        """Apply the cuts until cancelled. Can be restarted after an error."""
         while True:
             async with self._turn:
                 self._changed, rules = trio.Event(), self._rules
@@ -135,7 +140,7 @@ class ContainerCuts:
             self._owners, self._seen = {}, None
 
     async def _apply(self, rules: Sequence[TrafficRule]) -> None:
-        """Raises _CutFailed, after doing what it can."""
+        """Update every container that needs it. Raises _CutFailed after updating as many as possible."""
         containers = await self._list()
         wanted = self._wanted(rules, containers)
         running = {container.run for container in containers}
@@ -150,7 +155,7 @@ class ContainerCuts:
             self._tell(f"the cut now applies to {self._place_of(task)}; packets may have passed while it started")
 
     def _wanted(self, rules: Sequence[TrafficRule], containers: Sequence[Container]) -> dict[str, frozenset[str]]:
-        """The addresses to block, by `Container.run`."""
+        """Return the addresses to block, by `Container.run`."""
         places = {one.run: self._place_of(one.task) for one in containers if one.task is not None}
         for container in containers:
             for address in container.all_addresses:
@@ -184,7 +189,7 @@ class ContainerCuts:
         async with trio.open_nursery() as nursery:
             for container in containers:
                 nursery.start_soon(block, container)
-        for container in await self._list() if failures else ():  # one that has stopped meanwhile is no failure
+        for container in await self._list() if failures else ():  # a container that has stopped meanwhile is no failure
             if container.run in failures:
                 raise _CutFailed(failures[container.run])
 
