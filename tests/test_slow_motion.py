@@ -93,10 +93,10 @@ async def test_it_ends_a_second_after_the_last_sign_though_a_node_is_mute(autoju
         told.append((pacing.stretch, round(trio.current_time(), 1)))
         await trio.sleep_forever()
 
-    pacing = Pacing(tell, lambda: pacing.want(1))
+    pacing = Pacing(tell, lambda: pacing.set_target(1))
     nursery.start_soon(pacing.run)
-    pacing.want(20)
-    pacing.give_to("console")
+    pacing.set_target(20)
+    pacing.set_holder("console")
     for _ in range(10):
         await trio.sleep(0.5)
         assert pacing.renew("console")

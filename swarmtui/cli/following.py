@@ -12,19 +12,19 @@ from typing import IO
 
 import trio
 
-LOOK_S = 0.1
+POLL_INTERVAL_S = 0.1
 
 
 @asynccontextmanager
-async def while_read(stream: IO[str]) -> AsyncIterator[None]:
+async def cancel_when_closed(stream: IO[str]) -> AsyncIterator[None]:
     """Cancel the body when the reader of this pipe or terminal closes it, and raise BrokenPipeError in a group."""
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(_until_closed, stream)
+        nursery.start_soon(_raise_when_closed, stream)
         yield
         nursery.cancel_scope.cancel()
 
 
-async def _until_closed(stream: IO[str]) -> None:
+async def _raise_when_closed(stream: IO[str]) -> None:
     try:
         descriptor = stream.fileno()
     except OSError:  # an in-memory stream has no descriptor
@@ -32,5 +32,5 @@ async def _until_closed(stream: IO[str]) -> None:
     poll = select.poll()
     poll.register(descriptor, select.POLLHUP)  # Linux always reports it, macOS only when asked
     while not any(events & (select.POLLERR | select.POLLHUP) for _, events in poll.poll(0)):  # noqa: ASYNC110  (the kernel sets no event)
-        await trio.sleep(LOOK_S)
+        await trio.sleep(POLL_INTERVAL_S)
     raise BrokenPipeError

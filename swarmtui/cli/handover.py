@@ -32,28 +32,28 @@ from swarmtui.util.local_sockets import (
     socket_paths,
 )
 
-STARTING_S = 1.0  # the timeout while a warm process starts; it imports a quarter as much as we would
-PATIENCE_S = 0.05  # the timeout for a warm process that is suspended or busy
+START_TIMEOUT_S = 1.0  # the timeout while a warm process starts; it imports a quarter as much as we would
+RESPONSE_TIMEOUT_S = 0.05  # the timeout for a warm process that is suspended or busy
 ANSWER_BYTES_MAX = 64
 HOST_INFO = ".swarmtui/host.json"
 HOST_INFO_BYTES_MAX = 4096
 UNKNOWN = 3  # the exit code for an unknown outcome
 INTERRUPTED = 130
-PASSED_SIGNALS = (signal.SIGINT, signal.SIGTSTP)
+FORWARDED_SIGNALS = (signal.SIGINT, signal.SIGTSTP)
 GO = b"!"
 NOT_BEGUN = b"?"  # our files did not arrive, because of a descriptor limit or a security module
 
 
-def hand_over(words: list[str]) -> int | None:
+def hand_over(argv: list[str]) -> int | None:
     """Run a command in a warm process and return its exit code, or None if this process must run it."""
-    if not runs_commands() or not (sys.stdin and sys.stdout and sys.stderr) or _is_watched():
+    if not runs_commands() or not (sys.stdin and sys.stdout and sys.stderr) or _is_being_debugged():
         return None
     try:
         paths = _warm_sockets()
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + RESPONSE_TIMEOUT_S
         for path in paths:
-            if (ready := _ask(path, words, deadline)) is not None:
-                return _run(*ready)
+            if (ready := _request_fork(path, argv, deadline)) is not None:
+                return _run_in_fork(*ready)
     except (EOFError, OSError):
         pass  # the command was declined, as any warm process would, or we are out of descriptors
     except KeyboardInterrupt:
@@ -72,7 +72,7 @@ def _warm_sockets() -> list[str]:
     return paths
 
 
-def _is_watched() -> bool:
+def _is_being_debugged() -> bool:
     """Whether a debugger, a profiler, `python -i` or `-X` is in use, which needs the command to run in this process."""
     monitoring = getattr(sys, "monitoring", None)  # from Python 3.12 on, cProfile and debuggers use this instead
     if monitoring and (monitoring.get_tool(monitoring.PROFILER_ID) or monitoring.get_tool(monitoring.DEBUGGER_ID)):
@@ -80,19 +80,19 @@ def _is_watched() -> bool:
     return bool(sys.flags.inspect or sys._xoptions or sys.gettrace() or sys.getprofile())
 
 
-def _ask(path: str, words: list[str], deadline: float) -> tuple[socket, int] | None:
+def _request_fork(path: str, argv: list[str], deadline: float) -> tuple[socket, int] | None:
     """Send the request, and return the connection to the ready fork and its pid. Raises EOFError if it declines."""
     connection = socket(AF_UNIX, SOCK_STREAM)
     try:
         connection.settimeout(max(0.001, deadline - time.monotonic()))
         connection.connect(path)
         if is_own_user(connection):
-            _send(connection, words)
+            _send_request(connection, argv)
             files = fingerprint()  # computed while the warm process prepares the fork
             connection.settimeout(max(0.001, deadline - time.monotonic()))
             answer = connection.recv(ANSWER_BYTES_MAX)
             if answer == STARTING:
-                connection.settimeout(STARTING_S)
+                connection.settimeout(START_TIMEOUT_S)
                 answer = connection.recv(ANSWER_BYTES_MAX)
             pid, _, imported = answer.removeprefix(STARTING).decode().partition(" ")
             if not pid:
@@ -106,26 +106,26 @@ def _ask(path: str, words: list[str], deadline: float) -> tuple[socket, int] | N
     return None
 
 
-def _send(connection: socket, words: list[str]) -> None:
+def _send_request(connection: socket, argv: list[str]) -> None:
     mask = os.umask(0o077)
     os.umask(mask)
-    reads_terminal = "yes" if "-" in words and os.isatty(0) else ""
-    texts = [str(mask), sys.stdout.encoding, sys.stdout.errors or "strict", reads_terminal, str(len(words)), *words]
+    reads_terminal = "yes" if "-" in argv and os.isatty(0) else ""
+    texts = [str(mask), sys.stdout.encoding, sys.stdout.errors or "strict", reads_terminal, str(len(argv)), *argv]
     texts += [f"{name}={value}" for name, value in os.environ.items()]
     data = os.fsencode("\0".join(texts))
     connection.sendall(len(data).to_bytes(4, "big") + data)
 
 
-def _run(connection: socket, pid: int) -> int | None:
+def _run_in_fork(connection: socket, pid: int) -> int | None:
     """Let the fork begin, and return its exit code or die of its signal. None or OSError means that it never began."""
     here = open_path(".")
     files = b"".join(number.to_bytes(4, sys.byteorder) for number in (0, 1, 2, here))
     connection.settimeout(None)
-    blocked = signal.pthread_sigmask(signal.SIG_BLOCK, PASSED_SIGNALS)  # until the forwarding handlers are installed
+    blocked = signal.pthread_sigmask(signal.SIG_BLOCK, FORWARDED_SIGNALS)  # until the forwarding handlers are installed
     try:
         connection.sendmsg([GO], [(SOL_SOCKET, SCM_RIGHTS, files)])
-        before = {number: signal.getsignal(number) for number in PASSED_SIGNALS}
-        _pass_signals(pid)
+        before = {number: signal.getsignal(number) for number in FORWARDED_SIGNALS}
+        _forward_signals(pid)
     finally:
         os.close(here)
         signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
@@ -149,24 +149,24 @@ def _run(connection: socket, pid: int) -> int | None:
     return status
 
 
-def _pass_signals(copy: int) -> None:
+def _forward_signals(fork: int) -> None:
     """Forward Ctrl-C and Ctrl-Z to the fork, unless our parent made us ignore them."""
 
-    def tell(number: int) -> None:
+    def forward(number: int) -> None:
         try:
-            os.kill(copy, number)  # pids are assigned in order, so an exited fork's is not reused soon
+            os.kill(fork, number)  # pids are assigned in order, so an exited fork's is not reused soon
         except OSError:
             pass
 
     def interrupt(*_: object) -> None:
-        tell(signal.SIGINT)
+        forward(signal.SIGINT)
 
     def stop(*_: object) -> None:
-        tell(signal.SIGSTOP)
+        forward(signal.SIGSTOP)
         signal.signal(signal.SIGTSTP, signal.SIG_DFL)
         os.kill(os.getpid(), signal.SIGTSTP)  # returns when the shell resumes us
         signal.signal(signal.SIGTSTP, stop)
-        tell(signal.SIGCONT)
+        forward(signal.SIGCONT)
 
     if signal.getsignal(signal.SIGINT) == signal.default_int_handler:
         signal.signal(signal.SIGINT, interrupt)

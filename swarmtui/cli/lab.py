@@ -19,18 +19,18 @@ if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
 
 
-def run_lab(context: Context, order: ListLab | OpenLab, share: Share | None) -> int:
+def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -> int:
     """Run a `lab` command and return the exit code. Raises CommandFailed."""
-    if isinstance(order, ListLab):
-        context.out.show(_listing(order))
+    if isinstance(request, ListLab):
+        context.out.show(_listing(request))
         return DONE
-    script = Script() if order.word is None else find_script(order.word, context.place.start)
-    for key, value in (("without", order.without), ("nodes", order.nodes)):
+    script = Script() if request.word is None else find_script(request.word, context.place.start)
+    for key, value in (("without", request.without), ("nodes", request.nodes)):
         if value is not None:
             script = script.with_setting(key, value)
     run = Run(script)
     run.play_all()
-    if order.check:
+    if request.check:
         context.out.show(_verdict(run))
         return FAILED if run.violations else DONE
     if not context.place.has_screen:
@@ -49,8 +49,8 @@ def run_lab(context: Context, order: ListLab | OpenLab, share: Share | None) -> 
     return app.return_code or DONE
 
 
-def _listing(order: ListLab) -> Listing:
-    if order.challenges:
+def _listing(request: ListLab) -> Listing:
+    if request.challenges:
         rows = [
             Row({"name": name, "rule": one.rule, "goal": one.goal, "par": one.par}) for name, one in CHALLENGES.items()
         ]

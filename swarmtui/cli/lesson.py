@@ -31,60 +31,66 @@ if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
 
 
-def open_lesson(context: Context, order: OpenLesson, share: Share | None) -> int:
+def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> int:
     """Run a `lesson` or `tour` command and return the exit code."""
-    lesson = load_tour(check_command) if order.is_tour else find_lesson(order.word, context.place.start, check_command)
-    if order.only_read:
+    lesson = (
+        load_tour(check_command) if request.is_tour else find_lesson(request.word, context.place.start, check_command)
+    )
+    if request.only_read:
         steps = counted(len(lesson.steps), "step")
         context.out.show(
-            Line(f"{order.word} is a valid lesson with {steps}; test it with: swarmtui lesson run --check {order.word}")
+            Line(
+                f"{request.word} is a valid lesson with {steps}; test it with: swarmtui lesson run --check {request.word}"
+            )
         )
         return DONE
-    if order.check:
+    if request.check:
         lesson = attrs.evolve(lesson, cluster=with_check_timings(lesson.cluster))
     elif not context.place.has_screen:
-        raise CommandFailed(f"a lesson needs a terminal; without one: swarmtui lesson run --check {order.word}")
+        raise CommandFailed(f"a lesson needs a terminal; without one: swarmtui lesson run --check {request.word}")
     code = None
     while code is None:  # the user asked for a restart
         player = Player(run_command)
         context.out.show(Line(f"{lesson.title}: starting a cluster of {counted(len(lesson.cluster.nodes), 'node')}"))
-        with _signals_interrupt(), own_cluster(context, lesson, player) as directory:
-            if order.check:
-                trio.run(_play_through, context, directory, lesson, player)
+        with _interrupt_on_signals(), own_cluster(context, lesson, player) as directory:
+            if request.check:
+                trio.run(_check_lesson, context, directory, lesson, player)
                 return DONE
-            code = _show(directory, lesson, player, order, share)
+            code = _show_in_console(directory, lesson, player, request, share)
     if code == DONE:
         after = f"; next: swarmtui lesson run {lesson.number + 1}" if 0 < lesson.number < len(packaged()) else ""
         context.out.show(Line(f"deleted the {lesson.noun}'s cluster{after}"))
     return code
 
 
-def _show(directory: Path, lesson: Lesson, player: Player, order: OpenLesson, share: Share | None) -> int | None:
+def _show_in_console(
+    directory: Path, lesson: Lesson, player: Player, request: OpenLesson, share: Share | None
+) -> int | None:
     from swarmtui.console.lesson_app import LessonApp, show_lesson  # --check does not need Textual
     from swarmtui.console.tour_app import TourApp
 
-    if order.is_tour:
-        return show_lesson(TourApp.for_cluster(directory, lesson, player, loops=order.loops), share)
-    return show_lesson(LessonApp.for_cluster(directory, lesson, player, notes=order.notes), share)
+    if request.is_tour:
+        return show_lesson(TourApp.for_cluster(directory, lesson, player, loops=request.loops), share)
+    return show_lesson(LessonApp.for_cluster(directory, lesson, player, notes=request.notes), share)
 
 
-def check_command(words: Sequence[str]) -> None:
+def check_command(argv: Sequence[str]) -> None:
     try:
-        parsed = parse(words)
+        parsed = parse(argv)
     except UsageProblem as problem:
         raise ValueError(str(problem)) from None
     if parsed.command is None or not parsed.command.in_console or parsed.cluster:
-        raise ValueError(f"{' '.join(words)!r} cannot be used in a lesson; only console commands are allowed")
+        raise ValueError(f"{' '.join(argv)!r} cannot be used in a lesson; only console commands are allowed")
 
 
-async def run_command(cluster: Cluster, words: Sequence[str], request_log: RequestLog) -> str:
+async def run_command(cluster: Cluster, argv: Sequence[str], request_log: RequestLog) -> str:
     # Nothing has to stay running after the command, because the cluster ends with the lesson.
-    answer = await run_order(cluster, words, stays=False, request_log=request_log)
+    answer = await run_order(cluster, argv, stays=False, request_log=request_log)
     return (answer.error or f"exit code {answer.exit_code}") if answer.exit_code else ""
 
 
 @contextmanager
-def _signals_interrupt() -> Iterator[None]:
+def _interrupt_on_signals() -> Iterator[None]:
     """Turn SIGTERM into Ctrl-C and ignore SIGHUP, so that the cluster is always deleted.
 
     A closed terminal is still detected by the next read or write.
@@ -104,7 +110,7 @@ def _signals_interrupt() -> Iterator[None]:
             signal.signal(number, handler)
 
 
-async def _play_through(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
+async def _check_lesson(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
     course = Course(lesson, player.figures)
     async with connect_to(directory) as cluster, trio.open_nursery() as nursery:
         await nursery.start(player.run_client, cluster)

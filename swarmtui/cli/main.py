@@ -18,23 +18,23 @@ from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
 from swarmtui.interpreter.streams import open_missing_streams, replace_unsayable, silence
 
 
-def main(words: Sequence[str] | None = None) -> int:
+def main(argv: Sequence[str] | None = None) -> int:
     """Run one command line and return its exit code."""
     open_missing_streams()
     try:
-        parsed = parse(sys.argv[1:] if words is None else words)
+        parsed = parse(sys.argv[1:] if argv is None else argv)
     except UsageProblem as error:
         sys.stderr.write(f"swarmtui: {error}\n")
         return USAGE
     except KeyboardInterrupt:
         return INTERRUPTED
-    return obey(parsed)
+    return run_parsed(parsed)
 
 
-def obey(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
+def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
     """Run a parsed command or print its help, on the standard streams. See `run_command.run` for `when_done`."""
     try:
-        code = _run(parsed, when_done) if parsed.help is None else _show(parsed.help)
+        code = _run(parsed, when_done) if parsed.help is None else _print_help(parsed.help)
         sys.stdout.flush()
         return code
     except BrokenPipeError:
@@ -50,7 +50,7 @@ def obey(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
         return INTERRUPTED
 
 
-def _show(text: str) -> int:
+def _print_help(text: str) -> int:
     replace_unsayable()
     sys.stdout.write(text + "\n")
     return DONE

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import attrs
 import trio
 
-from swarmtui.cli.following import while_read
+from swarmtui.cli.following import cancel_when_closed
 from swarmtui.client.discovery import CLUSTER_VARIABLE
 from swarmtui.commands.framework.command import (
     Arguments,
@@ -134,7 +134,7 @@ async def _follow(
     command: Command, context: Context, arguments: Arguments, when_done: Callable[[], None] | None
 ) -> None:
     assert isinstance(context.out, Terminal)
-    async with while_read(context.out.out):
+    async with cancel_when_closed(context.out.out):
         await _execute(command, context, arguments, when_done)
 
 

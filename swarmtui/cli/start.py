@@ -15,8 +15,8 @@ from swarmtui.platforms import IS_LINUX, IS_WINDOWS, USE_WSL
 
 COMPLETE = "__complete"  # the hidden command that shells run on Tab (`commands.verbs.completion`)
 # A warm process would decline these, so none is contacted.
-LASTING = ("up", "down", "console", "run", "exec", "attach", "watch", "docker")
-ON_DOCKER = ("--docker", "--write")
+LONG_RUNNING = ("up", "down", "console", "run", "exec", "attach", "watch", "docker")
+DOCKER_OPTIONS = ("--docker", "--write")
 UP_COLLECTS_AFTER = 100_000  # allocations between collections; `up` keeps importing until the cluster runs
 
 
@@ -25,26 +25,26 @@ def main() -> int:
     if IS_WINDOWS:
         print(f"swarmtui: {USE_WSL}", file=sys.stderr)
         return 1
-    words = sys.argv[1:]
-    if IS_LINUX and words and words[0] not in (*LASTING, *ON_DOCKER):
+    argv = sys.argv[1:]
+    if IS_LINUX and argv and argv[0] not in (*LONG_RUNNING, *DOCKER_OPTIONS):
         from swarmtui.cli.handover import hand_over
 
-        status = hand_over(words)
+        status = hand_over(argv)
         if status is not None:
             os._exit(status)  # skips the interpreter's cleanup
     gc.disable()  # enabled again after the imports
-    if words[:1] == ["up"]:
+    if argv[:1] == ["up"]:
         gc.set_threshold(UP_COLLECTS_AFTER)
-    if asks_what_fits(words):
+    if is_completion_request(argv):
         from swarmtui.interpreter.completion import answer
 
-        return answer(words[1:])
-    from swarmtui.cli.main import main as obey
+        return answer(argv[1:])
+    from swarmtui.cli.main import main as run_command_line
 
     atexit.register(gc.freeze)
-    return obey()
+    return run_command_line()
 
 
-def asks_what_fits(words: list[str]) -> bool:
+def is_completion_request(argv: list[str]) -> bool:
     """Whether these arguments are a shell's completion request."""
-    return words[:1] == [COMPLETE] and len(words) > 2
+    return argv[:1] == [COMPLETE] and len(argv) > 2

@@ -27,7 +27,7 @@ from swarmtui.util.local_sockets import is_own_user
 from swarmtui.wire import codec
 from swarmtui.wire.certificates import NotCertified, preload_credentials
 
-LATER = (
+LAZY_IMPORTS = (
     "encodings.idna",
     "swarmtui.cli.run_command",
     "swarmtui.client.cluster",
@@ -40,7 +40,7 @@ LATER = (
 
 def prepare(directory: Path) -> None:
     """Do the imports and the setup that every fork would otherwise repeat."""
-    for name in LATER:
+    for name in LAZY_IMPORTS:
         import_module(name)
     for _ in REGISTRY.values():
         pass  # iterating imports every command's module
@@ -52,7 +52,7 @@ def prepare(directory: Path) -> None:
         preload_credentials(layout.certificate("admin"), layout.authority_certificate)
 
 
-class Copy(NamedTuple):
+class Fork(NamedTuple):
     """A fork that waits to receive a client's connection on `channel`, and exits if the channel closes."""
 
     pid: int
@@ -68,8 +68,8 @@ class Server:
         self._listener = listener
         self._parent = parent
         self._imported = imported
-        self._copies: dict[int, socket.socket] = {}  # the client connection of each busy fork, keyed by pid
-        self._spare: Copy | None = None
+        self._forks: dict[int, socket.socket] = {}  # the client connection of each busy fork, keyed by pid
+        self._spare: Fork | None = None
         self._signals, self._signal_writer = nonblocking_pipe()
 
     def serve(self, first: socket.socket | None, idle_s: float | None) -> None:
@@ -77,20 +77,20 @@ class Server:
         signal.set_wakeup_fd(self._signal_writer, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda number, frame: None)
         if first is not None:
-            self._take(first)
+            self._dispatch(first)
         while True:
-            if self._spare is None and not self._copies:
+            if self._spare is None and not self._forks:
                 with contextlib.suppress(OSError):  # out of processes
-                    self._spare = self._copy(early=True)
-            ready = self._wait(self._listener.fileno(), self._parent, limit_s=None if self._copies else idle_s)
+                    self._spare = self._fork(early=True)
+            ready = self._wait(self._listener.fileno(), self._parent, limit_s=None if self._forks else idle_s)
             if self._parent in ready or not ready:
                 break
             if self._listener.fileno() in ready:
-                self._take(self._listener.accept()[0])
+                self._dispatch(self._listener.accept()[0])
         self._listener.close()
         if self._spare is not None:
             os.kill(self._spare.pid, signal.SIGKILL)
-        while self._copies or self._spare is not None:
+        while self._forks or self._spare is not None:
             self._wait()
 
     def _wait(self, *more: int, limit_s: float | None = None) -> set[int]:
@@ -100,10 +100,10 @@ class Server:
         waiting = select.poll()
         for descriptor in (self._signals, *more):
             waiting.register(descriptor, select.POLLIN)
-        for connection in self._copies.values():
+        for connection in self._forks.values():
             waiting.register(connection, 0)  # poll reports a hangup even with an empty mask
         ready = {descriptor for descriptor, _ in waiting.poll(None if limit_s is None else limit_s * 1000)}
-        for pid, connection in self._copies.items():
+        for pid, connection in self._forks.items():
             if connection.fileno() in ready:
                 os.kill(pid, signal.SIGKILL)  # the fork is not reaped yet, so the pid is still valid
         if self._signals in ready:
@@ -111,27 +111,27 @@ class Server:
             self._reap()
         return ready
 
-    def _take(self, connection: socket.socket) -> None:
+    def _dispatch(self, connection: socket.socket) -> None:
         if not is_own_user(connection):
             connection.close()
             return
         try:
-            copy, self._spare = self._spare or self._copy(early=False), None
-            with copy.channel:
-                socket.send_fds(copy.channel, [GO], [connection.fileno()])
+            spare, self._spare = self._spare or self._fork(early=False), None
+            with spare.channel:
+                socket.send_fds(spare.channel, [GO], [connection.fileno()])
         except OSError:  # out of processes, or the spare fork was killed
             connection.close()
         else:
-            self._copies[copy.pid] = connection
+            self._forks[spare.pid] = connection
 
-    def _copy(self, *, early: bool) -> Copy:
+    def _fork(self, *, early: bool) -> Fork:
         """Fork a process for one command. `early` means that no client is waiting for it yet. Raises OSError."""
         ours, theirs = socket.socketpair()
         with theirs:
             pid = os.fork()
             if pid == 0:
                 become_command(theirs, self._imported, early=early)
-        return Copy(pid, ours)
+        return Fork(pid, ours)
 
     def _reap(self) -> None:
         with contextlib.suppress(ChildProcessError):  # no children are left
@@ -140,8 +140,8 @@ class Server:
                 if self._spare is not None and self._spare.pid == pid:
                     self._spare.channel.close()
                     self._spare = None
-                elif pid in self._copies:
-                    with self._copies.pop(pid) as connection, contextlib.suppress(OSError):
+                elif pid in self._forks:
+                    with self._forks.pop(pid) as connection, contextlib.suppress(OSError):
                         code = os.waitstatus_to_exitcode(status)
                         if code < 0:  # killed by a signal, so the fork could not report its own exit code
                             connection.send(str(code).encode())

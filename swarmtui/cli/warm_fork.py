@@ -23,8 +23,8 @@ from collections.abc import Callable
 from typing import NoReturn
 
 from swarmtui.cli.handover import GO, NOT_BEGUN
-from swarmtui.cli.main import obey
-from swarmtui.cli.start import asks_what_fits
+from swarmtui.cli.main import run_parsed
+from swarmtui.cli.start import is_completion_request
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.host.forking.forks import close_files
 from swarmtui.interpreter.completion import answer
@@ -32,11 +32,11 @@ from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.platforms.linux_calls import limit_of, peer_of
 
-REQUEST_LIMIT_S = 1.0
+REQUEST_TIMEOUT_S = 1.0
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}
 LIMITS = [getattr(resource, name) for name in dir(resource) if name.startswith("RLIMIT_")]
 # Limits that a command could hit.
-WITHIN_REACH = {resource.RLIMIT_AS, resource.RLIMIT_CPU, resource.RLIMIT_DATA, resource.RLIMIT_FSIZE}
+RELEVANT_LIMITS = {resource.RLIMIT_AS, resource.RLIMIT_CPU, resource.RLIMIT_DATA, resource.RLIMIT_FSIZE}
 
 
 class Declined(Exception):
@@ -46,15 +46,15 @@ class Declined(Exception):
 def become_command(channel: socket.socket, imported: str, *, early: bool) -> NoReturn:
     """Receive a caller's connection on `channel`, run its command and exit."""
     try:
-        _forget_signals()
+        _reset_signals()
         close_files(channel.fileno())
         if early:
-            _try_a_command()
+            _run_dummy_command()
         _, descriptors, _, _ = socket.recv_fds(channel, 1, 1)
         if not descriptors:
             raise Declined  # the warm process has exited
         connection = socket.socket(fileno=descriptors[0])
-        _end(connection, _run(connection, imported))
+        _exit_with(connection, _run(connection, imported))
     except (Declined, OSError):
         pass
     except BaseException:
@@ -63,7 +63,7 @@ def become_command(channel: socket.socket, imported: str, *, early: bool) -> NoR
         os._exit(0)
 
 
-def _end(connection: socket.socket, code: int) -> NoReturn:
+def _exit_with(connection: socket.socket, code: int) -> NoReturn:
     """Send the exit code and exit. The kernel closes the connections to nodes much faster than we could."""
     try:
         for stream in (sys.stdout, sys.stderr):
@@ -78,7 +78,7 @@ def _end(connection: socket.socket, code: int) -> NoReturn:
         os._exit(0)
 
 
-def _try_a_command() -> None:
+def _run_dummy_command() -> None:
     """Run a dummy command that finds no cluster, to trigger copy-on-write before a caller is waiting.
 
     Copying the pages that a command writes to takes as long as the command's own work.
@@ -86,11 +86,11 @@ def _try_a_command() -> None:
     streams = sys.stdout, sys.stderr
     with open(os.devnull, "w") as nowhere:
         sys.stdout = sys.stderr = nowhere
-        obey(parse(["--cluster", os.devnull, "status"]))
+        run_parsed(parse(["--cluster", os.devnull, "status"]))
     sys.stdout, sys.stderr = streams
 
 
-def _forget_signals() -> None:
+def _reset_signals() -> None:
     """Reset the signal handlers and the mask to those of a fresh interpreter."""
     signal.set_wakeup_fd(-1)
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
@@ -100,21 +100,21 @@ def _forget_signals() -> None:
 
 def _run(connection: socket.socket, imported: str) -> int:
     """Run the caller's command and return its exit code. Raises Declined or OSError before the command begins."""
-    connection.settimeout(REQUEST_LIMIT_S)
+    connection.settimeout(REQUEST_TIMEOUT_S)
     mask, encoding, errors, reads_terminal, count, *rest = _receive(connection)
-    words, environment = rest[: int(count)], rest[int(count) :]
+    argv, environment = rest[: int(count)], rest[int(count) :]
     os.umask(int(mask))
-    _take_environment(environment)
-    _take_limits(connection)
-    sys.argv = ["swarmtui", *words]
-    command = _command(words, lambda: _end(connection, DONE), reads_terminal=bool(reads_terminal))
+    _adopt_environment(environment)
+    _adopt_limits(connection)
+    sys.argv = ["swarmtui", *argv]
+    command = _prepare_command(argv, lambda: _exit_with(connection, DONE), reads_terminal=bool(reads_terminal))
     connection.send(f"{os.getpid()} {imported}".encode())
     go, files, _, _ = socket.recv_fds(connection, 1, 4)
     if go != GO:
         raise Declined
     connection.settimeout(None)
     try:
-        _take_files(files, keep=connection.fileno())
+        _adopt_files(files, keep=connection.fileno())
         _open_streams(encoding, errors)
     except OSError:
         connection.send(NOT_BEGUN)
@@ -122,23 +122,23 @@ def _run(connection: socket.socket, imported: str) -> int:
     return command()
 
 
-def _command(words: list[str], when_done: Callable[[], None], *, reads_terminal: bool) -> Callable[[], int]:
+def _prepare_command(argv: list[str], when_done: Callable[[], None], *, reads_terminal: bool) -> Callable[[], int]:
     """Return a function that runs this command line. Raises Declined."""
-    if asks_what_fits(words):
-        return lambda: answer(words[1:])
+    if is_completion_request(argv):
+        return lambda: answer(argv[1:])
     try:
-        parsed = parse(words)
+        parsed = parse(argv)
     except UsageProblem:
         raise Declined from None
     if parsed.help is not None:
-        return lambda: obey(parse(words))  # parsed again, to wrap the help to the caller's terminal
+        return lambda: run_parsed(parse(argv))  # parsed again, to wrap the help to the caller's terminal
     if not parsed.name or not REGISTRY[parsed.name].brief or parsed.values.get("follow"):
         raise Declined
     if parsed.docker:  # ssh may need the caller's controlling terminal
         raise Declined
     if reads_terminal:  # a background process that reads the terminal is suspended
         raise Declined
-    return lambda: obey(parsed, when_done)
+    return lambda: run_parsed(parsed, when_done)
 
 
 def _receive(connection: socket.socket) -> list[str]:
@@ -150,7 +150,7 @@ def _receive(connection: socket.socket) -> list[str]:
     return os.fsdecode(data).split("\0")
 
 
-def _take_files(files: list[int], *, keep: int) -> None:
+def _adopt_files(files: list[int], *, keep: int) -> None:
     if len(files) < 4:
         raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
     for standard, descriptor in enumerate(files[:3]):
@@ -159,7 +159,7 @@ def _take_files(files: list[int], *, keep: int) -> None:
     close_files(keep)
 
 
-def _take_environment(environment: list[str]) -> None:
+def _adopt_environment(environment: list[str]) -> None:
     os.environ.clear()
     for line in environment:
         name, _, value = line.partition("=")
@@ -170,7 +170,7 @@ def _take_environment(environment: list[str]) -> None:
         locale.setlocale(locale.LC_CTYPE, "")
 
 
-def _take_limits(connection: socket.socket) -> None:
+def _adopt_limits(connection: socket.socket) -> None:
     """Copy the caller's resource limits and priority."""
     pid, _ = peer_of(connection)
     try:
@@ -178,7 +178,7 @@ def _take_limits(connection: socket.socket) -> None:
             try:
                 resource.setrlimit(limit, limit_of(pid, limit))
             except ValueError:  # our hard limit is lower and cannot be raised
-                if limit in WITHIN_REACH:
+                if limit in RELEVANT_LIMITS:
                     raise
         os.setpriority(os.PRIO_PROCESS, 0, os.getpriority(os.PRIO_PROCESS, pid))
     except (OSError, ValueError):

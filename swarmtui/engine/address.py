@@ -36,14 +36,14 @@ class NoEngine(Exception):
 def find_engine(environment: Mapping[str, str], exists: Callable[[str], bool] = os.path.exists) -> str:
     """Return `unix:///path` or `http://127.0.0.1:port`, without contacting the engine. Raises NoEngine."""
     if host := environment.get("DOCKER_HOST"):
-        address = _checked(host, "DOCKER_HOST")
+        address = _parse_host(host, "DOCKER_HOST")
         for variable in TLS_VARIABLES:
             if environment.get(variable) and address.startswith("http:"):
                 raise NoEngine(f"{variable} is set, but TLS is not supported; set DOCKER_HOST to unix:///PATH")
         return address
     context = environment.get("DOCKER_CONTEXT") or read_docker_config(environment).get("currentContext")
     if context and context != "default":
-        return _checked(_host_of_context(str(context), environment), f"the docker context {context}")
+        return _parse_host(_host_of_context(str(context), environment), f"the docker context {context}")
     podman = _podman_sockets(environment)
     found = next(filter(exists, [DOCKER_SOCKET, *podman]), None)
     return f"unix://{found or (podman[0] if _has_only_podman(environment) else DOCKER_SOCKET)}"
@@ -84,10 +84,10 @@ def config_directory(environment: Mapping[str, str]) -> Path:
 
 def read_docker_config(environment: Mapping[str, str]) -> dict[str, Any]:
     """Return the content of Docker's config.json, or {} if it is missing or unreadable."""
-    return _read_table(config_directory(environment) / "config.json")
+    return _read_json_object(config_directory(environment) / "config.json")
 
 
-def _read_table(path: Path) -> dict[str, Any]:
+def _read_json_object(path: Path) -> dict[str, Any]:
     try:
         with open(path, encoding="utf-8") as file:
             read = json.loads(file.read(CONFIG_BYTES_MAX))
@@ -98,14 +98,14 @@ def _read_table(path: Path) -> dict[str, Any]:
 
 def _host_of_context(name: str, environment: Mapping[str, str]) -> str:
     folder = hashlib.sha256(name.encode("utf-8", "surrogateescape")).hexdigest()
-    meta = _read_table(config_directory(environment) / "contexts" / "meta" / folder / "meta.json")
+    meta = _read_json_object(config_directory(environment) / "contexts" / "meta" / folder / "meta.json")
     try:
         return str(meta["Endpoints"]["docker"]["Host"])
     except (KeyError, TypeError):
         raise NoEngine(f"the docker context {name} does not exist; see: docker context ls") from None
 
 
-def _checked(host: str, source: str) -> str:
+def _parse_host(host: str, source: str) -> str:
     with suppress(ValueError):  # not a valid URL
         parts = urlsplit(host if "://" in host else f"tcp://{host}")
         if parts.scheme == "unix" and parts.path:
@@ -115,14 +115,14 @@ def _checked(host: str, source: str) -> str:
                     "use that address only for Docker clients"
                 )
             return f"unix://{parts.path}"
-        if parts.scheme in ("tcp", "http") and _is_here(parts.hostname or ""):
+        if parts.scheme in ("tcp", "http") and _is_loopback(parts.hostname or ""):
             return f"http://{parts.netloc if parts.port else f'{parts.netloc}:2375'}"
     raise NoEngine(
         f"{source} points to {host}, but only a local engine is supported; use unix:///PATH or tcp://127.0.0.1:PORT"
     )
 
 
-def _is_here(name: str) -> bool:
+def _is_loopback(name: str) -> bool:
     if name == "localhost":
         return True
     try:

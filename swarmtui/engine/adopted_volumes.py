@@ -33,7 +33,7 @@ async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, st
             for target, name in volumes.items():
                 _record(directory, engine.address, slot_volume_key(_slot_of(container), target), name)
             if volumes and hold:
-                await engine.create(f"swarmtui-volumes-{container['Id'][:12]}", _holder(container, volumes))
+                await engine.create(f"swarmtui-volumes-{container['Id'][:12]}", _holder_config(container, volumes))
         except EngineRefused as error:
             if error.status not in (404, 409):  # the container is gone, or an earlier attempt already holds its volumes
                 raise
@@ -44,10 +44,10 @@ async def _anonymous_volumes(engine: Engine, container: Json) -> dict[str, str]:
     mounts = [one for one in container.get("Mounts") or () if RANDOM_NAME.fullmatch(one.get("Name") or "")]
     if not mounts or not container["Labels"].get(NODE):
         return {}
-    asked = (await engine.inspect(container["Id"]))["HostConfig"]
-    if asked.get("VolumesFrom") or asked.get("Binds"):  # 0.5.0 used neither
+    config = (await engine.inspect(container["Id"]))["HostConfig"]
+    if config.get("VolumesFrom") or config.get("Binds"):  # 0.5.0 used neither
         return {}
-    named = {one.get("Source") for one in asked.get("Mounts") or ()}
+    named = {one.get("Source") for one in config.get("Mounts") or ()}
     return {one["Destination"]: one["Name"] for one in mounts if one["Name"] not in named}
 
 
@@ -57,7 +57,7 @@ def _slot_of(container: Json) -> str:
     return f"{container['Labels'][SERVICE]}.{slot}"
 
 
-def _holder(container: Json, volumes: Mapping[str, str]) -> Json:
+def _holder_config(container: Json, volumes: Mapping[str, str]) -> Json:
     mounts = [{"Type": "volume", "Source": name, "Target": target} for target, name in volumes.items()]
     return {
         "Image": container["ImageID"],

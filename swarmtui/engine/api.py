@@ -21,18 +21,18 @@ import trio
 
 from swarmtui.engine.image_platform import parse_platform
 from swarmtui.engine.responses import (
-    AWAY,
+    CONNECTION_ERRORS,
     LINE_BYTES_MAX,
     Attachment,
     EngineAway,
     Json,
     Output,
-    all_of,
     as_object,
-    chunks_of,
-    lines_of,
-    pieces_of,
-    reason_of,
+    demultiplex,
+    describe_error,
+    read_body,
+    read_chunks,
+    read_lines,
 )
 
 __all__ = ["Attachment", "Engine", "EngineAway", "EngineRefused", "Output"]
@@ -40,10 +40,10 @@ __all__ = ["Attachment", "Engine", "EngineAway", "EngineRefused", "Output"]
 API_MINOR = 41
 IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for a platform
 _TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # Docker 29 requires at least 1.44
-ANSWER_LIMIT_S = 60.0  # for ordinary requests; generous, because a removal from a slow disk takes long
+RESPONSE_TIMEOUT_S = 60.0  # for ordinary requests; generous, because a removal from a slow disk takes long
 CONNECT_LIMIT_S = 5.0
-REMOVAL_LIMIT_S = 10.0  # for a removal that is already in progress
-EVENTS_LIMIT_S = 3.0  # for past events, which arrive at once unless the engine has discarded them
+REMOVAL_TIMEOUT_S = 10.0  # for a removal that is already in progress
+EVENTS_TIMEOUT_S = 3.0  # for past events, which arrive at once unless the engine has discarded them
 NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # an unlikely sequence; the default makes the engine delay every Ctrl-P
 PIECE_BYTES = 64 * 1024
 CONNECTIONS_MAX = 4096  # each running container uses two
@@ -80,39 +80,39 @@ class Engine:
 
     async def use_version(self, minor: int) -> bool:
         """Use at least API version 1.`minor` from now on. Return False if the engine is older."""
-        newest = str((await self._ask("GET", "/version")).get("ApiVersion", "")).partition(".")[2]
+        newest = str((await self._request("GET", "/version")).get("ApiVersion", "")).partition(".")[2]
         if newest.isdecimal() and int(newest) >= minor:
             self._minor = max(self._minor, minor)
         return self._minor >= minor
 
     async def is_podman(self) -> bool:
-        components = (await self._ask("GET", "/version")).get("Components") or ()
+        components = (await self._request("GET", "/version")).get("Components") or ()
         return any("Podman" in one.get("Name", "") for one in components)
 
     # --------------------------------------------------------------------------------------------------------- images
 
     async def ping(self) -> None:
-        await self._ask("GET", "/_ping")
+        await self._request("GET", "/_ping")
 
     async def image(self, name: str, platform: str = "") -> Json | None:
         """Inspect an image, or return None if the engine lacks it. Newer engines describe the variant for
         `platform`.
         """
         if (wanted := parse_platform(platform)) and await self.use_version(IMAGE_PLATFORM_MINOR):
-            return await self._find(f"/images/{name}/json", {"platform": json.dumps(wanted)})
-        return await self._find(f"/images/{name}/json")
+            return await self._get_or_none(f"/images/{name}/json", {"platform": json.dumps(wanted)})
+        return await self._get_or_none(f"/images/{name}/json")
 
     async def pull(self, name: str, login: str, platform: str = "") -> AsyncIterator[Json]:
         """Pull an image and yield the engine's progress reports. `login` is the X-Registry-Auth header."""
         base, tag = _split_image(name)
         headers = {"X-Registry-Auth": login} if login else {}
         query = {"fromImage": base, "tag": tag, **_platform_query(platform)}
-        async with self._answer("POST", "/images/create", query, headers=headers, patient=True) as answer:
-            async for line in lines_of(answer):
-                said = as_object(line)
-                if error := (said.get("errorDetail") or {}).get("message") or said.get("error"):
+        async with self._open_response("POST", "/images/create", query, headers=headers, may_block=True) as response:
+            async for line in read_lines(response):
+                result = as_object(line)
+                if error := (result.get("errorDetail") or {}).get("message") or result.get("error"):
                     raise EngineRefused(500, str(error))
-                yield said
+                yield result
 
     # ----------------------------------------------------------------------------------------------------- containers
 
@@ -124,12 +124,12 @@ class Engine:
             if (options := mount.get("VolumeOptions")) and mount["Source"]:
                 await self.create_volume(mount["Source"], options)
         query = {"name": name, **_platform_query(platform)}
-        return str((await self._ask("POST", "/containers/create", query, config))["Id"])
+        return str((await self._request("POST", "/containers/create", query, config))["Id"])
 
     async def start(self, id: str) -> None:
         """Start a container, unless it is already running."""
         try:
-            await self._ask("POST", f"/containers/{id}/start")
+            await self._request("POST", f"/containers/{id}/start")
         except EngineRefused as error:
             if error.status != 304:
                 raise
@@ -139,11 +139,11 @@ class Engine:
         directory.
         """
         query = {"path": "/", "noOverwriteDirNonDir": "true"}
-        answer = await self._send("PUT", f"/containers/{id}/archive", query, archive)
-        await answer.aclose()
+        response = await self._send("PUT", f"/containers/{id}/archive", query, archive)
+        await response.aclose()
 
     async def inspect(self, id: str) -> Json:
-        return await self._ask("GET", f"/containers/{id}/json")
+        return await self._request("GET", f"/containers/{id}/json")
 
     async def wait(self, id: str) -> int:
         """Wait until a container has exited, and return its exit code."""
@@ -155,24 +155,24 @@ class Engine:
         """Begin waiting for a container, and yield a function that returns its exit code even if it is removed
         meanwhile.
         """
-        async with self._answer("POST", f"/containers/{id}/wait", patient=True) as answer:
+        async with self._open_response("POST", f"/containers/{id}/wait", may_block=True) as response:
 
             async def exit_code() -> int:
-                said = as_object(await all_of(answer))
-                if "StatusCode" not in said:
+                result = as_object(await read_body(response))
+                if "StatusCode" not in result:
                     raise EngineAway("connection lost")
-                return int(said["StatusCode"])
+                return int(result["StatusCode"])
 
             yield exit_code
 
     async def stats(self, id: str) -> Json:
-        return await self._ask("GET", f"/containers/{id}/stats", {"stream": "0", "one-shot": "1"})
+        return await self._request("GET", f"/containers/{id}/stats", {"stream": "0", "one-shot": "1"})
 
     async def resize(self, id: str, rows: int, columns: int) -> None:
-        await self._ask("POST", f"/containers/{id}/resize", {"h": str(rows), "w": str(columns)})
+        await self._request("POST", f"/containers/{id}/resize", {"h": str(rows), "w": str(columns)})
 
     async def signal(self, id: str, name: str) -> None:
-        await self._ask("POST", f"/containers/{id}/kill", {"signal": name})
+        await self._request("POST", f"/containers/{id}/kill", {"signal": name})
 
     async def signals(self, id: str, started_at: str = "") -> list[str]:
         """Return the signals that a stopped container received since `started_at`, as far as the engine remembers.
@@ -181,8 +181,11 @@ class Engine:
         """
         query = {"since": _timestamp(started_at), "filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
         found = []
-        with trio.move_on_after(EVENTS_LIMIT_S), suppress(EngineRefused):
-            async with self._answer("GET", "/events", query) as answer, aclosing(lines_of(answer)) as lines:
+        with trio.move_on_after(EVENTS_TIMEOUT_S), suppress(EngineRefused):
+            async with (
+                self._open_response("GET", "/events", query) as response,
+                aclosing(read_lines(response)) as lines,
+            ):
                 async for line in lines:
                     event = as_object(line)
                     if event.get("Action") == "die":
@@ -192,13 +195,13 @@ class Engine:
         return found
 
     async def rename(self, id: str, name: str) -> None:
-        await self._ask("POST", f"/containers/{id}/rename", {"name": name})
+        await self._request("POST", f"/containers/{id}/rename", {"name": name})
 
     async def pause(self, id: str) -> None:
-        await self._ask("POST", f"/containers/{id}/pause")
+        await self._request("POST", f"/containers/{id}/pause")
 
     async def unpause(self, id: str) -> None:
-        await self._ask("POST", f"/containers/{id}/unpause")
+        await self._request("POST", f"/containers/{id}/unpause")
 
     async def remove(self, id: str, *, with_volumes: bool = False) -> None:
         """Force the removal of a container, and `with_volumes` of its anonymous volumes.
@@ -206,13 +209,13 @@ class Engine:
         A missing container is no error, and a removal that is already in progress is awaited.
         """
         try:
-            await self._ask("DELETE", f"/containers/{id}", {"force": "1", "v": str(int(with_volumes))})
+            await self._request("DELETE", f"/containers/{id}", {"force": "1", "v": str(int(with_volumes))})
         except EngineRefused as error:
             if error.status not in (404, 409):
                 raise
             if error.status == 409:
-                with trio.move_on_after(REMOVAL_LIMIT_S), suppress(EngineRefused):
-                    await self._ask("POST", f"/containers/{id}/wait", {"condition": "removed"})
+                with trio.move_on_after(REMOVAL_TIMEOUT_S), suppress(EngineRefused):
+                    await self._request("POST", f"/containers/{id}/wait", {"condition": "removed"})
 
     async def containers(self, labels: Mapping[str, str]) -> list[str]:
         """Return the IDs of all containers with these labels, running or not."""
@@ -220,36 +223,36 @@ class Engine:
 
     async def list_containers(self, labels: Mapping[str, str], **filters: Sequence[str]) -> list[Json]:
         query = {"all": "1", "filters": _with_labels(labels, **filters)}
-        return list(await self._ask_any("GET", "/containers/json", query))
+        return list(await self._request_json("GET", "/containers/json", query))
 
     async def output(self, id: str, *, is_terminal: bool = False) -> Output:
         """Stream a container's output from now until it exits. The caller must close the result."""
         query = {"stream": "1", "stdout": "1", "stderr": "1"}
-        answer = await self._send("POST", f"/containers/{id}/attach", query, patient=True)
-        return Output(answer, chunks_of(answer), is_terminal)
+        response = await self._send("POST", f"/containers/{id}/attach", query, may_block=True)
+        return Output(response, read_chunks(response), is_terminal)
 
     async def logs(self, id: str, since: str, *, is_terminal: bool = False) -> Output:
         """Like `output`, but from the time `since`. The engine refuses this if the logging driver keeps nothing."""
         query = {"follow": "1", "stdout": "1", "stderr": "1", "since": _timestamp(since)}
-        answer = await self._send("GET", f"/containers/{id}/logs", query, patient=True)
-        return Output(answer, chunks_of(answer), is_terminal)
+        response = await self._send("GET", f"/containers/{id}/logs", query, may_block=True)
+        return Output(response, read_chunks(response), is_terminal)
 
     async def attach(self, id: str, *, is_terminal: bool) -> Attachment:
         """Like `output`, but also connected to the container's standard input."""
         query = {"stream": "1", "stdin": "1", "stdout": "1", "stderr": "1", "detachKeys": NO_DETACH_KEYS}
         headers = {"Connection": "Upgrade", "Upgrade": "tcp"}
-        answer = await self._send("POST", f"/containers/{id}/attach", query, headers=headers)
-        return Attachment(answer, is_terminal)
+        response = await self._send("POST", f"/containers/{id}/attach", query, headers=headers)
+        return Attachment(response, is_terminal)
 
     # -------------------------------------------------------------------------------------------------------- volumes
 
     async def volumes(self, labels: Mapping[str, str]) -> list[str]:
         """Return the names of the volumes with these labels."""
-        said = await self._ask("GET", "/volumes", {"filters": _with_labels(labels)})
-        return sorted(str(one["Name"]) for one in said.get("Volumes") or ())
+        result = await self._request("GET", "/volumes", {"filters": _with_labels(labels)})
+        return sorted(str(one["Name"]) for one in result.get("Volumes") or ())
 
     async def volume(self, name: str) -> Json | None:
-        return await self._find(f"/volumes/{name}")
+        return await self._get_or_none(f"/volumes/{name}")
 
     async def create_volume(self, name: str, options: Json) -> None:
         """Create a volume unless it exists. Losing a race against another creator is no error."""
@@ -257,19 +260,19 @@ class Engine:
         if driver := options.get("DriverConfig"):
             body |= {"Driver": driver["Name"], "DriverOpts": driver["Options"]}
         try:
-            await self._ask("POST", "/volumes/create", None, body)
+            await self._request("POST", "/volumes/create", None, body)
         except EngineRefused:
             if await self.volume(name) is None:
                 raise
 
     async def volume_sizes(self) -> dict[str, int]:
         """Return the size in bytes of every volume that the engine can measure, by name."""
-        found = (await self._ask("GET", "/system/df")).get("Volumes") or ()
+        found = (await self._request("GET", "/system/df")).get("Volumes") or ()
         return {one["Name"]: size for one in found if (size := (one.get("UsageData") or {}).get("Size", -1)) >= 0}
 
     async def remove_volume(self, name: str) -> None:
         """Remove a volume. The engine refuses this while a container uses it."""
-        await self._ask("DELETE", f"/volumes/{name}")
+        await self._request("DELETE", f"/volumes/{name}")
 
     # ------------------------------------------------------------------------------------------------------- networks
 
@@ -278,23 +281,27 @@ class Engine:
         return [str(one["Id"]) for one in await self.list_networks(labels)]
 
     async def list_networks(self, labels: Mapping[str, str]) -> list[Json]:
-        return list(await self._ask_any("GET", "/networks", {"filters": _with_labels(labels)}))
+        return list(await self._request_json("GET", "/networks", {"filters": _with_labels(labels)}))
 
     async def network(self, name: str) -> Json | None:
-        return await self._find(f"/networks/{name}")
+        return await self._get_or_none(f"/networks/{name}")
 
     async def create_network(self, name: str, settings: Mapping[str, Any]) -> Json:
         """Create a network and return its description."""
-        created = await self._ask("POST", "/networks/create", None, {"Name": name, "CheckDuplicate": True, **settings})
-        return await self._ask("GET", f"/networks/{created['Id']}")
+        created = await self._request(
+            "POST", "/networks/create", None, {"Name": name, "CheckDuplicate": True, **settings}
+        )
+        return await self._request("GET", f"/networks/{created['Id']}")
 
     async def connect_network(self, name: str, container: str, endpoint: Mapping[str, Any]) -> None:
-        await self._ask("POST", f"/networks/{name}/connect", None, {"Container": container, "EndpointConfig": endpoint})
+        await self._request(
+            "POST", f"/networks/{name}/connect", None, {"Container": container, "EndpointConfig": endpoint}
+        )
 
     async def remove_network(self, id: str) -> None:
         """Remove a network. A missing network is no error."""
         try:
-            await self._ask("DELETE", f"/networks/{id}")
+            await self._request("DELETE", f"/networks/{id}")
         except EngineRefused as error:
             if error.status != 404:
                 raise
@@ -304,7 +311,7 @@ class Engine:
     async def prepare_program(self, container: str, argv: Sequence[str], settings: Json | None = None) -> str:
         """Create an exec instance for a command in a container, and return its ID."""
         body = {"Cmd": list(argv), "AttachStdout": True, "AttachStderr": True, **(settings or {})}
-        return str((await self._ask("POST", f"/containers/{container}/exec", None, body))["Id"])
+        return str((await self._request("POST", f"/containers/{container}/exec", None, body))["Id"])
 
     async def run_program(self, id: str) -> str:
         """Run an exec instance and return its last line of output. If cancelled, it keeps running: the API cannot stop
@@ -312,57 +319,57 @@ class Engine:
         """
         written = b""
         body = {"Detach": False, "Tty": False}
-        async with self._answer("POST", f"/exec/{id}/start", None, body, patient=True) as answer:
-            async for _, data in pieces_of(chunks_of(answer)):
+        async with self._open_response("POST", f"/exec/{id}/start", None, body, may_block=True) as response:
+            async for _, data in demultiplex(read_chunks(response)):
                 written = (written + data)[-LINE_BYTES_MAX:]
         lines = written.decode("utf-8", "replace").strip().splitlines()
         return lines[-1].strip() if lines else ""
 
     async def program_exit(self, id: str) -> int | None:
         """Return an exec instance's exit code, or None while it runs."""
-        said = await self._ask("GET", f"/exec/{id}/json")
-        return None if said.get("Running") else int(said.get("ExitCode") or 0)
+        result = await self._request("GET", f"/exec/{id}/json")
+        return None if result.get("Running") else int(result.get("ExitCode") or 0)
 
     # ------------------------------------------------------------------------------------------------------- requests
 
-    async def _find(self, path: str, query: Mapping[str, str] | None = None) -> Json | None:
+    async def _get_or_none(self, path: str, query: Mapping[str, str] | None = None) -> Json | None:
         try:
-            return await self._ask("GET", path, query)
+            return await self._request("GET", path, query)
         except EngineRefused as error:
             if error.status == 404:
                 return None
             raise
 
-    async def _ask(
+    async def _request(
         self,
         method: str,
         path: str,
         query: Mapping[str, str] | None = None,
         body: Mapping[str, Any] | None = None,
         *,
-        patient: bool = False,
+        may_block: bool = False,
     ) -> Json:
-        said = await self._ask_any(method, path, query, body, patient=patient)
-        return said if isinstance(said, dict) else {}
+        result = await self._request_json(method, path, query, body, may_block=may_block)
+        return result if isinstance(result, dict) else {}
 
-    async def _ask_any(
+    async def _request_json(
         self,
         method: str,
         path: str,
         query: Mapping[str, str] | None = None,
         body: Mapping[str, Any] | None = None,
         *,
-        patient: bool = False,
+        may_block: bool = False,
     ) -> Any:
-        async with self._answer(method, path, query, body, patient=patient) as answer:
-            data = await all_of(answer)
+        async with self._open_response(method, path, query, body, may_block=may_block) as response:
+            data = await read_body(response)
         try:
             return json.loads(data) if data.startswith((b"{", b"[")) else None
         except ValueError:
             raise EngineAway(f"{self.address} did not return a valid Engine API response") from None
 
     @asynccontextmanager
-    async def _answer(
+    async def _open_response(
         self,
         method: str,
         path: str,
@@ -370,13 +377,13 @@ class Engine:
         body: Mapping[str, Any] | None = None,
         *,
         headers: Mapping[str, str] | None = None,
-        patient: bool = False,
+        may_block: bool = False,
     ) -> AsyncIterator[httpcore.Response]:
-        answer = await self._send(method, path, query, body, headers=headers, patient=patient)
+        response = await self._send(method, path, query, body, headers=headers, may_block=may_block)
         try:
-            yield answer
+            yield response
         finally:
-            await answer.aclose()
+            await response.aclose()
 
     async def _send(
         self,
@@ -386,13 +393,13 @@ class Engine:
         body: Mapping[str, Any] | IO[bytes] | None = None,
         *,
         headers: Mapping[str, str] | None = None,
-        patient: bool = False,
+        may_block: bool = False,
     ) -> httpcore.Response:
         """Send a request and return the successful response, which the caller must close.
 
-        `patient` disables the read timeout, for responses that arrive only when something has finished.
+        `may_block` disables the read timeout, for responses that arrive only when something has finished.
         """
-        content, length, kind = _encoded(body)
+        content, length, kind = _encode_body(body)
         minor = self._minor
         url = f"{self._base}/v1.{minor}{quote(path, safe='/:@')}" + (f"?{urlencode(query)}" if query else "")
         heads: list[tuple[bytes | str, bytes | str]] = [
@@ -401,28 +408,28 @@ class Engine:
             ("Content-Length", str(length)),
             *(headers or {}).items(),
         ]
-        limits = {"connect": CONNECT_LIMIT_S, "write": ANSWER_LIMIT_S, "pool": ANSWER_LIMIT_S}
-        if not patient:
-            limits["read"] = ANSWER_LIMIT_S
+        limits = {"connect": CONNECT_LIMIT_S, "write": RESPONSE_TIMEOUT_S, "pool": RESPONSE_TIMEOUT_S}
+        if not may_block:
+            limits["read"] = RESPONSE_TIMEOUT_S
         request = httpcore.Request(method, url, headers=heads, content=content, extensions={"timeout": limits})
         try:
-            answer = await self._pool.handle_async_request(request)
-        except AWAY as error:
-            raise EngineAway(f"{self.address}: {reason_of(error)}") from None
-        if answer.status < 300:
-            return answer
+            response = await self._pool.handle_async_request(request)
+        except CONNECTION_ERRORS as error:
+            raise EngineAway(f"{self.address}: {describe_error(error)}") from None
+        if response.status < 300:
+            return response
         try:
-            said = as_object(await all_of(answer))
+            result = as_object(await read_body(response))
         finally:
-            await answer.aclose()
-        text = str(said.get("message") or f"HTTP {answer.status}")
-        if answer.status == 400 and (oldest := _TOO_OLD.search(text)) and int(oldest[1]) > minor:
+            await response.aclose()
+        text = str(result.get("message") or f"HTTP {response.status}")
+        if response.status == 400 and (oldest := _TOO_OLD.search(text)) and int(oldest[1]) > minor:
             self._minor = int(oldest[1])
-            return await self._send(method, path, query, body, headers=headers, patient=patient)
-        raise EngineRefused(answer.status, text)
+            return await self._send(method, path, query, body, headers=headers, may_block=may_block)
+        raise EngineRefused(response.status, text)
 
 
-def _encoded(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | AsyncIterator[bytes], int, str]:
+def _encode_body(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | AsyncIterator[bytes], int, str]:
     """Return a request body with its length and content type. A file is sent as a tar archive."""
     if body is None or isinstance(body, Mapping):
         data = json.dumps(body).encode() if body is not None else b""

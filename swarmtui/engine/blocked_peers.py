@@ -19,7 +19,7 @@ from swarmtui.engine.labels import CLUSTER
 from swarmtui.objects.networks import CONTAINER_MODE
 
 HELPER_IMAGE = "busybox:latest"
-REMOVE_LIMIT_S = 5.0
+REMOVE_TIMEOUT_S = 5.0
 OUTPUT_BYTES_MAX = 500
 
 # The script's arguments are all the addresses to block. It finds its earlier entries by their MAC address and metric,
@@ -68,6 +68,6 @@ async def set_blocked_peers(engine: Engine, container: str, addresses: Iterable[
             why = " ".join(written.decode(errors="replace").split()) or f"exit code {code}"
             raise EngineRefused(500, f"{HELPER_IMAGE} failed: {why}")
     finally:
-        with trio.move_on_after(REMOVE_LIMIT_S) as scope, suppress(EngineAway, EngineRefused):
+        with trio.move_on_after(REMOVE_TIMEOUT_S) as scope, suppress(EngineAway, EngineRefused):
             scope.shield = True
             await engine.remove(helper)

@@ -21,13 +21,13 @@ import psutil
 import trio
 
 BRIDGE_NAME, NAMES_NAME = "bridge", "process-names"
-HOST_LIMIT_S = 2.0  # how long a container's start waits for the host to listen on a new bridge
-HOST_LOOK_S = 0.02
-FOLLOW_S = 0.5
+HOST_TIMEOUT_S = 2.0  # how long a container's start waits for the host to listen on a new bridge
+HOST_POLL_INTERVAL_S = 0.02
+UPDATE_INTERVAL_S = 0.5
 HOSTS_BYTES_MAX = 1024 * 1024  # a limit is needed because the container can write to the file
 
-_OURS = b" # processes of this project"
-_USUAL = b"127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n"
+_LINE_MARKER = b" # processes of this project"
+_DEFAULT_ENTRIES = b"127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n"
 
 
 def local_bridge(network: Mapping[str, Any]) -> str:
@@ -65,9 +65,9 @@ async def until_forwarded(directory: Path, gateway: str, stack: str) -> None:
 
     Without a running host the names file is missing, and this returns at once.
     """
-    with trio.move_on_after(HOST_LIMIT_S), contextlib.suppress(OSError):
-        while not _is_ready(_words(directory, stack), gateway):  # noqa: ASYNC110  (another process's)
-            await trio.sleep(HOST_LOOK_S)
+    with trio.move_on_after(HOST_TIMEOUT_S), contextlib.suppress(OSError):
+        while not _is_ready(_read_names_file(directory, stack), gateway):  # noqa: ASYNC110  (another process's)
+            await trio.sleep(HOST_POLL_INTERVAL_S)
 
 
 def _is_ready(words: list[bytes], gateway: str) -> bool:
@@ -75,7 +75,7 @@ def _is_ready(words: list[bytes], gateway: str) -> bool:
     return len(words) == 1 or (len(words) > 1 and gateway.encode() in words[0].split(b","))
 
 
-def _words(directory: Path, stack: str) -> list[bytes]:
+def _read_names_file(directory: Path, stack: str) -> list[bytes]:
     file = file_of(directory, NAMES_NAME, stack)
     if stack and not file.exists() and (directory / NAMES_NAME).exists():
         return []  # the host is running, but does not know this stack yet
@@ -103,14 +103,14 @@ class HostsFile:
             f"{self._gateway if address == 'host-gateway' else address}\t{name}\n"
             for name, _, address in (entry.partition(":") for entry in extra_hosts)
         )
-        self.path.write_bytes(_USUAL + extra.encode())
+        self.path.write_bytes(_DEFAULT_ENTRIES + extra.encode())
         self.path.chmod(0o644)  # the container may run as any user
         self.update()
 
     async def follow(self) -> None:
         """Keep the file up to date until cancelled."""
         while True:
-            await trio.sleep(FOLLOW_S)
+            await trio.sleep(UPDATE_INTERVAL_S)
             self.update()
 
     def update(self) -> None:
@@ -118,13 +118,13 @@ class HostsFile:
         inode.
         """
         with contextlib.suppress(OSError):  # the next update retries
-            names = _words(self._directory, self._stack)[1:]
+            names = _read_names_file(self._directory, self._stack)[1:]
             names += [alias for name, alias in self._links if name in names]
             if names == self._written:
                 return
             with self.path.open("r+b") as file:
-                lines = [line for line in file.read(HOSTS_BYTES_MAX).splitlines() if not line.endswith(_OURS)]
-                lines += [self._gateway.encode() + b"\t" + name + _OURS for name in names]
+                lines = [line for line in file.read(HOSTS_BYTES_MAX).splitlines() if not line.endswith(_LINE_MARKER)]
+                lines += [self._gateway.encode() + b"\t" + name + _LINE_MARKER for name in names]
                 file.seek(0)
                 file.write(b"\n".join(lines) + b"\n")
                 file.truncate()

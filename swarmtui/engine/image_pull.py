@@ -16,15 +16,17 @@ class PullProgress:
         self._image = image
         self._layers: dict[str, tuple[int, int]] = {}  # downloaded and total bytes, keyed by layer ID
 
-    def add(self, said: dict[str, Any]) -> None:
-        layer, detail = str(said.get("id", "")), said.get("progressDetail") or {}
-        if said.get("status") == "Downloading" and detail.get("total"):
+    def add(self, report: dict[str, Any]) -> None:
+        layer, detail = str(report.get("id", "")), report.get("progressDetail") or {}
+        if report.get("status") == "Downloading" and detail.get("total"):
             self._layers[layer] = int(detail.get("current", 0)), int(detail["total"])
-        elif said.get("status") in ("Download complete", "Pull complete") and layer in self._layers:
+        elif report.get("status") in ("Download complete", "Pull complete") and layer in self._layers:
             total = self._layers[layer][1]
             self._layers[layer] = total, total
 
     @property
     def text(self) -> str:
-        came, total = (sum(sizes) for sizes in zip(*self._layers.values(), strict=True)) if self._layers else (0, 0)
-        return f"{PULLING} {self._image}" + (f": {came / 1e6:.0f} of {total / 1e6:.0f} MB" if total else "")
+        downloaded, total = (
+            (sum(sizes) for sizes in zip(*self._layers.values(), strict=True)) if self._layers else (0, 0)
+        )
+        return f"{PULLING} {self._image}" + (f": {downloaded / 1e6:.0f} of {total / 1e6:.0f} MB" if total else "")

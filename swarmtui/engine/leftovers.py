@@ -31,20 +31,22 @@ def node_engines(directory: Path) -> list[str]:
     return sorted({read_note(note) for note in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""})
 
 
-async def remove_left_containers(directory: Path, cluster_id: str, node_id: str, tell: Callable[[str], object]) -> bool:
+async def remove_left_containers(
+    directory: Path, cluster_id: str, node_id: str, report: Callable[[str], object]
+) -> bool:
     """Remove the containers of a node that runs no tasks. Return True if it has used an engine and none remain."""
     address, labels = read_note(directory / ENGINE_NAME), {CLUSTER: cluster_id, NODE: node_id}
-    return bool(address) and await _remove(directory.parents[1], address, labels, tell, with_networks=False)
+    return bool(address) and await _remove(directory.parents[1], address, labels, report, with_networks=False)
 
 
-async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, tell: Callable[[str], object]) -> None:
+async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, report: Callable[[str], object]) -> None:
     """Remove the containers and networks of a cluster whose nodes have all stopped."""
     files = [directory / ENGINE_NAME for directory in nodes]
     for address in sorted({read_note(file) for file in files} - {""}):
         cluster = files[0].parents[2]
         keep = keeps_stopped_containers(cluster)
         if (
-            await _remove(cluster, address, {CLUSTER: cluster_id}, tell, with_networks=True, keep_stopped=keep)
+            await _remove(cluster, address, {CLUSTER: cluster_id}, report, with_networks=True, keep_stopped=keep)
             and not keep
         ):
             for file in files:
@@ -70,7 +72,7 @@ async def _remove(
     cluster: Path,
     address: str,
     labels: dict[str, str],
-    tell: Callable[[str], object],
+    report: Callable[[str], object],
     *,
     with_networks: bool,
     keep_stopped: bool = False,
@@ -87,10 +89,10 @@ async def _remove(
             await adopt_volumes(engine, cluster, labels)
         count = await remove_containers(address, labels, with_networks=with_networks, keep_stopped=keep_stopped)
     except (EngineAway, EngineRefused, OSError) as error:
-        tell(f"{left}: {error}")
+        report(f"{left}: {error}")
         return False
     if count:
-        tell(f"removed {count} container{'' if count == 1 else 's'} left by earlier tasks")
+        report(f"removed {count} container{'' if count == 1 else 's'} left by earlier tasks")
     return True
 
 

@@ -15,7 +15,7 @@ from swarmtui.engine.address import read_docker_config
 
 DOCKER_HUB = "https://index.docker.io/v1/"
 HUB_NAMES = ("docker.io", "index.docker.io")
-HELPER_LIMIT_S = 20.0
+HELPER_TIMEOUT_S = 20.0
 HELPER_MESSAGE_MAX = 200
 NO_CREDENTIALS = "credentials not found"  # how a working helper reports that the user has not logged in
 
@@ -36,7 +36,7 @@ def login_for(image: str, environment: Mapping[str, str]) -> Login:
     helpers, logins = config.get("credHelpers"), config.get("auths")
     helper = (helpers.get(server) if isinstance(helpers, dict) else None) or config.get("credsStore")
     try:
-        found, problem = _ask_helper(str(helper), server, environment) if helper else None, ""
+        found, problem = _run_helper(str(helper), server, environment) if helper else None, ""
     except _HelperFailed as error:
         found, problem = None, f"docker-credential-{helper} failed: {error}"
     if found is None and isinstance(logins, dict):
@@ -66,26 +66,26 @@ def _read_login(entry: Any) -> dict[str, str] | None:
     return {"username": name, "password": password.rstrip("\0")} if colon else None
 
 
-def _ask_helper(helper: str, server: str, environment: Mapping[str, str]) -> dict[str, str] | None:
+def _run_helper(helper: str, server: str, environment: Mapping[str, str]) -> dict[str, str] | None:
     """Run a credential helper as docker does: the server's name on standard input, JSON on standard output."""
     try:
         ran = subprocess.run(
             [f"docker-credential-{helper}", "get"],
             input=server.encode(),
             capture_output=True,
-            timeout=HELPER_LIMIT_S,
+            timeout=HELPER_TIMEOUT_S,
             env=dict(environment),
             check=True,
         )
-        said = json.loads(ran.stdout)
-        name, secret = str(said["Username"]), str(said["Secret"])
+        data = json.loads(ran.stdout)
+        name, secret = str(data["Username"]), str(data["Secret"])
     except subprocess.CalledProcessError as error:
         message = " ".join((error.stdout or error.stderr).decode(errors="replace").split())
         if NO_CREDENTIALS in message:
             return None
         raise _HelperFailed(message[:HELPER_MESSAGE_MAX] or f"exit code {error.returncode}") from None
     except subprocess.TimeoutExpired:
-        raise _HelperFailed(f"no response within {HELPER_LIMIT_S:g} s") from None
+        raise _HelperFailed(f"no response within {HELPER_TIMEOUT_S:g} s") from None
     except OSError as error:
         raise _HelperFailed(error.strerror) from None
     except (ValueError, KeyError, TypeError):

@@ -24,13 +24,13 @@ async def remove_containers(
     """
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
-    engine, troubles = Engine(address), list[Exception]()
+    engine, errors = Engine(address), list[Exception]()
 
     async def remove(how: Callable[[str], Awaitable[None]], id: str) -> None:
         try:
             await how(id)
         except (EngineAway, EngineRefused) as error:
-            troubles.append(error)
+            errors.append(error)
 
     try:
         # Only `swarmtui run` selects a container by task. Its anonymous volumes belong to no slot, so they go too.
@@ -46,8 +46,8 @@ async def remove_containers(
                 nursery.start_soon(remove, engine.remove_network, id)
     finally:
         await engine.aclose()
-    if troubles:
-        raise troubles[0]
+    if errors:
+        raise errors[0]
     return len(found)
 
 

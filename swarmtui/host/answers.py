@@ -61,7 +61,7 @@ class Host(Protocol):
     async def wait_down(self) -> None: ...
 
 
-class Answers:
+class CallHandlers:
     """Dispatches each incoming call to the part of the host that handles it."""
 
     def __init__(self, host: Host) -> None:
@@ -75,29 +75,29 @@ class Answers:
             case Observe():
                 return self._host.events.read(call.after_seq, follow=call.follow)
             case ReadJournal():
-                return journal_pieces(self._directory_of(call.node), events_only=call.events_only)
+                return journal_pieces(self._journal_directory(call.node), events_only=call.events_only)
             case PowerNode():
-                return self._order(lambda: power.obey(call))
+                return self._run_operation(lambda: power.set_power(call))
             case CutLinks():
-                return self._order(lambda: power.cut(call))
+                return self._run_operation(lambda: power.cut(call))
             case SetLink():
-                return self._order(lambda: power.set_link(call))
+                return self._run_operation(lambda: power.set_link(call))
             case SetTraffic():
-                return self._order(lambda: power.set_traffic(call))
+                return self._run_operation(lambda: power.set_traffic(call))
             case SetPace():
-                return self._order(lambda: power.set_pace(call))
+                return self._run_operation(lambda: power.set_pace(call))
             case HoldPace():
                 return self._hold_pace(call)
             case Heal():
-                return self._order(lambda: power.heal(call))
+                return self._run_operation(lambda: power.heal(call))
             case Undo():
-                return self._order(power.undo)
+                return self._run_operation(power.undo)
             case MakeNode():
-                return self._order(lambda: self._host.node_registry.make(call))
+                return self._run_operation(lambda: self._host.node_registry.add_node(call))
             case ForgetNode():
-                return self._order(lambda: self._host.node_registry.forget(call))
+                return self._run_operation(lambda: self._host.node_registry.remove_node(call))
             case MoveNode():
-                return self._order(lambda: self._host.node_registry.move(call))
+                return self._run_operation(lambda: self._host.node_registry.change_address(call))
             case DrainTask():
                 return self._drain(identity.node_id, call.task_id)
             case ShutDown():
@@ -105,7 +105,7 @@ class Answers:
             case _:
                 raise CallRejected("not-here", f"{type(call).__name__} must be sent to a node, not to the host")
 
-    def _directory_of(self, name: str) -> Path:
+    def _journal_directory(self, name: str) -> Path:
         if not name:
             return journal_directory(self._host.layout.directory)
         node = self._host.manifest.node(name)
@@ -117,11 +117,11 @@ class Answers:
         await trio.lowlevel.checkpoint()
         return self._host.report()
 
-    async def _order(self, obey: Callable[[], Awaitable[str]]) -> Done:
+    async def _run_operation(self, operation: Callable[[], Awaitable[str]]) -> Done:
         if self._host.is_shutting_down:
             return Done(refused="the cluster is shutting down")
         try:
-            return Done(text=await obey())
+            return Done(text=await operation())
         except (NodeChangeRefused, InvalidFault, PowerRefused) as error:
             return Done(refused=str(error))
 

@@ -31,11 +31,11 @@ from swarmtui.storage.files import replace_file
 from swarmtui.util import descriptors, loopback
 
 CONNECTIONS_MAX = 1024  # lower if the descriptor limit is low; further connections are closed at once
-SOON_S = 0.1  # the poll interval while waiting for a bridge or a program to appear
-LOOK_S = 1.0
+FAST_POLL_INTERVAL_S = 0.1  # the poll interval while waiting for a bridge or a program to appear
+POLL_INTERVAL_S = 1.0
 
 
-def listeners() -> dict[int, str]:
+def listening_ports() -> dict[int, str]:
     """Return all listening ports, each with its loopback address, or "" if it listens only on other addresses.
 
     This reads the kernel's socket table, because a probe connection would show in the program's log.
@@ -50,7 +50,7 @@ def _stack(service: Service) -> str:
     return stack_of(service.spec.task_template.container_spec.labels)
 
 
-def _processes(view: View, stack: str) -> list[Service]:
+def _process_services(view: View, stack: str) -> list[Service]:
     return [one for one in view.services.values() if not one.spec.task_template.is_container and _stack(one) == stack]
 
 
@@ -65,7 +65,7 @@ def process_ports(view: View, stack: str = "") -> set[int]:
         if task.desired_state > TaskState.RUNNING and task.status.state in (TaskState.STARTING, TaskState.RUNNING)
     }
     found: set[int] = set()
-    for service in _processes(view, stack):
+    for service in _process_services(view, stack):
         for port in service.spec.endpoint_spec.ports:
             found |= {port.published_port, port.target_port} - {0, port.target_port if service.id in ending else 0}
     return found
@@ -99,11 +99,11 @@ class BridgePorts:
     ) -> None:
         self._ports, self._proxy = ports, proxy
         self._directory, self._view, self._changed, self._save = directory, view, changed, save
-        self._free = min(CONNECTIONS_MAX, descriptors.for_connections() // 8)
+        self._free_slots = min(CONNECTIONS_MAX, descriptors.for_connections() // 8)
         self._open: dict[tuple[ipaddress.IPv4Interface, int, str], trio.CancelScope] = {}
         self._names: dict[str, str] = {}  # the last written content of each stack's names file
 
-    def forget(self) -> None:
+    def clear_files(self) -> None:
         """Delete the recorded bridge addresses before the nodes start, since another network may have them by now."""
         for name in (BRIDGE_NAME, NAMES_NAME):
             with contextlib.suppress(OSError):
@@ -116,10 +116,10 @@ class BridgePorts:
         async with trio.open_nursery() as nursery:
             while True:
                 changed = self._changed()
-                with trio.move_on_after(await self._look(nursery)):
+                with trio.move_on_after(await self._sync_listeners(nursery)):
                     await changed.wait()
 
-    async def _look(self, nursery: trio.Nursery) -> float:
+    async def _sync_listeners(self, nursery: trio.Nursery) -> float:
         """Open and close listeners to match the services, and return the seconds until the next poll."""
         view = self._view()
         stacks = {"", *map(_stack, view.services.values())}
@@ -127,8 +127,8 @@ class BridgePorts:
         ports = {
             (bridge, port) for stack, own in bridges.items() for bridge in own for port in process_ports(view, stack)
         }
-        heard = listeners() if ports else {}
-        wanted = {(bridge, port, heard[port]) for bridge, port in ports if heard.get(port)}
+        listening = listening_ports() if ports else {}
+        wanted = {(bridge, port, listening[port]) for bridge, port in ports if listening.get(port)}
         for key in self._open.keys() - wanted:
             self._open.pop(key).cancel()
         for key in wanted - self._open.keys():
@@ -137,15 +137,16 @@ class BridgePorts:
                 self._open[key] = trio.CancelScope()
                 nursery.start_soon(self._serve, listener, self._open[key], nursery, key)
         for stack in stacks:
-            names = sorted(name for one in _processes(view, stack) for name in names_within(stack, one.name))
+            names = sorted(name for one in _process_services(view, stack) for name in names_within(stack, one.name))
             gateways = ",".join(str(bridge.ip) for bridge in bridges.get(stack, ()))
-            self._say(stack, " ".join((gateways, *names)) if gateways else "")
+            self._write_names(stack, " ".join((gateways, *names)) if gateways else "")
         templates = [(_stack(one), one.spec.task_template) for one in view.services.values()]
         needed = {stack for stack, one in templates if one.is_container and one.container_spec.attachments}
-        is_awaited = needed - bridges.keys() or any(port not in heard for _, port in ports)
-        return SOON_S if is_awaited else LOOK_S  # polling never stops, because `swarmtui run` may create a bridge
+        is_awaited = needed - bridges.keys() or any(port not in listening for _, port in ports)
+        # Polling never stops, because `swarmtui run` may create a bridge at any time.
+        return FAST_POLL_INTERVAL_S if is_awaited else POLL_INTERVAL_S
 
-    def _say(self, stack: str, names: str) -> None:
+    def _write_names(self, stack: str, names: str) -> None:
         def write() -> None:
             with contextlib.suppress(OSError):  # the disk is full; the next poll retries
                 replace_file(file_of(self._directory, NAMES_NAME, stack), names.encode(), durable=False)
@@ -170,16 +171,16 @@ class BridgePorts:
                     await trio.sleep(ACCEPT_RETRY_S)
 
     async def _forward(self, client: trio.SocketStream, bridge: ipaddress.IPv4Interface, port: int, to: str) -> None:
-        self._free -= 1
+        self._free_slots -= 1
         try:
             with client.socket, contextlib.suppress(*BROKEN):
                 # Linux accepts packets for any local address on any interface, so the peer's address must be checked.
-                if self._free >= 0 and ipaddress.ip_address(client.socket.getpeername()[0]) in bridge.network:
+                if self._free_slots >= 0 and ipaddress.ip_address(client.socket.getpeername()[0]) in bridge.network:
                     with self._proxy.accept(client, is_from_container=True) as connection:
-                        if not await self._ports.take(connection, port):
+                        if not await self._ports.forward_from_bridge(connection, port):
                             await self._forward_to_program(connection, to, port)
         finally:
-            self._free += 1
+            self._free_slots += 1
 
     async def _forward_to_program(self, connection: Connection, address: str, port: int) -> None:
         await self._proxy.reachable(connection, _listening_tasks(self._view(), port)[:1])

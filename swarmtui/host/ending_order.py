@@ -2,7 +2,7 @@
 
 A service is stopped as soon as all its dependents have exited; a service without dependencies stops with its node. This
 requires that the shutdown was committed by a quorum, or the managers would restart the stopped tasks. Tasks that still
-run after ENDING_LIMIT_S also stop with their nodes.
+run after STOP_TIMEOUT_S also stop with their nodes.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
-ENDING_LIMIT_S = 30.0
+STOP_TIMEOUT_S = 30.0
 
 StopTasks = Callable[[str, Iterable[str]], Awaitable[None]]
 """Asks the node with this ID to stop these tasks. An unreachable node is skipped."""
 
 
-async def end_dependents(
+async def stop_dependents(
     view: Callable[[], View],
     changed: Callable[[], trio.Event],
     usable: Callable[[str], bool],
@@ -39,10 +39,10 @@ async def end_dependents(
     rank = {name: index for index, names in enumerate(in_order(depends_on, depends_on)) for name in names}
     waiting = {name for name in rank if rank[name]}
     stopping = set[str]()
-    with trio.move_on_after(ENDING_LIMIT_S) as limit:
+    with trio.move_on_after(STOP_TIMEOUT_S) as limit:
         async with trio.open_nursery() as nursery:
             while waiting or stopping:
-                change, living = changed(), _living(view(), usable)
+                change, living = changed(), _running_tasks(view(), usable)
                 for name in stopping - living.keys():
                     stopping.remove(name)
                     on_ended(name)
@@ -62,11 +62,11 @@ async def end_dependents(
     return not limit.cancelled_caught
 
 
-def _living(view: View, usable: Callable[[str], bool]) -> dict[str, list[Task]]:
+def _running_tasks(view: View, usable: Callable[[str], bool]) -> dict[str, list[Task]]:
     """Return the running tasks on usable nodes, by service name."""
     found = defaultdict(list)
     for task in view.tasks.values():
-        if _runs(task) and usable(task.node_id):
+        if _is_running(task) and usable(task.node_id):
             found[task.service_name].append(task)
     return found
 
@@ -78,5 +78,5 @@ def _by_node(tasks: Iterable[Task]) -> dict[str, list[str]]:
     return found
 
 
-def _runs(task: Task) -> bool:
+def _is_running(task: Task) -> bool:
     return TaskState.STARTING <= task.status.state <= TaskState.RUNNING

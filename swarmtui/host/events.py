@@ -19,12 +19,14 @@ YOU = "you"  # the source of events that the user caused, such as faults
 class EventRing:
     """The most recent events. `emit` never blocks; a reader that falls too far behind receives a "gap" event."""
 
-    def __init__(self, *, wall: Callable[[], float] = wall_time, also: Callable[[Event], None] | None = None) -> None:
+    def __init__(
+        self, *, wall: Callable[[], float] = wall_time, on_event: Callable[[Event], None] | None = None
+    ) -> None:
         self._wall = wall
-        self._also = also
+        self._on_event = on_event
         self._events: deque[Event] = deque(maxlen=EVENTS_MAX)
         self._last_seq = 0
-        self._grown = trio.Event()
+        self._appended = trio.Event()
 
     def emit(
         self, kind: str, text: str, *, by: str = HOST_NAME, about: str = "", data: Mapping[str, Any] = {}
@@ -33,10 +35,10 @@ class EventRing:
         self._last_seq += 1
         event = Event(self._wall(), by, self._last_seq, kind, text, object=about, data=dict(data))
         self._events.append(event)
-        if self._also is not None:
-            self._also(event)
-        self._grown.set()
-        self._grown = trio.Event()
+        if self._on_event is not None:
+            self._on_event(event)
+        self._appended.set()
+        self._appended = trio.Event()
         return event
 
     def after(self, seq: int) -> list[Event]:
@@ -52,7 +54,7 @@ class EventRing:
         explicit = 0 <= after_seq <= self._last_seq
         seen = (after_seq or self._last_seq) if explicit else 0
         while True:
-            grown = self._grown
+            appended = self._appended
             first = self._events[0].seq if self._events else self._last_seq + 1
             if explicit and first > seen + 1:
                 lost = first - seen - 1
@@ -67,4 +69,4 @@ class EventRing:
             if seen >= self._last_seq:
                 if not follow:
                     return
-                await grown.wait()
+                await appended.wait()

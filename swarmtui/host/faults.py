@@ -58,7 +58,7 @@ class Wire:
     loss: float = 0.0
 
     @property
-    def shapes(self) -> bool:
+    def delays_or_drops(self) -> bool:
         return bool(self.delay_ms or self.jitter_ms or self.loss)
 
 
@@ -125,7 +125,7 @@ class Fault:
             return None
         return attrs.evolve(self, between_services=rule, text=f"{self.text}, healed: {' '.join(map(str, gone))}")
 
-    def joined_by(self, name: str) -> Fault:
+    def with_new_node(self, name: str) -> Fault:
         """Return this fault extended to a new node, which joins the last side of a partition."""
         if not self.groups or not self.groups[-1]:
             return self
@@ -133,7 +133,7 @@ class Fault:
         far = [other for group in others for other in group]
         groups = (*others, (*rest, name))
         sides, healed, names = self.text.partition(", healed")
-        wires = (*self.wires, *(wire for other in far for wire in _cut_off(name, other)))
+        wires = (*self.wires, *(wire for other in far for wire in _cut_both_ways(name, other)))
         text = f"{sides} {name}{healed}{names}"
         return attrs.evolve(self, nodes=(*self.nodes, name), wires=wires, groups=groups, text=text)
 
@@ -150,7 +150,7 @@ class FaultTable:
 
     def power(self, kind: FaultKind, node: str, now: float, for_s: float | None = None, order: str = "") -> FaultTable:
         """Add a kill, pause or stop, replacing the node's previous power fault. Repeating one only resets its limit."""
-        self._known(node)
+        self._check_node(node)
         _check_limit(for_s)
         same = next((fault for fault in self.faults if fault.kind is kind and node in fault.nodes), None)
         if same is not None:
@@ -158,33 +158,33 @@ class FaultTable:
                 return self
             again = attrs.evolve(same, since=now, limit_s=for_s)
             return attrs.evolve(self, faults=tuple(again if fault is same else fault for fault in self.faults))
-        table = self.restored(node)._with(kind, f"{kind} {node}", now, for_s, (node,))
+        table = self.without_power_fault(node)._add_fault(kind, f"{kind} {node}", now, for_s, (node,))
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], order=order)))
 
-    def restored(self, node: str) -> FaultTable:
+    def without_power_fault(self, node: str) -> FaultTable:
         """Remove the node's power fault."""
         return attrs.evolve(self, faults=tuple(f for f in self.faults if not (f.kind.is_power and node in f.nodes)))
 
     def partition(self, groups: Sequence[Sequence[str]], now: float, for_s: float | None = None) -> FaultTable:
         """Add a partition. Unnamed nodes join the last group; if only one group is given, they form the second."""
-        whole = self._groups(groups)
+        whole = self._complete_groups(groups)
         side = {name: number for number, group in enumerate(whole) for name in group}
         pairs = [(one, other) for one in self.nodes for other in self.nodes if side[one] < side[other]]
-        wires = [wire for pair in pairs for wire in _cut_off(*pair)]
+        wires = [wire for pair in pairs for wire in _cut_both_ways(*pair)]
         text = "partition " + " / ".join(" ".join(group) for group in whole)
-        return self._with(FaultKind.PARTITION, text, now, for_s, self.nodes, wires, whole)
+        return self._add_fault(FaultKind.PARTITION, text, now, for_s, self.nodes, wires, whole)
 
     def cut(
         self, source: str, target: str, now: float, *, one_way: bool = False, for_s: float | None = None
     ) -> FaultTable:
         """Add a cut from `source` to `target`, and in the other direction too unless `one_way`."""
-        self._pair(source, target)
+        self._check_pair(source, target)
         wires = [
             Wire(source, target, cut_out=True, cut_in=not one_way),
             Wire(target, source, cut_out=not one_way, cut_in=True),
         ]
         text = f"cut {source} {target}" + (" --one-way" if one_way else "")
-        return self._with(FaultKind.CUT, text, now, for_s, self._sorted({source, target}), wires)
+        return self._add_fault(FaultKind.CUT, text, now, for_s, self._in_node_order({source, target}), wires)
 
     def link(
         self,
@@ -199,29 +199,29 @@ class FaultTable:
         for_s: float | None = None,
     ) -> FaultTable:
         """Add delay and loss from `source` to `target`, and in the other direction too unless `one_way`."""
-        self._pair(source, target)
-        amounts = _checked_amounts(delay_ms, jitter_ms, loss)
+        self._check_pair(source, target)
+        amounts = _check_link_settings(delay_ms, jitter_ms, loss)
 
         def shaped(one: str, other: str) -> Wire:
             return Wire(one, other, delay_ms=delay_ms, jitter_ms=jitter_ms, loss=loss)
 
         wires = [shaped(source, target)] + ([] if one_way else [shaped(target, source)])
         text = f"link {source} {target}" + (" --one-way " if one_way else " ") + amounts
-        return self._with(FaultKind.LINK, text, now, for_s, self._sorted({source, target}), wires)
+        return self._add_fault(FaultKind.LINK, text, now, for_s, self._in_node_order({source, target}), wires)
 
     def between_services(self, rule: TrafficRule, now: float, for_s: float | None = None) -> FaultTable:
         """Add a partition, cut or delay between services or slots."""
         _check_sides(rule)
-        sides = [" ".join(map(self._word, side)) or "other tasks" for side in rule.sides]
+        sides = [" ".join(map(self._format_end, side)) or "other tasks" for side in rule.sides]
         one_way = ["--one-way"] * rule.one_way
         if rule.has_rest:
             kind, words = FaultKind.PARTITION, [" / ".join(sides)]
         elif rule.delay is None:
             kind, words = FaultKind.CUT, [*sides, *one_way]
         else:
-            amounts = _checked_amounts(rule.delay.delay_ms, rule.delay.jitter_ms)
+            amounts = _check_link_settings(rule.delay.delay_ms, rule.delay.jitter_ms)
             kind, words = FaultKind.LINK, [*sides, *one_way, amounts]
-        table = self._with(kind, " ".join([kind, *words]), now, for_s, ())
+        table = self._add_fault(kind, " ".join([kind, *words]), now, for_s, ())
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], between_services=rule)))
 
     def paced(self, pace: float, now: float, for_s: float | None = None, *, stop: bool = False) -> FaultTable:
@@ -231,7 +231,7 @@ class FaultTable:
         table = self.at_full_speed()
         if pace == 1:
             return table
-        table = table._with(FaultKind.PACE, "pace stop" if stop else f"pace {pace:g}", now, for_s, ())
+        table = table._add_fault(FaultKind.PACE, "pace stop" if stop else f"pace {pace:g}", now, for_s, ())
         fault = attrs.evolve(table.faults[-1], pace=pace, stops_timers=stop)
         return attrs.evolve(table, faults=(*table.faults[:-1], fault))
 
@@ -245,7 +245,7 @@ class FaultTable:
         """Remove all faults, or only those of `nodes`. A partition continues between the remaining nodes."""
         healed = list(nodes)
         for name in healed:
-            self._known(name)
+            self._check_node(name)
         if not healed:
             return attrs.evolve(self, faults=())
         left = (fault.without(healed) for fault in self.faults)
@@ -267,11 +267,11 @@ class FaultTable:
         """Remove the power and pace faults, as `up` does when it starts every node. Link faults remain."""
         return attrs.evolve(self, faults=tuple(f for f in self.at_full_speed().faults if not f.kind.is_power))
 
-    def since_at_most(self, now: float) -> FaultTable:
+    def clamp_start_times(self, now: float) -> FaultTable:
         """Cap all start times at `now`, so that a clock set back while the host was down does not prolong a fault."""
         return attrs.evolve(self, faults=tuple(attrs.evolve(f, since=min(f.since, now)) for f in self.faults))
 
-    def moved(self, seconds: float) -> FaultTable:
+    def shift_times(self, seconds: float) -> FaultTable:
         """Shift all start times after the system clock was set, so that each fault keeps its remaining time."""
         return attrs.evolve(self, faults=tuple(attrs.evolve(f, since=f.since + seconds) for f in self.faults))
 
@@ -282,7 +282,7 @@ class FaultTable:
         table = self.heal(gone) if gone else self
         for name in nodes:
             if name not in self.nodes:
-                table = attrs.evolve(table, faults=tuple(fault.joined_by(name) for fault in table.faults))
+                table = attrs.evolve(table, faults=tuple(fault.with_new_node(name) for fault in table.faults))
         return attrs.evolve(table, nodes=nodes)
 
     # ------------------------------------------------------------------------------------------------------ reading
@@ -341,14 +341,14 @@ class FaultTable:
         for fault in self.faults:
             for wire in fault.wires:
                 link = (wire.source, wire.target)
-                sums[link] = _sum(sums.get(link), wire, ids[wire.target], fault.until)
+                sums[link] = _combine(sums.get(link), wire, ids[wire.target], fault.until)
         for (source, _), total in sorted(sums.items()):
             enforced[ids[source]].append(total)
         return {id: tuple(faults) for id, faults in enforced.items()}
 
     # ------------------------------------------------------------------------------------------- making and checking
 
-    def _with(
+    def _add_fault(
         self,
         kind: FaultKind,
         text: str,
@@ -364,27 +364,27 @@ class FaultTable:
         fault = Fault(self.next_id, kind, text, now, for_s, nodes, tuple(wires), tuple(groups))
         return attrs.evolve(self, faults=(*self.faults, fault), next_id=self.next_id + 1)
 
-    def _known(self, name: str) -> None:
+    def _check_node(self, name: str) -> None:
         if name not in self.nodes:
             raise InvalidFault(f"no such node: {name}; the nodes are {' '.join(self.nodes)}")
 
-    def _word(self, end: End) -> str:
+    def _format_end(self, end: End) -> str:
         """Format a service or slot as a command argument, with a prefix if it could be mistaken for a node."""
         return f"service/{end}" if str(end) in (*self.nodes, *NODE_ROLES) else str(end)
 
-    def _pair(self, source: str, target: str) -> None:
-        self._known(source)
-        self._known(target)
+    def _check_pair(self, source: str, target: str) -> None:
+        self._check_node(source)
+        self._check_node(target)
         if source == target:
             raise InvalidFault(f"{source} has no link to itself")
 
-    def _sorted(self, names: set[str]) -> tuple[str, ...]:
+    def _in_node_order(self, names: set[str]) -> tuple[str, ...]:
         return tuple(name for name in self.nodes if name in names)
 
-    def _groups(self, groups: Sequence[Sequence[str]]) -> list[tuple[str, ...]]:
+    def _complete_groups(self, groups: Sequence[Sequence[str]]) -> list[tuple[str, ...]]:
         named = [name for group in groups for name in group]
         for name in named:
-            self._known(name)
+            self._check_node(name)
         twice = sorted({name for name in named if named.count(name) > 1})
         if twice:
             raise InvalidFault(f"{twice[0]} is named twice; a node can only be on one side")
@@ -398,7 +398,7 @@ class FaultTable:
             whole.append(rest)
         else:
             whole[-1] |= rest
-        return [self._sorted(group) for group in whole]
+        return [self._in_node_order(group) for group in whole]
 
 
 def _node_sides(groups: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
@@ -427,7 +427,7 @@ def _check_sides(rule: TrafficRule) -> None:
         raise InvalidFault("a link has two ends")
 
 
-def _checked_amounts(delay_ms: float, jitter_ms: float, loss: float = 0.0) -> str:
+def _check_link_settings(delay_ms: float, jitter_ms: float, loss: float = 0.0) -> str:
     """Validate a link's delay, jitter and loss, and format them as command arguments."""
     if not 0.0 <= loss <= 1.0:
         raise InvalidFault(f"invalid loss {loss:.0%}: must be between 0% and 100%")
@@ -440,18 +440,18 @@ def _checked_amounts(delay_ms: float, jitter_ms: float, loss: float = 0.0) -> st
     return " ".join(words + [f"loss={loss * 100:g}%"] * bool(loss))
 
 
-def _cut_off(one: str, other: str) -> list[Wire]:
+def _cut_both_ways(one: str, other: str) -> list[Wire]:
     """Return the wires that cut two nodes off from each other in both directions."""
     return [Wire(one, other, cut_out=True, cut_in=True), Wire(other, one, cut_out=True, cut_in=True)]
 
 
-def _sum(known: LinkFault | None, wire: Wire, target_id: str, until: float | None) -> LinkFault:
+def _combine(known: LinkFault | None, wire: Wire, target_id: str, until: float | None) -> LinkFault:
     if known is None:
         known = LinkFault(target_id, until=until)
     elif known.until is not None:
         known = attrs.evolve(known, until=None if until is None else max(known.until, until))
     known = attrs.evolve(known, cut_out=known.cut_out or wire.cut_out, cut_in=known.cut_in or wire.cut_in)
-    if wire.shapes:
+    if wire.delays_or_drops:
         return attrs.evolve(known, delay_ms=wire.delay_ms, jitter_ms=wire.jitter_ms, loss=wire.loss)
     return known
 

@@ -29,8 +29,10 @@ TABLES = (Cluster.TABLE, Node.TABLE, Service.TABLE, Task.TABLE)
 class WatchCalls(Protocol):
     """The call with which the feed watches a manager's records."""
 
-    async def watch(self, node: NodeEntry, tables: tuple[str, ...], take: Callable[[RecordsChanged], None]) -> None:
-        """Pass `take` all records (with `reset` set), then each change. Raises NotReached when the connection ends."""
+    async def watch(
+        self, node: NodeEntry, tables: tuple[str, ...], on_change: Callable[[RecordsChanged], None]
+    ) -> None:
+        """Pass `on_change` all records (with `reset` set), then each change. Raises NotReached when the connection ends."""
 
 
 @attrs.define
@@ -44,7 +46,7 @@ class View:
     cluster: Cluster | None = None
     _parts: list[RecordsChanged] = attrs.field(factory=list, init=False)
 
-    def take(self, change: RecordsChanged) -> None:
+    def apply(self, change: RecordsChanged) -> None:
         """Apply a change. A change that arrives in several parts is buffered, and applied when it is complete."""
         if change.reset:
             self._parts.clear()
@@ -52,9 +54,9 @@ class View:
         if not change.more:
             parts, self._parts = self._parts, []
             for part in parts:
-                self._fold(part)
+                self._apply_part(part)
 
-    def _fold(self, change: RecordsChanged) -> None:
+    def _apply_part(self, change: RecordsChanged) -> None:
         if change.reset:
             self.services, self.tasks, self.nodes = {}, {}, {}
         self.index = change.index
@@ -95,16 +97,16 @@ class Feed:
         self._views: dict[str, View] = {}
         self._last = View()  # the best view at the time when a manager was last removed
         self._follows: dict[tuple[str, str], trio.CancelScope] = {}  # keyed by node ID and address
-        self._moved = trio.Event()
+        self._managers_changed = trio.Event()
 
     @property
     def best(self) -> View:
         return max([*self._views.values(), self._last], key=lambda view: view.index)
 
-    def follow(self, managers: Iterable[NodeEntry]) -> None:
+    def set_managers(self, managers: Iterable[NodeEntry]) -> None:
         """Replace the set of managers to watch."""
         self._managers = tuple(managers)
-        self._moved.set()
+        self._managers_changed.set()
 
     def longest_grace_s(self, node_id: str = "") -> float:
         """Return the longest stop grace period among the live tasks of one node, or of all nodes."""
@@ -121,7 +123,7 @@ class Feed:
         self._follows.clear()  # a failed run may have left entries
         async with trio.open_nursery() as nursery:
             while True:
-                self._moved = trio.Event()
+                self._managers_changed = trio.Event()
                 wanted = {(node.id, node.address): node for node in self._managers}
                 for key in [key for key in self._follows if key not in wanted]:
                     self._follows.pop(key).cancel()
@@ -129,7 +131,7 @@ class Feed:
                     if key not in self._follows:
                         self._follows[key] = scope = trio.CancelScope()
                         nursery.start_soon(self._follow, node, scope)
-                await self._moved.wait()
+                await self._managers_changed.wait()
 
     async def _follow(self, node: NodeEntry, scope: trio.CancelScope) -> None:
         view = self._views[node.id] = self._views.get(node.id) or View()
@@ -137,7 +139,7 @@ class Feed:
         with scope:
             while True:
                 try:
-                    await self._calls.watch(node, TABLES, partial(self._take, view))
+                    await self._calls.watch(node, TABLES, partial(self._on_change, view))
                 except NotReached:
                     pass  # the manager is down or still starting; its view is kept
                 await trio.sleep(pause_s)
@@ -146,8 +148,8 @@ class Feed:
             self._last = self.best
             del self._views[node.id]
 
-    def _take(self, view: View, change: RecordsChanged) -> None:
+    def _on_change(self, view: View, change: RecordsChanged) -> None:
         before = self.best
-        view.take(change)
+        view.apply(change)
         if self.best is view or self.best is not before:
             self._changed()

@@ -27,7 +27,7 @@ from swarmtui.datadir.members import why_out
 from swarmtui.datadir.output_directory import claim_output, journal_directory, prune_orphans
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.datadir.secrets_keys import share_key
-from swarmtui.host.answers import Answers
+from swarmtui.host.answers import CallHandlers
 from swarmtui.host.bridge import BridgePorts
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import FaultTable
@@ -42,9 +42,9 @@ from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.ports import PublishedPorts
 from swarmtui.host.presence_files import PresenceFiles
 from swarmtui.host.provision.create import repair_node
-from swarmtui.host.retries import carry_on
+from swarmtui.host.retries import retry_with_backoff
 from swarmtui.host.served_directory import ServedDirectory
-from swarmtui.host.shutdown import Shutdown, all_at_once
+from swarmtui.host.shutdown import Shutdown, run_concurrently
 from swarmtui.host.supervisor import NodeSupervisor
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -60,9 +60,9 @@ from swarmtui.wire.listener import serve
 from swarmtui.wire.node_calls import SetLinkFaults
 from swarmtui.wire.responder import answer_calls
 
-LOOK_S = 0.5  # between checks of the cluster directory
-LOGS_EVERY_LOOKS = 20  # the sizes of the nodes' logs are checked on every nth poll
-LAST_ANSWER_S = 0.02  # time to send the response to ShutDown and the last events
+POLL_INTERVAL_S = 0.5  # between checks of the cluster directory
+POLLS_PER_LOG_CHECK = 20  # the sizes of the nodes' logs are checked on every nth poll
+LAST_RESPONSE_DELAY_S = 0.02  # time to send the response to ShutDown and the last events
 
 
 class Host:
@@ -83,7 +83,7 @@ class Host:
         self._credentials = credentials_of(directory, "host")
         self._node_client = NodeClient(self._credentials)
         self._feed = Feed(manifest.managers, self._node_client, self._records_changed)
-        self._renewals = Renewals(self.layout, self._tell)
+        self._renewals = Renewals(self.layout, self._emit)
         self._spawn = spawn
         self._fork_server = fork_server
         self._command_socket = ""
@@ -99,18 +99,18 @@ class Host:
             save=self._save_faults,
             grace_s=self._feed.longest_grace_s,
         )
-        self.node_registry.settle(self.power, self._feed, self._node_client, self._take_in)
-        self.ports = PublishedPorts(lambda: self._feed.best, self._usable, events, self._network.proxy)
+        self.node_registry.attach(self.power, self._feed, self._node_client, self._start_supervisor)
+        self.ports = PublishedPorts(lambda: self._feed.best, self._is_node_usable, events, self._network.proxy)
         self._bridge = BridgePorts(
             directory, lambda: self._feed.best, lambda: self._records, self._save, self.ports, self._network.proxy
         )
         self._directory = ServedDirectory(directory)
-        self._presence_files = PresenceFiles(self.layout, self._tell)
+        self._presence_files = PresenceFiles(self.layout, self._emit)
         claim_output(directory)
         journal = Journal(journal_directory(directory), manifest.raft.disk_reserve_bytes)
         self._journal = HostJournal(journal, events, lambda: (self.manifest, self.report()), lambda: self._feed.best)
         self._started_at = wall_time()
-        self._awake = False
+        self._is_started = False
         self._nursery: trio.Nursery | None = None
         self._records = trio.Event()  # set and replaced whenever the records change
         self._shutdown = Shutdown(
@@ -120,41 +120,43 @@ class Host:
             self._feed,
             self._node_client,
             events,
-            usable=self._usable,
+            usable=self._is_node_usable,
             next_change=lambda: self._records,
         )
 
     # ------------------------------------------------------------------------------------------------------ the life
 
     async def run(self) -> None:
-        await carry_on("cleaning up after the previous run", self._end_leftovers, self.events)
+        await retry_with_backoff("cleaning up after the previous run", self._kill_leftovers, self.events)
         self._renewals.renew(self.manifest, wall_time())
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             if self._fork_server is not None:
                 nursery.start_soon(self._fork_server.run)
-                self._command_socket = await self._fork_server.offer_commands(self.layout.directory, self.manifest.id)
+                self._command_socket = await self._fork_server.listen_for_commands(
+                    self.layout.directory, self.manifest.id
+                )
             for supervisor in self.power.supervisors.values():
-                await self._take_in(supervisor)
-            self._awake = True
+                await self._start_supervisor(supervisor)
+            self._is_started = True
             # These outlive `working`: a shutdown after a rename watches tasks exit, and they still use the ports.
-            nursery.start_soon(carry_on, "following the managers", self._feed.run, self.events)
-            nursery.start_soon(carry_on, "forwarding published ports", self.ports.run, self.events)
-            nursery.start_soon(carry_on, "applying network faults to tasks", self._network.run, self.events)
+            nursery.start_soon(retry_with_backoff, "following the managers", self._feed.run, self.events)
+            nursery.start_soon(retry_with_backoff, "forwarding published ports", self.ports.run, self.events)
+            nursery.start_soon(retry_with_backoff, "applying network faults to tasks", self._network.run, self.events)
             async with trio.open_nursery() as working:
-                for what, work in self._work().items():
-                    working.start_soon(carry_on, what, work, self.events)
-                await self._until_over()
+                for what, work in self._background_jobs().items():
+                    working.start_soon(retry_with_backoff, what, work, self.events)
+                await self._run_upkeep()
                 working.cancel_scope.cancel()
             renamed = self._directory.renamed_to()
             if renamed is not None:
-                await self._leave(renamed)
+                await self._shut_down_after_rename(renamed)
             nursery.cancel_scope.cancel()
         if renamed is not None or self._directory.is_in_place():
             Layout(renamed or self.layout.directory).host_info.unlink(missing_ok=True)
         self._directory.close()
 
-    def _work(self) -> dict[str, Callable[[], Awaitable[object]]]:
+    def _background_jobs(self) -> dict[str, Callable[[], Awaitable[object]]]:
         """Return the background jobs that run while the directory is in place, keyed by their names in error
         messages.
         """
@@ -164,17 +166,17 @@ class Host:
             "supervising the nodes": self.power.run,
             "updating node roles": self.node_registry.roles.run,
             "forwarding from containers": self._bridge.run,
-            "recording that the cluster is up": self._shutdown.clear_note,
+            "recording that the cluster is up": self._shutdown.clear_shutdown_flag,
             "writing the journal": self._journal.run,
             "deleting the output of deleted clusters": partial(run_in_thread, prune_orphans, wall_time()),
             "shutting down": self._shutdown.run,
         }
 
-    async def _take_in(self, supervisor: NodeSupervisor) -> None:
+    async def _start_supervisor(self, supervisor: NodeSupervisor) -> None:
         assert self._nursery is not None
         await self._nursery.start(supervisor.run)
 
-    def _tell(self, text: str) -> None:
+    def _emit(self, text: str) -> None:
         self.events.emit("host", text)
 
     @property
@@ -184,7 +186,7 @@ class Host:
     def shut_down(self) -> None:
         """Begin the shutdown. `run` returns once everything has stopped."""
         self._network.release()
-        self._shutdown.asked.set()
+        self._shutdown.requested.set()
 
     async def wait_down(self) -> None:
         """Wait until every node has stopped."""
@@ -206,36 +208,36 @@ class Host:
 
     @property
     def is_shutting_down(self) -> bool:
-        return self._shutdown.asked.is_set()
+        return self._shutdown.requested.is_set()
 
     # ------------------------------------------------------------------------------------------------------- waking up
 
-    async def _end_leftovers(self) -> None:
+    async def _kill_leftovers(self) -> None:
         ran = read_processes(self.layout).values()
-        await end_leftovers(ran, self.manifest.id, self._tell)
-        self._bridge.forget()
+        await end_leftovers(ran, self.manifest.id, self._emit)
+        self._bridge.clear_files()
 
     async def _start_all(self) -> None:
         """Start all nodes, the managers first because they must hold an election."""
         for role in (NodeRole.MANAGER, NodeRole.WORKER):
             supervisors = [supervisor for supervisor in self.power.supervisors.values() if supervisor.node.role is role]
-            await all_at_once(supervisor.try_start for supervisor in supervisors)
+            await run_concurrently(supervisor.try_start for supervisor in supervisors)
 
-    def _make_supervisor(self, node: NodeEntry, handover: Callable[[str], SetLinkFaults]) -> NodeSupervisor:
+    def _make_supervisor(self, node: NodeEntry, startup_faults: Callable[[str], SetLinkFaults]) -> NodeSupervisor:
         return NodeSupervisor(
             node,
             self.layout.node(node.name),
             spawn=self._spawn,
-            check=self._check,
+            check=self._prepare_node,
             find_marked=self._find_marked,
             calls=self._node_client,
             events=self.events,
-            handover=handover,
+            startup_faults=startup_faults,
             changed=self._power_changed,
             managers=self.node_registry.manager_addresses,
         )
 
-    def _check(self, node: NodeEntry) -> str:
+    def _prepare_node(self, node: NodeEntry) -> str:
         """Prepare a node's directory, key and certificates for a start. Return why it cannot start, or "" if it can."""
         if not self._directory.is_in_place():
             return f"{self.layout.directory} was renamed or deleted"
@@ -256,45 +258,45 @@ class Host:
             name = ProcessName.of(os.getpid())
             if name is None:
                 raise RuntimeError("cannot identify the current process")
-            self._save(partial(self._presence_files.listen, address, name, self._command_socket))
+            self._save(partial(self._presence_files.publish, address, name, self._command_socket))
             self.events.emit("host", f"host of {self.manifest.name} listens on {address}", data={"pid": name.pid})
 
     async def _serve(self, *, task_status: trio.TaskStatus[str] = trio.TASK_STATUS_IGNORED) -> None:
-        answers = Answers(self)
+        answers = CallHandlers(self)
 
-        async def converse(connection: Connection) -> None:
-            await answer_calls(connection, answers.answer, on_refused=self._refused)
+        async def handle_connection(connection: Connection) -> None:
+            await answer_calls(connection, answers.answer, on_refused=self._on_refused)
 
         await serve(
             "127.0.0.1:0",
             self._credentials,
-            converse,
-            on_refused=self._refused,
+            handle_connection,
+            on_refused=self._on_refused,
             admin_pem=self.layout.certificate("admin"),
             task_status=task_status,
         )
 
-    def _refused(self, refusal: Refusal) -> None:
+    def _on_refused(self, refusal: Refusal) -> None:
         self.events.emit("refused", str(refusal))
 
-    async def _until_over(self) -> None:
+    async def _run_upkeep(self) -> None:
         """Do periodic upkeep until the shutdown is complete, or the directory is renamed or deleted."""
-        looks = 0
+        polls = 0
         while not self._shutdown.done.is_set():
             if not self._directory.is_in_place():
                 return
-            self._presence_files.keep(self.manifest)
+            self._presence_files.restore_missing(self.manifest)
             self._renewals.look(self.manifest, wall_time())
-            looks += 1
-            if looks % LOGS_EVERY_LOOKS == 0:
+            polls += 1
+            if polls % POLLS_PER_LOG_CHECK == 0:
                 for supervisor in self.power.supervisors.values():
                     supervisor.trim_log()
-            with trio.move_on_after(LOOK_S):
+            with trio.move_on_after(POLL_INTERVAL_S):
                 await self._shutdown.done.wait()
         self._journal.write()
-        await trio.sleep(LAST_ANSWER_S)
+        await trio.sleep(LAST_RESPONSE_DELAY_S)
 
-    def _usable(self, node_id: str) -> bool:
+    def _is_node_usable(self, node_id: str) -> bool:
         """Whether the node is running. Nodes on other machines are assumed to be."""
         return self.power.power_of(node_id) in (Power.RUNNING, None)
 
@@ -310,7 +312,7 @@ class Host:
         self.node_registry.roles.changed()
 
     def _power_changed(self, supervisor: NodeSupervisor) -> None:
-        if not self._awake:
+        if not self._is_started:
             return
         self.power.power_changed()
         self._journal.changed()
@@ -321,9 +323,9 @@ class Host:
 
     # -------------------------------------------------------------------------------------------------------- the end
 
-    async def _leave(self, renamed: Path) -> None:
+    async def _shut_down_after_rename(self, renamed: Path) -> None:
         """Shut down after the directory was renamed, because the paths that nodes and tasks use are no longer valid."""
-        self._tell(f"the directory was renamed to {renamed}; start the cluster there with swarmtui up")
+        self._emit(f"the directory was renamed to {renamed}; start the cluster there with swarmtui up")
         self.shut_down()
         await self._shutdown.stop_all()
 
@@ -340,7 +342,7 @@ class Host:
             self.events.emit("host", f"cannot read {self.layout.faults}, starting without link faults: {error}")
             return FaultTable(names)
         now = wall_time()
-        return attrs.evolve(table, nodes=names).since_at_most(now).powered_on().expire(now)
+        return attrs.evolve(table, nodes=names).clamp_start_times(now).powered_on().expire(now)
 
     def _save_faults(self, table: FaultTable) -> None:
         # No fsync: a kill must not wait for the disk, and losing the faults in a machine crash only heals the links.

@@ -20,7 +20,7 @@ from swarmtui.wire.host_calls import RECORDS_NOT_KEPT, JournalPiece
 from swarmtui.wire.node_calls import RecordsChanged
 from swarmtui.wire.rights import shown
 
-GATHER_S = 0.05
+BATCH_DELAY_S = 0.05
 TASKS_MAX = 2_000  # a longer task list would fill much of the journal, and writing it would stall published ports
 
 
@@ -52,7 +52,7 @@ class HostJournal:
                     self._changed = trio.Event()
                     self.write()
                     await self._changed.wait()
-                    await trio.sleep(GATHER_S)
+                    await trio.sleep(BATCH_DELAY_S)
 
     async def _follow_events(self) -> None:
         async for _ in self._events.read(-1):
@@ -60,23 +60,23 @@ class HostJournal:
 
     def write(self) -> None:
         """Append everything that has changed since the last write."""
-        self._journal.write(time.time(), self._news(), self._state)
+        self._journal.write(time.time(), self._new_items(), self._full_state)
 
-    def _state(self) -> Iterator[Timed]:
+    def _full_state(self) -> Iterator[Timed]:
         self._written, self._versions = (), {}
-        return self._news()
+        return self._new_items()
 
-    def _news(self) -> Iterator[Timed]:
+    def _new_items(self) -> Iterator[Timed]:
         for event in self._events.after(self._seq):
             self._seq = event.seq
             yield event.time, event
         now, facts = time.time(), self._facts()
         yield from ((now, fact) for fact in facts if fact not in self._written)
         self._written = facts
-        if (change := self._records()) is not None:
+        if (change := self._changed_records()) is not None:
             yield now, change
 
-    def _records(self) -> RecordsChanged | None:
+    def _changed_records(self) -> RecordsChanged | None:
         view, before = self._view(), self._versions
         if len(view.tasks) > TASKS_MAX:
             self._versions = {}

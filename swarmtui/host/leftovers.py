@@ -18,7 +18,7 @@ from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import processes
 from swarmtui.storage.files import replace_file
 
-NOTICE_S = 0.5  # how long a node gets to notice its closed power pipe and exit by itself
+EXIT_TIMEOUT_S = 0.5  # how long a node gets to notice its closed power pipe and exit by itself
 
 
 def write_processes(layout: Layout, running: Mapping[str, ProcessName]) -> None:
@@ -37,15 +37,15 @@ def read_processes(layout: Layout) -> dict[str, ProcessName]:
         return {}
 
 
-async def end_leftovers(ran: Iterable[ProcessName], cluster_id: str, tell: Callable[[str], object]) -> None:
-    """Kill the nodes in `ran`, their descendants and all marked tasks, and report each through `tell`."""
+async def end_leftovers(ran: Iterable[ProcessName], cluster_id: str, report: Callable[[str], object]) -> None:
+    """Kill the nodes in `ran`, their descendants and all marked tasks, and report each through `report`."""
     nodes = [process for name in ran if (process := name.find()) is not None]
-    trees = [process for node in nodes for process in processes.below(node)]
+    trees = [process for node in nodes for process in processes.descendants(node)]
     for process in [*reversed(trees), *nodes]:
         processes.send(process, signal.SIGCONT)
-    await processes.wait_ended(nodes, NOTICE_S)
+    await processes.wait_ended(nodes, EXIT_TIMEOUT_S)
     for process in [*nodes, *trees]:
         if processes.send(process, signal.SIGKILL):
-            tell(f"killing process {process.pid}, left over from the last run")
+            report(f"killing process {process.pid}, left over from the last run")
     for pid in await kill_marked(cluster_id):
-        tell(f"killing task process {pid}, left over from the last run")
+        report(f"killing task process {pid}, left over from the last run")

@@ -23,7 +23,7 @@ from swarmtui.util.descriptors import raise_limit
 
 PRIVATE_FILE = 0o600
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}  # Python ignores these itself, and resets them for child processes
-LOCK_LIMIT_S = 1.0  # a killed host keeps its lock until the kernel has cleaned it up
+LOCK_TIMEOUT_S = 1.0  # a killed host keeps its lock until the kernel has cleaned it up
 
 Command = Callable[[Path], Sequence[str]]
 """Builds the command line that runs the node of a directory in a fresh interpreter."""
@@ -40,21 +40,21 @@ def main(
     program: str = NODE_PROGRAM,
     warm: tuple[str, ...] = WARM,
 ) -> int:
-    words = [word for word in arguments if word not in TITLE_ROOM]
-    if len(words) != 1:
+    argv = [word for word in arguments if word not in TITLE_ROOM]
+    if len(argv) != 1:
         print("usage: python -m swarmtui.host DIRECTORY", file=sys.stderr)
         return 2
-    _forget_signals()
+    _reset_signals()
     forks = bool(program) and IS_LINUX
-    directory = Path(words[0]).resolve()
-    if len(words) < len(arguments):
+    directory = Path(argv[0]).resolve()
+    if len(argv) < len(arguments):
         set_title(f"{sys.executable} -m swarmtui.host {directory}")
     try:
         lock = os.open(directory / LOCK_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, PRIVATE_FILE)
     except OSError as error:
         print(f"{directory}: {error.strerror}", file=sys.stderr)
         return 1
-    if not _locked(lock):
+    if not _acquire_lock(lock):
         return LOCKED_STATUS
     fork_server = start_fork_server(prepare(program, warm)) if forks else None
     raise_limit()  # after the fork, so that nodes start with the user's original limit
@@ -64,7 +64,7 @@ def main(
     return serve_directory(directory, command, fork_server)
 
 
-def _forget_signals() -> None:
+def _reset_signals() -> None:
     """Reset ignored and blocked signals, such as those from `up &` in a script, so that tasks do not inherit them."""
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
     for number in signal.valid_signals() - PYTHON_IGNORES:
@@ -72,8 +72,8 @@ def _forget_signals() -> None:
             signal.signal(number, signal.default_int_handler if number == signal.SIGINT else signal.SIG_DFL)
 
 
-def _locked(descriptor: int) -> bool:
-    deadline = time.monotonic() + LOCK_LIMIT_S
+def _acquire_lock(descriptor: int) -> bool:
+    deadline = time.monotonic() + LOCK_TIMEOUT_S
     while True:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -31,9 +31,9 @@ from swarmtui.wire.task_calls import SignalTask
 
 T = TypeVar("T")
 
-DIAL_LIMIT_S = 2.0
-CALL_LIMIT_S = 2.0
-ROLE_LIMIT_S = 10.0  # a role change may read a whole log or wait for the disk
+DIAL_TIMEOUT_S = 2.0
+CALL_TIMEOUT_S = 2.0
+ROLE_TIMEOUT_S = 10.0  # a role change may read a whole log or wait for the disk
 
 
 class NodeClient:
@@ -43,30 +43,32 @@ class NodeClient:
         self._credentials = credentials
 
     async def stop_node(self, node: NodeEntry, call: StopNode, timeout_s: float) -> None:
-        _agreed(await self.ask(node, call, timeout_s))
+        _raise_if_refused(await self.request(node, call, timeout_s))
 
     async def stop_tasks(self, node: NodeEntry, task_ids: Iterable[str]) -> None:
         """Ask a node to stop these tasks without waiting for them. Exited tasks are skipped. Raises NotReached."""
 
-        async def tell(caller: Caller) -> None:
+        async def send_signals(caller: Caller) -> None:
             for task_id in task_ids:
-                await caller.call(SignalTask(task_id, "stop"), CALL_LIMIT_S)
+                await caller.call(SignalTask(task_id, "stop"), CALL_TIMEOUT_S)
 
-        await self._with_caller(node, tell)
+        await self._with_caller(node, send_signals)
 
     async def set_link_faults(self, node: NodeEntry, call: SetLinkFaults) -> None:
-        _agreed(await self.ask(node, call, CALL_LIMIT_S))
+        _raise_if_refused(await self.request(node, call, CALL_TIMEOUT_S))
 
     async def read_role(self, node: NodeEntry) -> None:
         """Have the node reload its certificate and role, and wait until it has. Raises NotReached."""
-        _agreed(await self.ask(node, ReadRole(), ROLE_LIMIT_S))
+        _raise_if_refused(await self.request(node, ReadRole(), ROLE_TIMEOUT_S))
 
-    async def watch(self, node: NodeEntry, tables: tuple[str, ...], take: Callable[[RecordsChanged], None]) -> None:
+    async def watch(
+        self, node: NodeEntry, tables: tuple[str, ...], on_change: Callable[[RecordsChanged], None]
+    ) -> None:
         async def follow(caller: Caller) -> None:
             async with caller.stream(WatchRecords(tables)) as answers:
                 async for answer in answers:
                     if isinstance(answer, RecordsChanged):
-                        take(answer)
+                        on_change(answer)
 
         await self._with_caller(node, follow)
 
@@ -74,14 +76,14 @@ class NodeClient:
         """Propose a transaction to each manager in turn, and return whether one of them committed it."""
         for node in managers:
             try:
-                answer = await self.ask(node, Propose.of(transaction, timeout_s=timeout_s), timeout_s)
+                answer = await self.request(node, Propose.of(transaction, timeout_s=timeout_s), timeout_s)
             except NotReached:
                 continue
             if isinstance(answer, Proposed) and answer.outcomes[0].fate is Fate.DONE:
                 return True
         return False
 
-    async def ask(self, node: NodeEntry, call: Call, timeout_s: float) -> Answer:
+    async def request(self, node: NodeEntry, call: Call, timeout_s: float) -> Answer:
         """Send one call and return its response. Raises NotReached."""
 
         async def one(caller: Caller) -> Answer:
@@ -91,7 +93,7 @@ class NodeClient:
 
     async def _with_caller(self, node: NodeEntry, use: Callable[[Caller], Awaitable[T]]) -> T:
         try:
-            connection = await dial(node.address, self._credentials, node.id, timeout_s=DIAL_LIMIT_S)
+            connection = await dial(node.address, self._credentials, node.id, timeout_s=DIAL_TIMEOUT_S)
         except DialFailed as error:
             raise NotReached(str(error)) from None
         async with connection, open_unwrapping_nursery() as nursery:
@@ -105,6 +107,6 @@ class NodeClient:
         return result
 
 
-def _agreed(answer: Answer) -> None:
+def _raise_if_refused(answer: Answer) -> None:
     if isinstance(answer, Done) and answer.refused:
         raise NotReached(answer.refused)

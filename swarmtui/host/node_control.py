@@ -35,15 +35,15 @@ from swarmtui.wire.host_calls import (
 )
 from swarmtui.wire.node_calls import LinkFault, SetLinkFaults
 
-PUSH_LIMIT_S = 1.0  # a link command returns after this even if a node has not confirmed the change
+PUSH_TIMEOUT_S = 1.0  # a link command returns after this even if a node has not confirmed the change
 PUSH_RETRY_S = 0.1
 
 STOP_MARGIN_S = 2.0  # for the node's own shutdown, added to its tasks' longest grace period
 
 ACTIONS = {"kill": FaultKind.KILL, "stop": FaultKind.STOP, "pause": FaultKind.PAUSE}
-UNORDERED = (Power.EXITED, Power.REFUSED)
+DOWN_WITHOUT_FAULT = (Power.EXITED, Power.REFUSED)
 """The states of a node that is down without a fault: it exited or failed to start. `heal` starts such nodes too."""
-CLOCK_SET_S = 0.5  # a wall clock jump larger than this means that the clock was set
+CLOCK_JUMP_S = 0.5  # a wall clock jump larger than this means that the clock was set
 
 
 class LinkCalls(Protocol):
@@ -68,7 +68,7 @@ class NodeControl:
         save: Callable[[FaultTable], None],
         grace_s: Callable[[str], float] = lambda node_id: STOP_GRACE_S,
         wall: Callable[[], float] = wall_time,
-        passing: Callable[[], float] = monotonic,
+        elapsed: Callable[[], float] = monotonic,
     ) -> None:
         self._ids = {node.name: node.id for node in manifest.nodes}
         self._names = {node.id: node.name for node in manifest.nodes}
@@ -83,14 +83,12 @@ class NodeControl:
         self._save = save
         self._grace_s = grace_s
         self._wall = wall
-        self._passing = passing
-        self._offset = wall() - passing()
+        self._elapsed = elapsed
+        self._offset = wall() - elapsed()
         self._changed = trio.Event()
-        self._told = dict.fromkeys(self._ids.values(), SetLinkFaults(()))
-        self._pacing = Pacing(
-            self._tell_stretch, lambda: self.end_slow_motion("the command that requested it has exited")
-        )
-        self.supervisors = {node.name: make_supervisor(node, self.handover) for node in manifest.nodes}
+        self._confirmed = dict.fromkeys(self._ids.values(), SetLinkFaults(()))
+        self._pacing = Pacing(self._push_pace, lambda: self.end_slow_motion("the command that requested it has exited"))
+        self.supervisors = {node.name: make_supervisor(node, self.startup_faults) for node in manifest.nodes}
 
     # ------------------------------------------------------------------------------------------------------- reading
 
@@ -101,10 +99,10 @@ class NodeControl:
     def _now(self) -> float:
         """Return the wall time. If the clock was set, first shift the faults so that `--for 30s` still lasts 30 s."""
         now = self._wall()
-        moved = now - self._passing() - self._offset
-        if abs(moved) > CLOCK_SET_S:
+        moved = now - self._elapsed() - self._offset
+        if abs(moved) > CLOCK_JUMP_S:
             self._offset += moved
-            self._table = self._table.moved(moved)
+            self._table = self._table.shift_times(moved)
             self._save(self._table)
             self.power_changed()  # sends the new deadlines to the nodes
         return now
@@ -113,10 +111,10 @@ class NodeControl:
         """Return the link faults that each node must enforce, by node ID."""
         return self._table.links(self._ids)
 
-    def handover(self, node_id: str) -> SetLinkFaults:
+    def startup_faults(self, node_id: str) -> SetLinkFaults:
         """Return the link faults and pace that a starting node must enforce, and record them as sent."""
-        told = self._told[node_id] = self._to_enforce()[node_id]
-        return told
+        state = self._confirmed[node_id] = self._to_enforce()[node_id]
+        return state
 
     def _to_enforce(self) -> dict[str, SetLinkFaults]:
         return {id: SetLinkFaults(links, self._pacing.stretch) for id, links in self.links().items()}
@@ -131,11 +129,11 @@ class NodeControl:
     def add(self, node: NodeEntry) -> NodeSupervisor:
         """Add a local node and return its supervisor, which the caller must run."""
         self._ids[node.name], self._names[node.id] = node.id, node.name
-        self._told[node.id] = SetLinkFaults(())
-        self._set(self._table.with_nodes(self._ids))
-        supervisor = self.supervisors[node.name] = self._make_supervisor(node, self.handover)
+        self._confirmed[node.id] = SetLinkFaults(())
+        self._set_table(self._table.with_nodes(self._ids))
+        supervisor = self.supervisors[node.name] = self._make_supervisor(node, self.startup_faults)
         if self._nursery is not None:
-            self._nursery.start_soon(self._tell, supervisor)
+            self._nursery.start_soon(self._push_links, supervisor)
         return supervisor
 
     def drop(self, node: NodeEntry) -> None:
@@ -143,32 +141,32 @@ class NodeControl:
         scope = self._scopes.pop(node.name, None)
         if scope is not None:
             scope.cancel()
-        del self.supervisors[node.name], self._ids[node.name], self._names[node.id], self._told[node.id]
-        self._set(self._table.with_nodes(self._ids), "the node was removed")
+        del self.supervisors[node.name], self._ids[node.name], self._names[node.id], self._confirmed[node.id]
+        self._set_table(self._table.with_nodes(self._ids), "the node was removed")
         self.power_changed()
 
     # -------------------------------------------------------------------------------------------------------- orders
 
-    async def obey(self, order: PowerNode) -> str:
+    async def set_power(self, call: PowerNode) -> str:
         """Kill, stop, start, restart, pause or resume a node, and return a message. Raises PowerRefused,
         InvalidFault.
         """
-        supervisor = self._supervisor(order.node)
+        supervisor = self._supervisor(call.node)
         name = supervisor.node.name
-        if order.for_s is not None and order.action not in ACTIONS:
-            raise InvalidFault(f"{order.action} does not accept a time limit")
-        kind = ACTIONS.get(order.action)
+        if call.for_s is not None and call.action not in ACTIONS:
+            raise InvalidFault(f"{call.action} does not accept a time limit")
+        kind = ACTIONS.get(call.action)
         if kind is not None:
             if supervisor.power not in (Power.RUNNING, Power.PAUSED):
                 if kind is FaultKind.PAUSE:
                     raise PowerRefused(f"{name} is {supervisor.power.value}; start it first")
-                if order.for_s is None:
+                if call.for_s is None:
                     return f"{name} is already {supervisor.power.value}"
             # The table is updated first, so that the fault's event precedes the events that it causes.
             now = self._now()
-            self._set(self._table.power(kind, name, now, order.for_s, order.order))
+            self._set_table(self._table.power(kind, name, now, call.for_s, call.order))
         stop_limit_s = CONNECTION_DRAIN_S + self._grace_s(supervisor.node.id) + STOP_MARGIN_S
-        match order.action:
+        match call.action:
             case "kill":
                 await supervisor.kill()
             case "stop":
@@ -177,61 +175,61 @@ class NodeControl:
                 await supervisor.pause()
             case "resume":
                 await supervisor.resume()
-                self._set(self._table.restored(name))
+                self._set_table(self._table.without_power_fault(name))
             case "start":
                 await supervisor.start()
-                self._set(self._table.restored(name))
+                self._set_table(self._table.without_power_fault(name))
             case "restart":
                 await supervisor.restart(stop_limit_s)
-                self._set(self._table.restored(name))
+                self._set_table(self._table.without_power_fault(name))
             case _:
                 raise InvalidFault(
-                    f"unknown action '{order.action}': expected kill, stop, start, restart, pause or resume"
+                    f"unknown action '{call.action}': expected kill, stop, start, restart, pause or resume"
                 )
         return f"{name} is {supervisor.power.value}"
 
-    async def cut(self, order: CutLinks) -> str:
+    async def cut(self, call: CutLinks) -> str:
         """Partition the nodes. Raises InvalidFault."""
         now = self._now()
-        return await self._break(self._table.partition(order.groups, now, order.for_s))
+        return await self._begin_fault(self._table.partition(call.groups, now, call.for_s))
 
-    async def set_link(self, order: SetLink) -> str:
+    async def set_link(self, call: SetLink) -> str:
         """Cut one link, or add delay or loss to it. Raises InvalidFault."""
         now = self._now()
-        if order.cut:
-            table = self._table.cut(order.source, order.target, now, one_way=order.one_way, for_s=order.for_s)
+        if call.cut:
+            table = self._table.cut(call.source, call.target, now, one_way=call.one_way, for_s=call.for_s)
         else:
             table = self._table.link(
-                order.source,
-                order.target,
+                call.source,
+                call.target,
                 now,
-                one_way=order.one_way,
-                delay_ms=order.delay_ms,
-                jitter_ms=order.jitter_ms,
-                loss=order.loss,
-                for_s=order.for_s,
+                one_way=call.one_way,
+                delay_ms=call.delay_ms,
+                jitter_ms=call.jitter_ms,
+                loss=call.loss,
+                for_s=call.for_s,
             )
-        return await self._break(table)
+        return await self._begin_fault(table)
 
-    async def set_traffic(self, order: SetTraffic) -> str:
+    async def set_traffic(self, call: SetTraffic) -> str:
         """Add a partition, cut or delay between services. Raises InvalidFault."""
         # Validates the rule before anything is applied.
-        self._table.between_services(order.rule, self._now(), order.for_s)
-        await self._tasks.prepare(order.rule)
-        return await self._break(self._table.between_services(order.rule, self._now(), order.for_s))
+        self._table.between_services(call.rule, self._now(), call.for_s)
+        await self._tasks.prepare(call.rule)
+        return await self._begin_fault(self._table.between_services(call.rule, self._now(), call.for_s))
 
-    async def set_pace(self, order: SetPace) -> str:
+    async def set_pace(self, call: SetPace) -> str:
         """Start, change or end slow motion. Raises InvalidFault."""
-        pace = stepped(self._table.pace if order.factor is None else order.factor, order.steps)
-        for_s = PACE_LIMIT_S if order.for_s is None and not (order.holder or order.stop) else order.for_s
+        pace = stepped(self._table.pace if call.factor is None else call.factor, call.steps)
+        for_s = PACE_LIMIT_S if call.for_s is None and not (call.holder or call.stop) else call.for_s
         now = self._now()
-        self._set(self._table.paced(pace, now, for_s, stop=order.stop))
-        self._pacing.give_to(order.holder if pace > 1 else "")
+        self._set_table(self._table.paced(pace, now, for_s, stop=call.stop))
+        self._pacing.set_holder(call.holder if pace > 1 else "")
         await self._pacing.reached()
         if pace == 1:
             return "pace 1: full speed"
         limit = "" if for_s is None else f" for {for_s:g} s"
-        if order.stop:
+        if call.stop:
             return f"pace stop: timers stand still{limit}, and messages still arrive; pace 1 ends it"
         return f"pace {pace:g}: timers and delays take {pace:g} times as long{limit}; pace 1 ends it"
 
@@ -239,35 +237,35 @@ class NodeControl:
         return self._pacing.renew(holder)
 
     def end_slow_motion(self, why: str) -> None:
-        self._set(self._table.at_full_speed(), why)
+        self._set_table(self._table.at_full_speed(), why)
 
-    async def heal(self, order: Heal) -> str:
+    async def heal(self, call: Heal) -> str:
         """End all faults, or those of the named nodes, services and slots. Also start nodes that exited on their
         own.
         """
-        is_all = not (order.nodes or order.services)
-        names = list(self.supervisors) if is_all else [self._supervisor(name).node.name for name in order.nodes]
-        unordered = [name for name in names if self.supervisors[name].power in UNORDERED]
+        is_all = not (call.nodes or call.services)
+        names = list(self.supervisors) if is_all else [self._supervisor(name).node.name for name in call.nodes]
+        down = [name for name in names if self.supervisors[name].power in DOWN_WITHOUT_FAULT]
         healed = self._table.heal() if is_all else self._table.heal(names) if names else self._table
-        healed = healed.heal_services(order.services, self._tasks.services())
-        named = " ".join([*names, *map(str, order.services)])
+        healed = healed.heal_services(call.services, self._tasks.services())
+        named = " ".join([*names, *map(str, call.services)])
         changed = {fault.id for fault in self._table.changed(healed)}
         partly = [f"{named} of {fault.text}" for fault in self._table.faults if fault.id in changed]
-        ended, refused = await self._end(healed)
-        still = await self._power_on(unordered)
-        started = [f"start {name}" for name in unordered if name not in still]
+        ended, refused = await self._end_faults(healed)
+        still = await self._power_on(down)
+        started = [f"start {name}" for name in down if name not in still]
         done, refusals = [*ended, *partly, *started], [*refused, *still.values()]
         if named and self._table.faults and not (done or refusals):
             return f"nothing to heal for {named} (still active: {', '.join(one.text for one in self._table.faults)})"
-        return _told("healed", done, refusals)
+        return _format_result("healed", done, refusals)
 
     async def undo(self) -> str:
         """End the latest fault."""
-        return _told("undone", *await self._end(self._table.undo()))
+        return _format_result("undone", *await self._end_faults(self._table.undo()))
 
-    def forget_faults(self) -> None:
+    def clear_faults(self) -> None:
         """Clear all faults during `down`, so that the next `up` starts without any."""
-        self._set(self._table.heal(), "shut down")
+        self._set_table(self._table.heal(), "shut down")
 
     # ------------------------------------------------------------------------------------------------------- the loop
 
@@ -277,7 +275,7 @@ class NodeControl:
             self._nursery = nursery
             nursery.start_soon(self._pacing.run)
             for supervisor in self.supervisors.values():
-                nursery.start_soon(self._tell, supervisor)
+                nursery.start_soon(self._push_links, supervisor)
             while True:
                 changed = self._changed
                 now, deadline = self._now(), self._table.deadline
@@ -285,7 +283,7 @@ class NodeControl:
                     await changed.wait()
                     continue
                 now = self._now()
-                ended = self._set(self._table.expire(now), "time is up")
+                ended = self._set_table(self._table.expire(now), "time is up")
                 nursery.start_soon(self._restore, ended)
 
     def power_changed(self) -> None:
@@ -293,18 +291,18 @@ class NodeControl:
         self._changed.set()
         self._changed = trio.Event()
 
-    async def _tell_stretch(self) -> None:
+    async def _push_pace(self) -> None:
         self.power_changed()
-        await self._told_to_all()
+        await self._wait_confirmed()
 
-    async def _tell(self, supervisor: NodeSupervisor) -> None:
+    async def _push_links(self, supervisor: NodeSupervisor) -> None:
         """Send one node its link faults and pace whenever they change, retrying until it confirms them."""
         node = supervisor.node
         with trio.CancelScope() as self._scopes[node.name]:
             while True:
                 changed = self._changed
                 wanted = SetLinkFaults(self.links()[node.id], self._pacing.stretch)
-                if supervisor.power is not Power.RUNNING or self._told[node.id] == wanted:
+                if supervisor.power is not Power.RUNNING or self._confirmed[node.id] == wanted:
                     await changed.wait()
                     continue
                 try:
@@ -312,31 +310,31 @@ class NodeControl:
                 except NotReached:
                     await trio.sleep(PUSH_RETRY_S)
                     continue
-                self._told[node.id] = wanted
+                self._confirmed[node.id] = wanted
                 self.power_changed()
 
     # ------------------------------------------------------------------------------------------------------- changes
 
-    def _set(self, table: FaultTable, why: str = "") -> list[Fault]:
+    def _set_table(self, table: FaultTable, why: str = "") -> list[Fault]:
         """Install and save a new table, and emit an event for each change. Return the faults that ended."""
         before, self._table = self._table, table
         if table == before:
             return []
         self._save(table)
-        self._pacing.want(table.pace, stop=table.stops_timers)
+        self._pacing.set_target(table.pace, stop=table.stops_timers)
         self._tasks.set_faults(table.faults)
         ended = before.ended(table)
         for fault in before.begun(table):
-            self._announce("begin", fault.text, fault, why)
+            self._emit_fault_event("begin", fault.text, fault, why)
         for fault in before.changed(table):
-            self._announce("change", fault.text, fault, why)
+            self._emit_fault_event("change", fault.text, fault, why)
         for fault in ended:
             how = "replaced" if fault.kind is FaultKind.PACE and table.pace > 1 else "healed"
-            self._announce("end", f"{how} {fault.text}" + (f": {why}" if why else ""), fault, why)
+            self._emit_fault_event("end", f"{how} {fault.text}" + (f": {why}" if why else ""), fault, why)
         self.power_changed()
         return ended
 
-    def _announce(self, action: str, text: str, fault: Fault, why: str) -> None:
+    def _emit_fault_event(self, action: str, text: str, fault: Fault, why: str) -> None:
         data: dict[str, object] = {
             "action": action,
             "id": fault.id,
@@ -349,17 +347,17 @@ class NodeControl:
             data["services"] = [list(map(str, side)) for side in rule.sides]
         self._events.emit("fault", text, by=HOST_NAME if why else YOU, data=data)
 
-    async def _break(self, table: FaultTable) -> str:
-        self._set(table)
-        await self._told_to_all()
+    async def _begin_fault(self, table: FaultTable) -> str:
+        self._set_table(table)
+        await self._wait_confirmed()
         await self._tasks.settled()
         return table.faults[-1].text
 
-    async def _end(self, table: FaultTable) -> tuple[list[str], list[str]]:
+    async def _end_faults(self, table: FaultTable) -> tuple[list[str], list[str]]:
         """Install a table with fewer faults. Return the ended faults' texts, and the errors of nodes that cannot
         start.
         """
-        ended = self._set(table)
+        ended = self._set_table(table)
         refused = await self._restore(ended)
         return [fault.text for fault in ended], refused
 
@@ -370,7 +368,7 @@ class NodeControl:
         powered = {name for fault in ended if fault.kind.is_power for name in fault.nodes}
         refused = await self._power_on(name for name in self.supervisors if name in powered)
         await self._pacing.reached()
-        await self._told_to_all()
+        await self._wait_confirmed()
         await self._tasks.settled()
         return list(refused.values())
 
@@ -387,16 +385,16 @@ class NodeControl:
                 nursery.start_soon(start, name)
         return refused
 
-    async def _told_to_all(self) -> None:
-        """Wait until every running node has confirmed its link faults and pace, for at most PUSH_LIMIT_S."""
-        with trio.move_on_after(PUSH_LIMIT_S):
+    async def _wait_confirmed(self) -> None:
+        """Wait until every running node has confirmed its link faults and pace, for at most PUSH_TIMEOUT_S."""
+        with trio.move_on_after(PUSH_TIMEOUT_S):
             while True:
                 changed = self._changed
                 links = self._to_enforce()
                 running = [
                     supervisor.node.id for supervisor in self.supervisors.values() if supervisor.power is Power.RUNNING
                 ]
-                if all(self._told[id] == links[id] for id in running):
+                if all(self._confirmed[id] == links[id] for id in running):
                     return
                 await changed.wait()
 
@@ -407,7 +405,7 @@ class NodeControl:
         return supervisor
 
 
-def _told(what: str, ended: Sequence[str], refused: Sequence[str]) -> str:
+def _format_result(what: str, ended: Sequence[str], refused: Sequence[str]) -> str:
     """Format the response to `heal` or `undo`: the faults that ended, and the nodes that failed to start."""
     if not ended:
         return "; ".join([f"nothing was {what}", *sorted(refused)]) if refused else "nothing is broken"

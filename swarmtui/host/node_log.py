@@ -15,7 +15,7 @@ def trim(log: Path) -> str:
     try:
         if log.stat().st_size <= NODE_LOG_BYTES_MAX:
             return ""
-        _keep_end(log, log.with_suffix(".log.1"))
+        _save_tail(log, log.with_suffix(".log.1"))
         os.truncate(log, 0)
     except FileNotFoundError:
         return ""
@@ -24,7 +24,7 @@ def trim(log: Path) -> str:
     return ""
 
 
-def _keep_end(log: Path, beside: Path) -> None:
+def _save_tail(log: Path, beside: Path) -> None:
     try:
         with log.open("rb") as source, beside.open("wb") as target:
             source.seek(-NODE_LOG_BYTES_MAX, os.SEEK_END)

@@ -26,18 +26,22 @@ class NodeRegistry:
         self.layout = layout
         self.manifest = manifest
         self._events = events
-        self._one_at_a_time = trio.Lock()
+        self._lock = trio.Lock()
         self._power: NodeControl
         self._feed: Feed
-        self._take_in: Callable[[NodeSupervisor], Awaitable[None]]
+        self._start_supervisor: Callable[[NodeSupervisor], Awaitable[None]]
         self.roles: RoleKeeper
 
-    def settle(
-        self, power: NodeControl, feed: Feed, calls: RoleCalls, take_in: Callable[[NodeSupervisor], Awaitable[None]]
+    def attach(
+        self,
+        power: NodeControl,
+        feed: Feed,
+        calls: RoleCalls,
+        start_supervisor: Callable[[NodeSupervisor], Awaitable[None]],
     ) -> None:
-        """Finish construction with the parts that themselves need the registry. `take_in` runs a new supervisor."""
-        self._power, self._feed, self._take_in = power, feed, take_in
-        self.roles = RoleKeeper(self, calls, self._events, lambda: self._one_at_a_time)
+        """Finish construction with the parts that themselves need the registry. `start_supervisor` runs a new supervisor."""
+        self._power, self._feed, self._start_supervisor = power, feed, start_supervisor
+        self.roles = RoleKeeper(self, calls, self._events, lambda: self._lock)
 
     # ------------------------------------------------------------------------------------------------------- reading
 
@@ -58,49 +62,49 @@ class NodeRegistry:
         supervisor = self._power.supervisors.get(entry.name)
         if supervisor is not None:
             supervisor.node = entry
-        self._feed.follow(manifest.managers)
+        self._feed.set_managers(manifest.managers)
 
     # -------------------------------------------------------------------------------------------------------- orders
 
-    async def make(self, order: MakeNode) -> str:
+    async def add_node(self, call: MakeNode) -> str:
         """Create and start a node, and return its address. Raises NodeChangeRefused, PowerRefused."""
-        async with self._one_at_a_time:
-            self.manifest, entry = make_node(self.layout, self.manifest, order.entry)
+        async with self._lock:
+            self.manifest, entry = make_node(self.layout, self.manifest, call.entry)
             supervisor = self._power.add(entry)
-            await self._take_in(supervisor)
-            self._feed.follow(self.manifest.managers)
+            await self._start_supervisor(supervisor)
+            self._feed.set_managers(self.manifest.managers)
             self._events.emit("host", f"{entry.name} was created with address {entry.address}", by=YOU, about=entry.id)
         await supervisor.start()
         return entry.address
 
-    async def forget(self, order: ForgetNode) -> str:
+    async def remove_node(self, call: ForgetNode) -> str:
         """Kill a node, delete its directory and return a message. Raises NodeChangeRefused."""
-        async with self._one_at_a_time:
-            entry = self.manifest.node(order.node)
+        async with self._lock:
+            entry = self.manifest.node(call.node)
             if entry is None:
-                return f"no such node on this machine: {order.node}"
+                return f"no such node on this machine: {call.node}"
             supervisor = self._power.supervisors[entry.name]
             await supervisor.remove()
             await kill_marked(self.manifest.id, entry.id)
             self._power.drop(entry)
             self.manifest = forget_node(self.layout, self.manifest, entry)
-            self._feed.follow(self.manifest.managers)
+            self._feed.set_managers(self.manifest.managers)
         text = f"{entry.name} was removed and its directory deleted"
         self._events.emit("host", text, by=YOU, about=entry.id, data={"node": entry.name})
         return text
 
-    async def move(self, order: MoveNode) -> str:
+    async def change_address(self, call: MoveNode) -> str:
         """Change a stopped node's address, and return the new one. Raises NodeChangeRefused."""
-        async with self._one_at_a_time:
-            entry = self.manifest.node(order.node)
+        async with self._lock:
+            entry = self.manifest.node(call.node)
             if entry is None:
-                raise NodeChangeRefused(f"no such node on this machine: {order.node}")
-            if self._power.supervisors[entry.name].runs:
+                raise NodeChangeRefused(f"no such node on this machine: {call.node}")
+            if self._power.supervisors[entry.name].has_process:
                 stop = f"swarmtui stop {entry.name}"
                 raise NodeChangeRefused(
                     f"cannot change the address of {entry.name} while it is running; stop it first: {stop}"
                 )
-            manifest, moved = move_node(self.layout, self.manifest, entry, order.address)
+            manifest, moved = move_node(self.layout, self.manifest, entry, call.address)
             self.entry_changed(manifest, moved)
         self._events.emit("host", f"{moved.name} changed its address to {moved.address}", by=YOU, about=moved.id)
         return moved.address

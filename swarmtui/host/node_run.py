@@ -17,8 +17,8 @@ from swarmtui.host.forking.spawning import NodeProcess, Spawn
 from swarmtui.storage.errors import UNUSABLE_STATUS
 from swarmtui.wire.host_calls import Power
 
-SPAWN_PAUSES_S = (0.1, 0.4, 1.5)  # the delays between attempts to start a process
-SCARCE = (errno.EAGAIN, errno.ENOMEM, errno.EMFILE, errno.ENFILE)  # shortages that may end at any moment
+SPAWN_RETRY_DELAYS_S = (0.1, 0.4, 1.5)  # the delays between attempts to start a process
+TRANSIENT_ERRNOS = (errno.EAGAIN, errno.ENOMEM, errno.EMFILE, errno.ENFILE)  # shortages that may end at any moment
 
 
 @attrs.define
@@ -34,11 +34,11 @@ class NodeRun:
 
 async def begin_run(spawn: Spawn, layout: NodeLayout) -> NodeRun:
     """Start a node process, retrying while processes, memory or descriptors are short. Raises OSError."""
-    for pause_s in SPAWN_PAUSES_S:
+    for pause_s in SPAWN_RETRY_DELAYS_S:
         try:
             return await _begin_once(spawn, layout)
         except OSError as error:
-            if error.errno not in SCARCE:
+            if error.errno not in TRANSIENT_ERRNOS:
                 raise
         await trio.sleep(pause_s)
     return await _begin_once(spawn, layout)
@@ -57,15 +57,15 @@ async def _begin_once(spawn: Spawn, layout: NodeLayout) -> NodeRun:
     return NodeRun(process, name, psutil.Process(process.pid))
 
 
-def meaning_of(status: int | None, layout: NodeLayout) -> tuple[Power, str]:
+def interpret_exit(status: int | None, layout: NodeLayout) -> tuple[Power, str]:
     """Return the power state and the reason for an unrequested exit, quoting the last line of the node's log."""
     if status is None:
         return Power.EXITED, "unknown exit status"
     how = f"killed by {_signal_name(-status)}" if status < 0 else f"exit status {status}"
-    said = last_line(layout.log) if status > 0 else ""
+    last_output = last_line(layout.log) if status > 0 else ""
     if status == UNUSABLE_STATUS:
-        return Power.REFUSED, said or how
-    return Power.EXITED, f"{how}: {said}" if said else how
+        return Power.REFUSED, last_output or how
+    return Power.EXITED, f"{how}: {last_output}" if last_output else how
 
 
 def _signal_name(number: int) -> str:

@@ -9,33 +9,33 @@ import trio
 
 from swarmtui.objects.slow_motion import HOLD_S, Stretch
 
-STEP_LIMIT_S = 0.4  # the timeout per step, so that one unresponsive node does not keep the others slow
+STEP_TIMEOUT_S = 0.4  # the timeout per step, so that one unresponsive node does not keep the others slow
 
 
 class Pacing:
     """Steps `stretch`, the pace that all nodes should apply now, towards the requested pace.
 
-    `tell` sends the current step to the nodes and waits for them. `lapse` ends the pace fault.
+    `push` sends the current step to the nodes and waits for them. `on_expired` ends the pace fault.
     """
 
-    def __init__(self, tell: Callable[[], Awaitable[None]], lapse: Callable[[], None]) -> None:
+    def __init__(self, push: Callable[[], Awaitable[None]], on_expired: Callable[[], None]) -> None:
         self.stretch = Stretch()
-        self._tell, self._lapse = tell, lapse
+        self._push, self._on_expired = push, on_expired
         self._pace, self._stop = 1.0, False
         self._holder = ""
         self._held_until = math.inf
         self._changed, self._reached = trio.Event(), trio.Event()
 
-    def want(self, pace: float, *, stop: bool = False) -> None:
+    def set_target(self, pace: float, *, stop: bool = False) -> None:
         if pace == 1:
-            self.give_to("")
+            self.set_holder("")
         if (pace, stop) != (self._pace, self._stop):
             self._pace, self._stop = pace, stop
             self._changed.set()
             if self._reached.is_set():
                 self._reached = trio.Event()
 
-    def give_to(self, holder: str) -> None:
+    def set_holder(self, holder: str) -> None:
         """Make slow motion last only as long as `holder` keeps renewing it. With "", it needs no renewal."""
         self._holder, self._held_until = holder, math.inf
         if self.renew(holder):
@@ -58,11 +58,11 @@ class Pacing:
             self._changed = trio.Event()
             while (step := self.stretch.towards(self._pace, stop=self._stop)) != self.stretch:
                 self.stretch = step
-                with trio.move_on_after(STEP_LIMIT_S):
-                    await self._tell()
+                with trio.move_on_after(STEP_TIMEOUT_S):
+                    await self._push()
             self._reached.set()
             with trio.move_on_at(self._held_until):
                 await self._changed.wait()
             if trio.current_time() >= self._held_until:
-                self.give_to("")
-                self._lapse()
+                self.set_holder("")
+                self._on_expired()

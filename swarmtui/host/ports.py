@@ -37,10 +37,10 @@ from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, PublishedPort
 
 ADDRESS = "127.0.0.1"
 CONNECTIONS_MAX = 4096  # for all published ports together; lower if the descriptor limit is low
-WAIT_TOLD_S = 1.0  # a connection that waits for a slot longer than this is reported in an event
-WAIT_TOLD_AGAIN_S = 60.0
-CONNECT_LIMIT_S = 1.0  # a task that neither accepts nor refuses is skipped after this
-TARGET_LIMIT_S = 5.0  # how long a connection waits for a task that accepts it
+WAIT_REPORT_AFTER_S = 1.0  # a connection that waits for a slot longer than this is reported in an event
+WAIT_REPORT_INTERVAL_S = 60.0
+CONNECT_TIMEOUT_S = 1.0  # a task that neither accepts nor refuses is skipped after this
+TARGET_TIMEOUT_S = 5.0  # how long a connection waits for a task that accepts it
 TARGET_RETRY_S = 0.05
 LISTENING_AFTER_S = 1.5  # while a container's network comes up, the engine retries its own connection after 1 s
 LISTEN_RETRY_S = 1.0  # when the port is in use
@@ -53,7 +53,7 @@ _TaskKey = tuple[str, str]  # node ID and task ID
 class _Published:
     """The state of one published port.
 
-    `problem` is why the host cannot listen on it, `full` is why new connections have to wait, and `silent` is the ID of
+    `problem` is why the host cannot listen on it, `full` is why new connections have to wait, and `unresponsive_task` is the ID of
     a running task that accepted no connection.
     """
 
@@ -64,8 +64,8 @@ class _Published:
     listening: bool = False
     problem: str = ""
     full: str = ""
-    silent: str = ""
-    full_told_at: float = float("-inf")  # on trio's clock
+    unresponsive_task: str = ""
+    full_reported_at: float = float("-inf")  # on trio's clock
     connections: int = 0
     turn: Iterator[int] = attrs.field(factory=itertools.count)
 
@@ -84,8 +84,8 @@ class PublishedPorts:
         self._published: dict[int, _Published] = {}
         self._refused: dict[int, PublishedPort] = {}
         spare = descriptors.for_connections() - slots_for(PeerRole.HOST)
-        self._free = min(CONNECTIONS_MAX, spare // 2)  # free connection slots; each takes two descriptors
-        self._left = trio.Event()  # set when a connection has ended
+        self._free_slots = min(CONNECTIONS_MAX, spare // 2)  # free connection slots; each takes two descriptors
+        self._connection_closed = trio.Event()  # set when a connection has ended
         self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # the open connections of each task
         self._drained: set[_TaskKey] = set()  # tasks that their nodes are stopping
         self._listening: set[_TaskKey] = set()  # tasks that are not healthy yet, but known to accept connections
@@ -100,7 +100,9 @@ class PublishedPorts:
     def _report(self, one: _Published) -> PublishedPort:
         targets = self._targets(one)
         trouble = one.full if one.listening else one.problem
-        trouble = trouble or next((_silence(target) for target in targets if target.task.id == one.silent), "")
+        trouble = trouble or next(
+            (_not_listening_message(target) for target in targets if target.task.id == one.unresponsive_task), ""
+        )
         return PublishedPort(one.port, one.service.name, len(targets), one.listening, trouble)
 
     def _targets(self, published: _Published) -> list[Target]:
@@ -135,7 +137,7 @@ class PublishedPorts:
         """Stop forwarding new connections to this task, and wait until its open ones are closed."""
         self._drained.add((node_id, task_id))
         while (node_id, task_id) in self._forwarded:
-            await self._left.wait()
+            await self._connection_closed.wait()
 
     async def run(self) -> None:
         """Keep a listener on each published port until cancelled. Can be restarted after an error."""
@@ -143,7 +145,7 @@ class PublishedPorts:
         async with trio.open_nursery() as nursery:
             while True:
                 changed = self._changed
-                wanted = self._wanted()
+                wanted = self._wanted_ports()
                 for port in [port for port in self._published if port not in wanted]:
                     self._published.pop(port).scope.cancel()
                 for port, (service, config) in wanted.items():
@@ -155,7 +157,7 @@ class PublishedPorts:
                     nursery.start_soon(self._serve, self._published[port], nursery)
                 await changed.wait()
 
-    def _wanted(self) -> dict[int, tuple[Service, PortConfig]]:
+    def _wanted_ports(self) -> dict[int, tuple[Service, PortConfig]]:
         wanted: dict[int, tuple[Service, PortConfig]] = {}
         self._refused = {}
         # Stopped services free their ports.
@@ -180,7 +182,7 @@ class PublishedPorts:
             listener = await self._listen(published)
             async with listener:
                 while True:
-                    if not self._has_room(published):
+                    if not self._has_free_slot(published):
                         await trio.lowlevel.wait_readable(listener.socket)  # wait for a client
                         await self._wait_for_capacity(published)
                     try:
@@ -189,32 +191,32 @@ class PublishedPorts:
                         await trio.sleep(ACCEPT_RETRY_S)
                         continue
                     published.connections += 1
-                    self._free -= 1
-                    connections.start_soon(self._connection, client, published)
+                    self._free_slots -= 1
+                    connections.start_soon(self._serve_connection, client, published)
 
-    def _has_room(self, published: _Published) -> bool:
-        return published.connections < self._free
+    def _has_free_slot(self, published: _Published) -> bool:
+        return published.connections < self._free_slots
 
     async def _wait_for_capacity(self, published: _Published) -> None:
-        """Wait for a free connection slot. A long wait is reported, at most once per WAIT_TOLD_AGAIN_S."""
-        with trio.move_on_after(WAIT_TOLD_S):
-            await self._until_room(published)
+        """Wait for a free connection slot. A long wait is reported, at most once per WAIT_REPORT_INTERVAL_S."""
+        with trio.move_on_after(WAIT_REPORT_AFTER_S):
+            await self._wait_for_slot(published)
             return
         published.full = (
             f"connection limit reached ({published.connections} open); new connections wait until one closes"
         )
-        if trio.current_time() >= published.full_told_at + WAIT_TOLD_AGAIN_S:
-            published.full_told_at = trio.current_time()
+        if trio.current_time() >= published.full_reported_at + WAIT_REPORT_INTERVAL_S:
+            published.full_reported_at = trio.current_time()
             text = f"{published.service.name}: port {published.port}: {published.full}"
             self._events.emit("host", text, about=published.service.id, data={"port": published.port})
         try:
-            await self._until_room(published)
+            await self._wait_for_slot(published)
         finally:
             published.full = ""
 
-    async def _until_room(self, published: _Published) -> None:
-        while not self._has_room(published):
-            await self._left.wait()
+    async def _wait_for_slot(self, published: _Published) -> None:
+        while not self._has_free_slot(published):
+            await self._connection_closed.wait()
 
     async def _listen(self, published: _Published) -> trio.SocketListener:
         name, port = published.service.name, published.port
@@ -238,7 +240,7 @@ class PublishedPorts:
 
     # ---------------------------------------------------------------------------------------------------- forwarding
 
-    async def take(self, connection: Connection, port: int) -> bool:
+    async def forward_from_bridge(self, connection: Connection, port: int) -> bool:
         """Forward a connection from a bridge directly, so its caller stays known. Return False if `port` is not
         ours.
         """
@@ -248,7 +250,7 @@ class PublishedPorts:
         await self._forward(connection, published)
         return True
 
-    async def _connection(self, client: trio.SocketStream, published: _Published) -> None:
+    async def _serve_connection(self, client: trio.SocketStream, published: _Published) -> None:
         try:
             async with client:
                 with self._proxy.accept(client) as connection:
@@ -257,12 +259,12 @@ class PublishedPorts:
             return  # one side disconnected, and both are now closed
         finally:
             published.connections -= 1
-            self._free += 1
-            self._note_closed()
+            self._free_slots += 1
+            self._notify_closed()
 
     async def _forward(self, connection: Connection, published: _Published) -> None:
-        """Forward to the next task that accepts the connection, or give up after TARGET_LIMIT_S."""
-        deadline = trio.current_time() + TARGET_LIMIT_S
+        """Forward to the next task that accepts the connection, or give up after TARGET_TIMEOUT_S."""
+        deadline = trio.current_time() + TARGET_TIMEOUT_S
         if self._is_draining(published.service):  # the replacement may not start until the drain is over
             deadline += CONNECTION_DRAIN_S
         while trio.current_time() < deadline:
@@ -271,7 +273,7 @@ class PublishedPorts:
             reachable = await self._proxy.reachable(connection, [target.task for target in running.values()])
             if connection.relay.is_cut:
                 await changed.wait()
-                deadline = trio.current_time() + TARGET_LIMIT_S
+                deadline = trio.current_time() + TARGET_TIMEOUT_S
                 continue
             deadline += trio.current_time() - began  # the caller lookup does not count towards the timeout
             targets = [running[task.id] for task in reachable]
@@ -287,7 +289,7 @@ class PublishedPorts:
                 return
             with trio.move_on_at(min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline):
                 await changed.wait()
-        self._tell_silence(published)
+        self._report_not_listening(published)
 
     async def _forward_to(self, target: Target, connection: Connection, published: _Published) -> bool:
         """Relay until both sides finish or the task's node goes down. Return False if the task does not accept."""
@@ -300,13 +302,13 @@ class PublishedPorts:
                 if (backend := await _dial(target.port)) is not None:
                     async with backend:
                         if is_accepted := await self._is_listening(target, backend):
-                            published.silent = ""
+                            published.unresponsive_task = ""
                             await self._proxy.forward(connection, target.task, backend)
             finally:
                 self._forwarded[key].remove(scope)
                 if not self._forwarded[key]:
                     del self._forwarded[key]
-                self._note_closed()
+                self._notify_closed()
         return is_accepted
 
     async def _is_listening(self, target: Target, backend: trio.SocketStream) -> bool:
@@ -320,9 +322,9 @@ class PublishedPorts:
             self._listening.add(_key(target))
         return True
 
-    def _note_closed(self) -> None:
-        self._left.set()
-        self._left = trio.Event()
+    def _notify_closed(self) -> None:
+        self._connection_closed.set()
+        self._connection_closed = trio.Event()
 
     def _is_draining(self, service: Service) -> bool:
         tasks = self._view().tasks
@@ -330,15 +332,15 @@ class PublishedPorts:
             id in tasks and tasks[id].service_id == service.id for _, id in self._drained & self._forwarded.keys()
         )
 
-    def _tell_silence(self, published: _Published) -> None:
+    def _report_not_listening(self, published: _Published) -> None:
         """Report that no running task accepted a connection in time. This is reported once, until a task accepts
         again.
         """
         targets = [target for target in self._targets(published) if not target.is_starting]
-        if not targets or published.silent in [target.task.id for target in targets]:
+        if not targets or published.unresponsive_task in [target.task.id for target in targets]:
             return
-        published.silent = targets[0].task.id
-        text = f"{published.service.name}: port {published.port}: {_silence(targets[0])}"
+        published.unresponsive_task = targets[0].task.id
+        text = f"{published.service.name}: port {published.port}: {_not_listening_message(targets[0])}"
         self._events.emit("host", text, about=published.service.id, data={"port": published.port})
 
 
@@ -346,13 +348,13 @@ def _key(target: Target) -> _TaskKey:
     return target.task.node_id, target.task.id
 
 
-def _silence(target: Target) -> str:
+def _not_listening_message(target: Target) -> str:
     task = target.task
     hint = ", its $PORT" if target.port == task.status.port else ""
     return f"connections are closed because nothing listens on port {target.port} of {task.name}{hint}"
 
 
 async def _dial(port: int) -> trio.SocketStream | None:
-    with trio.move_on_after(CONNECT_LIMIT_S):
+    with trio.move_on_after(CONNECT_TIMEOUT_S):
         return await loopback.connect(port)
     return None

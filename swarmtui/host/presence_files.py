@@ -24,19 +24,19 @@ from swarmtui.objects.manifest import Manifest
 class PresenceFiles:
     """The files that mark a running host. The host must hold the lock when it creates this object."""
 
-    def __init__(self, layout: Layout, tell: Callable[[str], None]) -> None:
+    def __init__(self, layout: Layout, report: Callable[[str], None]) -> None:
         self._layout = layout
-        self._tell = tell
+        self._report = report
         self._lock = lock_number(layout.directory)
         self._info: HostInfo | None = None
         self._files = 0  # the directory's file count at the previous check, or 0 if nothing was missing
 
-    def listen(self, address: str, process: ProcessName, command_socket: str) -> None:
-        """Publish the host's address in `host.json`. Raises OSError, in which case `keep` retries the write."""
+    def publish(self, address: str, process: ProcessName, command_socket: str) -> None:
+        """Publish the host's address in `host.json`. Raises OSError, in which case `restore_missing` retries the write."""
         self._info = HostInfo.at(address, process, self._lock, command_socket)
         write_info(self._layout, self._info)
 
-    def keep(self, manifest: Manifest) -> None:
+    def restore_missing(self, manifest: Manifest) -> None:
         """Restore any missing file. The host calls this periodically, so a failed write is retried."""
         layout = self._layout
         found = self._info is None or read_info(layout) == self._info
@@ -47,18 +47,18 @@ class PresenceFiles:
         if not before or self._files < before:
             return  # the whole directory may be in the middle of being deleted
         try:
-            self._take_lock()
+            self._relock()
             if not layout.manifest.exists():
                 write_manifest(layout, manifest)
-                self._tell(f"{layout.manifest.name} was deleted and has been restored")
+                self._report(f"{layout.manifest.name} was deleted and has been restored")
             if self._info is not None and read_info(layout) != self._info:
                 harm = "damaged" if layout.host_info.exists() else "deleted"
                 write_info(layout, self._info)
-                self._tell(f"{layout.host_info.name} was {harm} and has been restored")
+                self._report(f"{layout.host_info.name} was {harm} and has been restored")
         except OSError:
             return
 
-    def _take_lock(self) -> None:
+    def _relock(self) -> None:
         """Lock a new `host.lock` if ours was deleted, so that the next `up` does not start a second host."""
         if lock_number(self._layout.directory) == self._lock:
             return

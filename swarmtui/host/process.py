@@ -35,22 +35,22 @@ def serve_directory(directory: Path, command: Callable[[Path], Sequence[str]], c
         preload.warm_up()
         log.write("all modules are loaded: the package may be replaced")
         manifest = adopt_own(layout, read_manifest(directory))
-        events = EventRing(also=log.event)
+        events = EventRing(on_event=log.event)
         trio.run(_run, Host(directory, manifest, events, spawn=spawn, fork_server=fork_server))
     except BaseException as error:
-        log.write(_reason(leading_error(error), error, directory))
+        log.write(_fatal_error_message(leading_error(error), error, directory))
         return 1
     return 0
 
 
 async def _run(host: Host) -> None:
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(_obey_signals, host)
+        nursery.start_soon(_shut_down_on_signals, host)
         await host.run()
         nursery.cancel_scope.cancel()
 
 
-async def _obey_signals(host: Host) -> None:
+async def _shut_down_on_signals(host: Host) -> None:
     """Shut down gracefully, as `down` does, on SIGTERM, SIGINT or SIGHUP."""
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT, signal.SIGHUP) as received:
         async for number in received:
@@ -58,7 +58,7 @@ async def _obey_signals(host: Host) -> None:
             host.shut_down()
 
 
-def _reason(cause: BaseException, error: BaseException, directory: Path) -> str:
+def _fatal_error_message(cause: BaseException, error: BaseException, directory: Path) -> str:
     """Return a one-line reason for `up` to show, after printing the traceback if the error is unexpected."""
     if isinstance(cause, (UnreadableCluster, NotCertified)):
         return str(cause)

@@ -15,15 +15,15 @@ import trio
 from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.threads import run_in_thread
 
-LAUNCHER_ENDS_S = 1.0  # how long the launcher gets to kill its tasks once its node is gone
-LOOK_S = 0.01
+LAUNCHER_EXIT_TIMEOUT_S = 1.0  # how long the launcher gets to kill its tasks once its node is gone
+POLL_INTERVAL_S = 0.01
 FREEZE_ROUNDS_MAX = 10  # the tree is rescanned, because it may grow while it is being stopped
 
 Marked = Callable[[], Sequence[psutil.Process]]
 """Finds the processes that carry one node's mark. It reads every process's environment, so run it in a thread."""
 
 
-def below(process: psutil.Process) -> list[psutil.Process]:
+def descendants(process: psutil.Process) -> list[psutil.Process]:
     """Return all live descendants, parents before their children."""
     try:
         return process.children(recursive=True)
@@ -52,7 +52,7 @@ async def freeze(node: psutil.Process, marked: Marked) -> list[psutil.Process]:
     stopped: list[psutil.Process] = [node]
     send(node, signal.SIGSTOP)
     for _ in range(FREEZE_ROUNDS_MAX):
-        found = below(node)
+        found = descendants(node)
         fresh = [process for process in found if process not in stopped]
         if not fresh:
             break
@@ -68,7 +68,7 @@ async def freeze(node: psutil.Process, marked: Marked) -> list[psutil.Process]:
 
 async def thaw(node: psutil.Process, marked: Marked) -> None:
     """Send SIGCONT to the tasks, then the launcher, then the node."""
-    found = below(node)
+    found = descendants(node)
     strays = [process for process in await run_in_thread(marked) if process not in found]
     for process in [*reversed(strays), *reversed(found), node]:
         send(process, signal.SIGCONT)
@@ -80,7 +80,7 @@ async def crash(node: psutil.Process) -> None:
     The launcher gets a moment to exit by itself. It is the subreaper of all tasks, so it also finds processes that were
     forked during our scan.
     """
-    found = below(node)
+    found = descendants(node)
     launchers = [process for process in found if process in children(node)]
     send(node, signal.SIGKILL)
     for process in found:
@@ -88,22 +88,22 @@ async def crash(node: psutil.Process) -> None:
             send(process, signal.SIGKILL)
     for launcher in launchers:
         send(launcher, signal.SIGCONT)
-    await wait_ended(launchers, LAUNCHER_ENDS_S)
+    await wait_ended(launchers, LAUNCHER_EXIT_TIMEOUT_S)
     for launcher in launchers:
-        for process in [*below(launcher), launcher]:
+        for process in [*descendants(launcher), launcher]:
             send(process, signal.SIGKILL)
 
 
-async def wait_ended(some: Sequence[psutil.Process], limit_s: float) -> None:
+async def wait_ended(processes: Sequence[psutil.Process], limit_s: float) -> None:
     """Wait until all these processes have exited, or for `limit_s`. This polls, because they are not our children."""
     with trio.move_on_after(limit_s):
         while True:
-            if not any(alive(process) for process in some):
+            if not any(is_alive(process) for process in processes):
                 return
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
 
 
-def alive(process: psutil.Process) -> bool:
+def is_alive(process: psutil.Process) -> bool:
     """Whether the process exists and is not a zombie."""
     try:
         return process.is_running() and process.status() != psutil.STATUS_ZOMBIE

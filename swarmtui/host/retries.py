@@ -12,37 +12,37 @@ import trio
 from swarmtui.host.events import EventRing
 from swarmtui.util.exception_groups import leading_error
 
-PAUSE_S = 0.25  # the first retry delay, which doubles after each failure
-PAUSE_MAX_S = 30.0
+FIRST_RETRY_S = 0.25  # the first retry delay, which doubles after each failure
+RETRY_MAX_S = 30.0
 
 
-async def carry_on(what: str, work: Callable[[], Awaitable[object]], events: EventRing) -> None:
+async def retry_with_backoff(what: str, work: Callable[[], Awaitable[object]], events: EventRing) -> None:
     """Run `work` until it succeeds, with exponential backoff. `what` names the work in the failure events."""
-    pause_s = PAUSE_S
+    pause_s = FIRST_RETRY_S
     while True:
         began = trio.current_time()
         failed: BaseException | None = None
         try:
             await work()
         except* Exception as group:  # a cancellation in the same group still propagates
-            _print(group)
+            _log_traceback(group)
             failed = leading_error(group)
         if failed is None:
             return
-        if trio.current_time() - began > PAUSE_MAX_S:
-            pause_s = PAUSE_S
-        events.emit("host", f"{what} failed, retrying in {pause_s:g} s: {reason_of(failed)}")
+        if trio.current_time() - began > RETRY_MAX_S:
+            pause_s = FIRST_RETRY_S
+        events.emit("host", f"{what} failed, retrying in {pause_s:g} s: {describe_error(failed)}")
         await trio.sleep(pause_s)
-        pause_s = min(2 * pause_s, PAUSE_MAX_S)
+        pause_s = min(2 * pause_s, RETRY_MAX_S)
 
 
-def _print(error: BaseException) -> None:
+def _log_traceback(error: BaseException) -> None:
     """Write the traceback to host.log, if the disk has room."""
     with contextlib.suppress(OSError):
         os.write(2, "".join(traceback.format_exception(error)).encode(errors="backslashreplace"))
 
 
-def reason_of(error: BaseException) -> str:
+def describe_error(error: BaseException) -> str:
     """Describe an exception for the user."""
     if isinstance(error, OSError):
         reason = error.strerror or str(error)

@@ -49,12 +49,12 @@ class Roles(Protocol):
 class RoleKeeper:
     """Keeps each local node's files and running role consistent with its record."""
 
-    def __init__(self, host: Roles, calls: RoleCalls, events: EventRing, alone: Callable[[], trio.Lock]) -> None:
+    def __init__(self, host: Roles, calls: RoleCalls, events: EventRing, get_lock: Callable[[], trio.Lock]) -> None:
         self._host = host
         self._calls = calls
         self._events = events
-        self._alone = alone  # returns the lock that guards the manifest
-        self._untold: set[str] = set()  # IDs of running nodes that have not yet loaded their new role
+        self._get_lock = get_lock  # returns the lock that guards the manifest
+        self._unnotified: set[str] = set()  # IDs of running nodes that have not yet loaded their new role
         self._failed: dict[str, str] = {}  # the last write error, keyed by node ID
         self._changed = trio.Event()
 
@@ -67,24 +67,26 @@ class RoleKeeper:
         while True:
             self._changed = trio.Event()
             for entry in self._host.manifest.nodes:
-                await self._keep(entry.id)
-            self._untold = {id for id in self._untold if self._host.power_of(id) in (Power.RUNNING, Power.PAUSED)}
-            pause_s = RETRY_S if self._untold else RETRY_DISK_S if self._failed else float("inf")
+                await self._sync_role(entry.id)
+            self._unnotified = {
+                id for id in self._unnotified if self._host.power_of(id) in (Power.RUNNING, Power.PAUSED)
+            }
+            pause_s = RETRY_S if self._unnotified else RETRY_DISK_S if self._failed else float("inf")
             with trio.move_on_after(pause_s):
                 await self._changed.wait()
 
-    async def _keep(self, node_id: str) -> None:
-        async with self._alone():
+    async def _sync_role(self, node_id: str) -> None:
+        async with self._get_lock():
             entry, record = self._host.manifest.node(node_id), self._host.record_of(node_id)
-            if entry is not None and record is not None and has_changed(entry, record):
+            if entry is not None and record is not None and has_new_role(entry, record):
                 self._write(entry, record)
         entry = self._host.manifest.node(node_id)
-        if entry is not None and node_id in self._untold and self._host.power_of(node_id) is Power.RUNNING:
+        if entry is not None and node_id in self._unnotified and self._host.power_of(node_id) is Power.RUNNING:
             try:
                 await self._calls.read_role(entry)
             except NotReached:
                 return  # the node is starting or unresponsive; `run` retries
-            self._untold.discard(node_id)
+            self._unnotified.discard(node_id)
 
     def _write(self, entry: NodeEntry, record: Node) -> None:
         host = self._host
@@ -98,13 +100,13 @@ class RoleKeeper:
         self._failed.pop(entry.id, None)
         written = manifest.node(entry.id)
         assert written is not None
-        self._untold.add(entry.id)
+        self._unnotified.add(entry.id)
         host.entry_changed(manifest, written)
         text = f"{entry.name} has a {record.role}'s certificate"
         self._events.emit("host", text, about=entry.id, data={"role": str(record.role), "member": record.member_id})
 
 
-def has_changed(entry: NodeEntry, record: Node) -> bool:
+def has_new_role(entry: NodeEntry, record: Node) -> bool:
     """Whether the record has a different role than the manifest's entry, and is newer than the last one applied."""
     changed = (entry.role, entry.promotions) != (record.role, record.promotions)
     return changed and record.version > entry.role_version

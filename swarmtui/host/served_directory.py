@@ -17,7 +17,7 @@ class ServedDirectory:
     def __init__(self, path: Path) -> None:
         self._path = path
         self._descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-        self._born = os.fstat(self._descriptor)
+        self._stat = os.fstat(self._descriptor)
 
     def close(self) -> None:
         os.close(self._descriptor)
@@ -39,6 +39,6 @@ class ServedDirectory:
 
     def _is_at(self, path: Path) -> bool:
         try:
-            return os.path.samestat(os.stat(path), self._born)
+            return os.path.samestat(os.stat(path), self._stat)
         except (FileNotFoundError, NotADirectoryError):
             return False

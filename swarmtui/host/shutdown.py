@@ -14,7 +14,7 @@ from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.left_out import holds_of_outdated, stops_of_left_out
 from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers
-from swarmtui.host.ending_order import end_dependents
+from swarmtui.host.ending_order import stop_dependents
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import Feed
 from swarmtui.host.node_client import NodeClient
@@ -26,18 +26,18 @@ from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.synced_files import SYNCED_NAME
 from swarmtui.objects.updates import started
 
-NOTE_LIMIT_S = 1.0  # how long to try to commit the shutdown flag before continuing without it
+COMMIT_TIMEOUT_S = 1.0  # how long to try to commit the shutdown flag before continuing without it
 CLEAR_RETRY_S = 0.2
 
 
-async def all_at_once(orders: Iterable[Callable[[], Awaitable[object]]]) -> None:
+async def run_concurrently(functions: Iterable[Callable[[], Awaitable[object]]]) -> None:
     async with trio.open_nursery() as nursery:
-        for order in orders:
-            nursery.start_soon(order)
+        for function in functions:
+            nursery.start_soon(function)
 
 
 class Shutdown:
-    """The shutdown sequence. Setting `asked` starts it, and `done` is set once every node has stopped."""
+    """The shutdown sequence. Setting `requested` starts it, and `done` is set once every node has stopped."""
 
     def __init__(
         self,
@@ -59,11 +59,11 @@ class Shutdown:
         self._events = events
         self._usable = usable  # whether the node with an ID is running
         self._next_change = next_change  # returns an event that is set when the records change
-        self.asked = trio.Event()
+        self.requested = trio.Event()
         self.done = trio.Event()
 
     async def run(self) -> None:
-        await self.asked.wait()
+        await self.requested.wait()
         await self.stop_all()
 
     async def stop_all(self) -> None:
@@ -72,8 +72,8 @@ class Shutdown:
         self._events.emit("host", f"shutting down (timeout {limit_s:g} s)", data={"what": "shutdown"})
         supervisors = self._power.supervisors.values()
         self._power.end_slow_motion("shut down")
-        if is_noted := await self._commit_note():
-            await self._end_stops()
+        if is_recorded := await self._commit_shutdown_flag():
+            await self._clear_stopped_flags()
         async with trio.open_nursery() as removals:
             # Removing a container takes as long as stopping it, so it overlaps with stopping the others.
             def remove(service: str) -> None:
@@ -81,20 +81,20 @@ class Shutdown:
                     remove_exited_containers, self._layout.directory, self._registry.manifest.id, service
                 )
 
-            if is_noted and not await end_dependents(
+            if is_recorded and not await stop_dependents(
                 lambda: self._feed.best, self._next_change, self._usable, self._stop_tasks, remove
             ):
-                self._tell("timed out stopping dependent services; they will stop with their nodes")
+                self._emit("timed out stopping dependent services; they will stop with their nodes")
             with trio.move_on_after(limit_s):
-                await all_at_once(partial(supervisor.stop, limit_s) for supervisor in supervisors)
+                await run_concurrently(partial(supervisor.stop, limit_s) for supervisor in supervisors)
             removals.cancel_scope.cancel()
-        await all_at_once(supervisor.kill for supervisor in supervisors)
-        self._power.forget_faults()
+        await run_concurrently(supervisor.kill for supervisor in supervisors)
+        self._power.clear_faults()
         await kill_marked(self._registry.manifest.id)
         nodes = [self._layout.node(node.name).directory for node in self._registry.manifest.nodes]
         shutil.rmtree(self._layout.directory / SYNCED_NAME, ignore_errors=True)
-        await remove_all_containers(nodes, self._registry.manifest.id, self._tell)
-        self._tell("every node has stopped")
+        await remove_all_containers(nodes, self._registry.manifest.id, self._emit)
+        self._emit("every node has stopped")
         self.done.set()
 
     async def _stop_tasks(self, node_id: str, task_ids: Iterable[str]) -> None:
@@ -103,7 +103,7 @@ class Shutdown:
             with contextlib.suppress(NotReached):
                 await self._node_client.stop_tasks(node, task_ids)
 
-    async def _commit_note(self) -> bool:
+    async def _commit_shutdown_flag(self) -> bool:
         """Commit the cluster's `shutting_down` flag and return whether that succeeded, which requires a quorum."""
         cluster = self._feed.best.cluster
         if cluster is None:
@@ -111,15 +111,15 @@ class Shutdown:
         if cluster.shutting_down:
             return True
         change = Transaction((Update(attrs.evolve(cluster, shutting_down=True), version=cluster.version),))
-        with trio.move_on_after(NOTE_LIMIT_S):
-            if await self._node_client.propose(self._powered_managers(), change, NOTE_LIMIT_S):
+        with trio.move_on_after(COMMIT_TIMEOUT_S):
+            if await self._node_client.propose(self._powered_managers(), change, COMMIT_TIMEOUT_S):
                 return True
-        self._tell("no quorum to record the shutdown; continuing anyway")
+        self._emit("no quorum to record the shutdown; continuing anyway")
         return False
 
-    async def clear_note(self) -> None:
+    async def clear_shutdown_flag(self) -> None:
         """Clear the `shutting_down` flag that the last `down` set, as soon as there is a leader."""
-        while not self.asked.is_set():
+        while not self.requested.is_set():
             changed = self._next_change()
             cluster = self._feed.best.cluster
             if cluster is None or not cluster.shutting_down:
@@ -129,20 +129,20 @@ class Shutdown:
             change = Transaction((Update(again, version=cluster.version),))
             directory, services = self._layout.directory, self._feed.best.services.values()
             for step in (*stops_of_left_out(directory, services), *holds_of_outdated(directory, services), change):
-                if not await self._node_client.propose(self._powered_managers(), step, NOTE_LIMIT_S):
+                if not await self._node_client.propose(self._powered_managers(), step, COMMIT_TIMEOUT_S):
                     break
             await trio.sleep(CLEAR_RETRY_S)
 
-    async def _end_stops(self) -> None:
+    async def _clear_stopped_flags(self) -> None:
         """Clear the services' `stopped` flags, so that the next `up` starts them. Nothing starts during a shutdown."""
-        with trio.move_on_after(NOTE_LIMIT_S):
+        with trio.move_on_after(COMMIT_TIMEOUT_S):
             for service in list(self._feed.best.services.values()):
                 if service.stopped and not service.left_out:  # left-out services wait for an `up` that selects them
                     change = Transaction((Update(started(service), version=service.version),))
-                    await self._node_client.propose(self._powered_managers(), change, NOTE_LIMIT_S)
+                    await self._node_client.propose(self._powered_managers(), change, COMMIT_TIMEOUT_S)
 
     def _powered_managers(self) -> list[NodeEntry]:
         return [node for node in self._registry.manifest.managers if self._usable(node.id)]
 
-    def _tell(self, text: str) -> None:
+    def _emit(self, text: str) -> None:
         self._events.emit("host", text)

@@ -32,8 +32,8 @@ from swarmtui.host import processes
 from swarmtui.host.events import EventRing
 from swarmtui.host.forking.spawning import Spawn
 from swarmtui.host.node_log import trim
-from swarmtui.host.node_run import NodeRun, begin_run, meaning_of
-from swarmtui.host.retries import carry_on, reason_of
+from swarmtui.host.node_run import NodeRun, begin_run, interpret_exit
+from swarmtui.host.retries import describe_error, retry_with_backoff
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.storage.errors import DISK_FAILED_STATUS
 from swarmtui.util.threads import run_in_thread
@@ -41,12 +41,12 @@ from swarmtui.wire.host_calls import NodePower, Power
 from swarmtui.wire.node_calls import SetLinkFaults, StopNode
 
 STOP_GRACE_S = 10.0  # Docker's default stop_grace_period
-START_LIMIT_S = 5.0  # the timeout for sending the first line on the power pipe
-ASK_LIMIT_S = 3.0  # an unreachable node is killed after this, however long its grace period
-ASK_RETRY_S = 0.1
+START_TIMEOUT_S = 5.0  # the timeout for sending the first line on the power pipe
+STOP_REQUEST_TIMEOUT_S = 3.0  # an unreachable node is killed after this, however long its grace period
+STOP_REQUEST_RETRY_S = 0.1
 SWEEP_DELAY_S = 1.0  # after a node exits, leaves time for its launcher to clean up and for an election
-RETURN_PAUSES_S = (1.0, 2.0, 4.0, 8.0, 16.0)  # the delays before restarting a node whose disk failed
-RETURNS_FORGOTTEN_S = 600.0  # the restart count is reset after a run of this length
+RESTART_DELAYS_S = (1.0, 2.0, 4.0, 8.0, 16.0)  # the delays before restarting a node whose disk failed
+RESTART_RESET_S = 600.0  # the restart count is reset after a run of this length
 UP = (Power.RUNNING, Power.PAUSED)
 
 
@@ -82,7 +82,7 @@ class NodeSupervisor:
         find_marked: FindMarked,
         calls: NodeCalls,
         events: EventRing,
-        handover: Callable[[str], SetLinkFaults],
+        startup_faults: Callable[[str], SetLinkFaults],
         changed: Callable[[NodeSupervisor], None],
         managers: Callable[[], Mapping[str, str]] = dict,
     ) -> None:
@@ -93,7 +93,7 @@ class NodeSupervisor:
         self._find_marked = find_marked
         self._calls = calls
         self._events = events
-        self._handover = handover
+        self._startup_faults = startup_faults
         self._changed = changed
         self._managers = managers
         self._power = Power.STOPPED
@@ -102,8 +102,8 @@ class NodeSupervisor:
         self._wanted = Power.STOPPED  # the power state to enter when the process exits
         self._run: NodeRun | None = None
         self._log_trouble = ""
-        self._returns = 0  # consecutive restarts after disk failures
-        self._turn = trio.Lock()
+        self._restarts = 0  # consecutive restarts after disk failures
+        self._lock = trio.Lock()
         self._nursery: trio.Nursery | None = None
 
     # ------------------------------------------------------------------------------------------------------- reading
@@ -113,7 +113,7 @@ class NodeSupervisor:
         return self._power
 
     @property
-    def runs(self) -> bool:
+    def has_process(self) -> bool:
         """Whether the node has a process, even one that is about to exit."""
         return self._run is not None
 
@@ -143,8 +143,8 @@ class NodeSupervisor:
 
     async def start(self) -> None:
         """Start the node, or resume it if it is paused. Raises PowerRefused."""
-        self._returns = 0  # an explicit start suggests that the user has fixed the disk
-        async with self._turn:
+        self._restarts = 0  # an explicit start suggests that the user has fixed the disk
+        async with self._lock:
             run = self._run
             if run is not None and self._power in UP:
                 await self._resume(run)
@@ -160,21 +160,21 @@ class NodeSupervisor:
         except PowerRefused as error:
             return str(error)
         except OSError as error:
-            return f"{self.node.name} cannot be started: {reason_of(error)}"
+            return f"{self.node.name} cannot be started: {describe_error(error)}"
         return ""
 
     async def stop(self, grace_s: float) -> None:
         """Stop the node gracefully: it hands over leadership, stops its tasks and exits. After `grace_s` it is
         killed.
         """
-        async with self._turn:
+        async with self._lock:
             run = self._run
             if run is None:
                 return
             if self._power is Power.PAUSED:
                 await self._resume(run)
             self._wanted = Power.STOPPED
-            why = await self._ask_to_stop(run, grace_s)
+            why = await self._request_stop(run, grace_s)
             if why and not run.ended.is_set() and self._wanted is Power.STOPPED:
                 await self._crash(run, Power.STOPPED, why)
 
@@ -185,15 +185,15 @@ class NodeSupervisor:
 
     async def pause(self) -> None:
         """Send SIGSTOP to the node and all its tasks."""
-        async with self._turn:
-            run = self._living()
-            self._become(Power.PAUSED, "")  # first, so that published ports stop forwarding to the node
+        async with self._lock:
+            run = self._require_running()
+            self._set_power(Power.PAUSED, "")  # first, so that published ports stop forwarding to the node
             await processes.freeze(run.root, self._marked)
 
     async def resume(self) -> None:
         """Send SIGCONT to the node and its tasks, even if we did not pause them: another program may have."""
-        async with self._turn:
-            await self._resume(self._living())
+        async with self._lock:
+            await self._resume(self._require_running())
 
     async def restart(self, grace_s: float) -> None:
         await self.stop(grace_s)
@@ -201,7 +201,7 @@ class NodeSupervisor:
 
     async def remove(self) -> None:
         """Kill a node that has left the cluster, and prevent further starts."""
-        async with self._turn:
+        async with self._lock:
             await self.kill()
             if self._nursery is not None:
                 self._nursery.cancel_scope.cancel()
@@ -212,83 +212,87 @@ class NodeSupervisor:
     async def _start(self) -> None:
         if self._nursery is None:
             raise PowerRefused("the host is shutting down")
-        if why := self._why_not():
-            self._become(Power.REFUSED, why)
+        if why := self._start_error():
+            self._set_power(Power.REFUSED, why)
             raise PowerRefused(f"{self.node.name} is refused: {why}")
         self.trim_log()
         self._wanted = Power.EXITED
-        faults = attrs.asdict(self._handover(self.node.id))
+        faults = attrs.asdict(self._startup_faults(self.node.id))
         line = json.dumps({**faults, "managers": dict(self._managers())}).encode() + b"\n"
         try:
             run = await begin_run(self._spawn_process, self._layout)
         except OSError as error:
-            self._become(Power.EXITED, f"cannot be started: {error.strerror or error}")
+            self._set_power(Power.EXITED, f"cannot be started: {error.strerror or error}")
             raise PowerRefused(f"{self.node.name} cannot be started: {error.strerror or error}") from error
         self._run = run
-        self._become(Power.RUNNING, "")
-        self._nursery.start_soon(carry_on, f"watching {self.node.name}", partial(self._watch, run), self._events)
-        with trio.move_on_after(START_LIMIT_S):
+        self._set_power(Power.RUNNING, "")
+        self._nursery.start_soon(
+            retry_with_backoff, f"watching {self.node.name}", partial(self._watch, run), self._events
+        )
+        with trio.move_on_after(START_TIMEOUT_S):
             try:
                 await run.process.pipe.send_all(line)
             except (trio.BrokenResourceError, trio.ClosedResourceError):
                 await run.ended.wait()  # the process has already exited, and `_watch` reports why
 
-    def _why_not(self) -> str:
+    def _start_error(self) -> str:
         """Return why this node cannot start, or "" if it can."""
         try:
             return self._check(self.node)
         except OSError as error:  # an error in this node's directory must not affect the other nodes
-            return f"{reason_of(error)}; fix that, then: swarmtui start {self.node.name}"
+            return f"{describe_error(error)}; fix that, then: swarmtui start {self.node.name}"
 
     async def _watch(self, run: NodeRun) -> None:
         """Wait for the process to exit, record the new power state, and clean up what the node left behind."""
         status = await run.process.wait()
         await run.process.pipe.aclose()
-        power, text = self._meaning(status)
+        power, text = self._interpret_exit(status)
         remove_secrets(self._layout.tasks)  # before the node can be started again
         self._run = None
         run.ended.set()
-        self._become(power, text, status=status)
+        self._set_power(power, text, status=status)
         if status == DISK_FAILED_STATUS and power is Power.EXITED:
             assert self._nursery is not None
-            returning = f"restarting {self.node.name}"
-            self._nursery.start_soon(carry_on, returning, partial(self._return, run), self._events)
+            restarting = f"restarting {self.node.name}"
+            self._nursery.start_soon(
+                retry_with_backoff, restarting, partial(self._restart_after_disk_failure, run), self._events
+            )
         await trio.sleep(SWEEP_DELAY_S)
         sweep = f"cleaning up after {self.node.name}"
-        await carry_on(sweep, lambda: run_in_thread(self._sweep), self._events)
+        await retry_with_backoff(sweep, lambda: run_in_thread(self._sweep), self._events)
 
-    async def _return(self, run: NodeRun) -> None:
+    async def _restart_after_disk_failure(self, run: NodeRun) -> None:
         """Restart a node after a disk failure, with backoff, unless a command has started or stopped it meanwhile."""
-        if trio.current_time() - run.began > RETURNS_FORGOTTEN_S:
-            self._returns = 0
+        if trio.current_time() - run.began > RESTART_RESET_S:
+            self._restarts = 0
         name = self.node.name
-        if self._returns == len(RETURN_PAUSES_S):
+        if self._restarts == len(RESTART_DELAYS_S):
             self._events.emit(
                 "host",
-                f"{name} stays down: its disk failed {self._returns + 1} times; fix it, then: swarmtui start {name}",
+                f"{name} stays down: its disk failed {self._restarts + 1} times; fix it, then: swarmtui start {name}",
                 about=self.node.id,
             )
             return
-        pause_s = RETURN_PAUSES_S[self._returns]
-        self._returns += 1
+        pause_s = RESTART_DELAYS_S[self._restarts]
+        self._restarts += 1
         self._events.emit("host", f"restarting {name} in {pause_s:g} s", about=self.node.id)
         await trio.sleep(pause_s)
-        async with self._turn:
+        async with self._lock:
             if self._run is None and self._power is Power.EXITED and self._nursery is not None:
                 try:
                     await self._start()
                 except PowerRefused:
                     return  # `_start` has emitted an event
 
-    def _meaning(self, status: int | None) -> tuple[Power, str]:
+    def _interpret_exit(self, status: int | None) -> tuple[Power, str]:
         if self._wanted is not Power.EXITED:
             return self._wanted, self._text if self._wanted is self._power else ""
-        return meaning_of(status, self._layout)
+        return interpret_exit(status, self._layout)
 
-    async def _ask_to_stop(self, run: NodeRun, grace_s: float) -> str:
+    async def _request_stop(self, run: NodeRun, grace_s: float) -> str:
         """Request a graceful stop and wait for the exit. Return "" on success, or else why the node must be killed."""
         with trio.move_on_after(grace_s):
-            give_up = trio.current_time() + ASK_LIMIT_S
+            give_up = trio.current_time() + STOP_REQUEST_TIMEOUT_S
             while not run.ended.is_set():
                 try:
                     await self._calls.stop_node(self.node, StopNode(), grace_s)
@@ -297,19 +301,19 @@ class NodeSupervisor:
                     # The node is not listening yet, or it exited before its response arrived.
                     if trio.current_time() >= give_up:
                         return f"killed because it could not be stopped gracefully: {error}"
-                    with trio.move_on_after(ASK_RETRY_S):
+                    with trio.move_on_after(STOP_REQUEST_RETRY_S):
                         await run.ended.wait()
             return ""
         return f"killed after a grace period of {grace_s:g} s"
 
-    async def _crash(self, run: NodeRun, meaning: Power, text: str) -> None:
+    async def _crash(self, run: NodeRun, power: Power, text: str) -> None:
         if not run.ended.is_set():
-            self._wanted = meaning
-            self._become(meaning, text, announce=False)  # `_watch` emits the event after the exit
+            self._wanted = power
+            self._set_power(power, text, announce=False)  # `_watch` emits the event after the exit
         await processes.crash(run.root)
         await run.ended.wait()
 
-    def _living(self) -> NodeRun:
+    def _require_running(self) -> NodeRun:
         if self._run is None or self._power not in UP:
             raise PowerRefused(f"{self.node.name} is {self._power.value}; start it first")
         return self._run
@@ -317,7 +321,7 @@ class NodeSupervisor:
     async def _resume(self, run: NodeRun) -> None:
         await processes.thaw(run.root, self._marked)
         if self._power is Power.PAUSED:
-            self._become(Power.RUNNING, "")
+            self._set_power(Power.RUNNING, "")
 
     def _marked(self) -> Sequence[psutil.Process]:
         return self._find_marked(self.node.id)
@@ -338,14 +342,14 @@ class NodeSupervisor:
             self._events.emit("host", f"cannot truncate the log of {self.node.name}: {trouble}", about=self.node.id)
         self._log_trouble = trouble
 
-    def _become(self, power: Power, text: str, *, announce: bool = True, status: int | None = None) -> None:
+    def _set_power(self, power: Power, text: str, *, announce: bool = True, status: int | None = None) -> None:
         changed = power is not self._power
         if changed:
             self._since = wall_time()
         self._power, self._text = power, text
         if announce and (changed or status is not None):
-            said = f"{self.node.name} is {power.value}" + (f": {text}" if text else "")
+            message = f"{self.node.name} is {power.value}" + (f": {text}" if text else "")
             pid = self._run.name.pid if self._run is not None else 0
             data = {"node": self.node.name, "power": power.value, "pid": pid, "status": status}
-            self._events.emit("host", said, about=self.node.id, data=data)
+            self._events.emit("host", message, about=self.node.id, data=data)
         self._changed(self)

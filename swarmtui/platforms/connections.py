@@ -52,7 +52,7 @@ def find_owners(sockets: Collection[Ends], likely: Sequence[int] = ()) -> dict[E
 def sockets_of(processes: Iterable[int]) -> dict[int, list[Ends] | None]:
     """Return each process's listening and connected sockets, or None for one that this user cannot inspect."""
     table = sock_diag.open_sockets() if _has_sock_diag() else None
-    by_name = {_name(one): Ends(one.local, None if one.is_listening else one.remote) for one in table or ()}
+    by_name = {_link_target(one): Ends(one.local, None if one.is_listening else one.remote) for one in table or ()}
     found: dict[int, list[Ends] | None] = {}
     for pid in processes:
         try:
@@ -85,8 +85,8 @@ def _search_descriptors(sockets: Iterable[Ends], likely: Sequence[int]) -> dict[
         if found and found.inode and os.geteuid() not in (0, found.uid):
             owners[ends] = HIDDEN
         elif found and found.inode:
-            wanted[_name(found)] = ends
-    for pid in _in_order(likely) if wanted else ():
+            wanted[_link_target(found)] = ends
+    for pid in _search_order(likely) if wanted else ():
         with suppress(OSError):
             owners |= {wanted.pop(name): pid for name in linux_open_files(pid) if name in wanted}
         if not wanted:
@@ -99,7 +99,7 @@ def _search_descriptors(sockets: Iterable[Ends], likely: Sequence[int]) -> dict[
 
 def _search_connections(wanted: set[Ends], likely: Sequence[int]) -> dict[Ends, int]:
     owners: dict[Ends, int] = {}
-    for pid in _in_order(likely):
+    for pid in _search_order(likely):
         with suppress(*UNREADABLE):
             owners |= dict.fromkeys(wanted.intersection(_connections(pid)) - owners.keys(), pid)
         if len(owners) == len(wanted):
@@ -107,7 +107,7 @@ def _search_connections(wanted: set[Ends], likely: Sequence[int]) -> dict[Ends, 
     return owners
 
 
-def _in_order(likely: Sequence[int]) -> Iterator[int]:
+def _search_order(likely: Sequence[int]) -> Iterator[int]:
     yield from likely
     yield from (pid for pid in pids() if pid not in likely)
 
@@ -115,15 +115,15 @@ def _in_order(likely: Sequence[int]) -> Iterator[int]:
 def _connections(pid: int, states: Collection[str] = ()) -> list[Ends]:
     """List a process's TCP sockets with psutil. Raises one of UNREADABLE."""
     return [
-        Ends(_plain(one.laddr), _plain(one.raddr) if one.raddr else None)
+        Ends(_unmap_ipv4(one.laddr), _unmap_ipv4(one.raddr) if one.raddr else None)
         for one in psutil.Process(pid).net_connections("tcp")
         if one.laddr and (not states or one.status in states)
     ]
 
 
-def _plain(address: Address) -> Address:
+def _unmap_ipv4(address: Address) -> Address:
     return address[0].removeprefix("::ffff:"), address[1]
 
 
-def _name(found: sock_diag.Socket) -> str:
+def _link_target(found: sock_diag.Socket) -> str:
     return f"socket:[{found.inode}]"

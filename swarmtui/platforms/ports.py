@@ -7,7 +7,7 @@ import os
 import socket
 import sys
 
-CONNECT_LIMIT_S = 0.05  # a local port accepts or refuses at once
+CONNECT_TIMEOUT_S = 0.05  # a local port accepts or refuses at once
 
 
 def check_before_bind(host: str, port: int) -> None:
@@ -36,7 +36,7 @@ def bind_error(host: str, port: int, protocol: str = "tcp") -> int:
 
 def accepts(host: str, port: int) -> bool:
     try:
-        socket.create_connection((host, port), CONNECT_LIMIT_S).close()
+        socket.create_connection((host, port), CONNECT_TIMEOUT_S).close()
     except OSError:
         return False
     return True

@@ -43,7 +43,7 @@ def find(local: Address, remote: Address) -> Socket | None:
     family = socket.AF_INET6 if ":" in local[0] else socket.AF_INET
     ends = _ENDS.pack(local[1], remote[1], socket.inet_pton(family, local[0]), socket.inet_pton(family, remote[0]))
     try:
-        found = next(_ask(family, ANY_STATE, ends, NLM_F_REQUEST), None)
+        found = next(_query(family, ANY_STATE, ends, NLM_F_REQUEST), None)
     except FileNotFoundError:
         return None
     return None if found is None or found.is_listening else found
@@ -53,10 +53,10 @@ def open_sockets() -> list[Socket]:
     """Return all listening and connected sockets."""
     states = 1 << TCP_ESTABLISHED | 1 << TCP_LISTEN
     families = (socket.AF_INET, socket.AF_INET6)
-    return [found for family in families for found in _ask(family, states, b"", NLM_F_REQUEST | NLM_F_DUMP)]
+    return [found for family in families for found in _query(family, states, b"", NLM_F_REQUEST | NLM_F_DUMP)]
 
 
-def _ask(family: int, states: int, ends: bytes, flags: int) -> Iterator[Socket]:
+def _query(family: int, states: int, ends: bytes, flags: int) -> Iterator[Socket]:
     request = _REQUEST.pack(family, socket.IPPROTO_TCP, states, ends, 0, NO_COOKIE, NO_COOKIE)
     with socket.socket(AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as link:
         link.send(_HEADER.pack(_HEADER.size + len(request), SOCK_DIAG_BY_FAMILY, flags, 0, 0) + request)

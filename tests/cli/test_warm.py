@@ -19,7 +19,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from swarmtui.cli.start import LASTING
+from swarmtui.cli.start import LONG_RUNNING
 from swarmtui.commands.framework.command import Needs
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.util import local_sockets
@@ -125,7 +125,7 @@ def test_a_command_that_is_declined_wakes_no_other_cluster(run, environment: dic
     (tmp_path / ".swarmtui" / "host.json").write_text(json.dumps({"command_socket": str(own)}))
     path = own.with_name(f"d{own.name}")
     with socket.socket(fileno=local_sockets.listen_at(str(path))) as other:
-        result = run("ask", "kill", "n1", PATIENCE_S=str(LIMIT_S))
+        result = run("ask", "kill", "n1", RESPONSE_TIMEOUT_S=str(LIMIT_S))
         path.unlink()
         assert result == (NOBODY, b"")
         other.setblocking(False)
@@ -310,7 +310,7 @@ def test_one_that_is_stopped_costs_a_moment_and_runs_nothing_later(
     run, warm: subprocess.Popen[bytes], tmp_path: Path
 ) -> None:
     warm.send_signal(signal.SIGSTOP)
-    first = run("ask", "kv", "put", "first", "-", PATIENCE_S="0.01")
+    first = run("ask", "kv", "put", "first", "-", RESPONSE_TIMEOUT_S="0.01")
     warm.send_signal(signal.SIGCONT)
     assert first == (NOBODY, b"")
     assert run("ask", "kv", "put", "second", "-")[0] == 7
@@ -361,4 +361,4 @@ def test_what_is_run_there_only_reads_or_makes_one_write() -> None:
     brief = [command for command in REGISTRY.values() if command.brief]
     assert {command.words for command in brief} >= {"ps", "service ls", "kv get", "kv put", "logs"}
     assert all(command.effect is None and command.needs is Needs.CLUSTER for command in brief)
-    assert not any(REGISTRY[name,].brief for name in LASTING)
+    assert not any(REGISTRY[name,].brief for name in LONG_RUNNING)

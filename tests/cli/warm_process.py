@@ -44,10 +44,10 @@ def probe() -> dict[str, Any]:
 
 
 def obey_for_tests(parsed: Any, when_done: Any = None) -> int:
-    from swarmtui.cli.main import obey
+    from swarmtui.cli.main import run_parsed
 
     if parsed.help is not None or parsed.name not in (("ps",), ("kv", "put")):
-        return obey(parsed, when_done)
+        return run_parsed(parsed, when_done)
     try:
         if parsed.name == ("kv", "put"):  # its key is a file that is told of us
             with open(parsed.values["key"], "a") as file:
@@ -69,7 +69,7 @@ def main(role: str, words: list[str]) -> int:
         from swarmtui.cli import warm_fork as warm_copy
         from swarmtui.util.local_sockets import fingerprint, listen_at, warm_socket_path
 
-        warm_copy.obey = obey_for_tests
+        warm_copy.run_parsed = obey_for_tests
         warm.prepare(Path(os.devnull))
         listener = warm.socket.socket(fileno=listen_at(warm_socket_path("c", 1)))
         warm.Server(listener, 0, fingerprint()).serve(None, float(words[0]) if words else None)
@@ -77,7 +77,7 @@ def main(role: str, words: list[str]) -> int:
     if role == "alone":
         print(json.dumps(probe()))
         return 7
-    handover.PATIENCE_S = float(os.environ.get("PATIENCE_S", PATIENT_S))
+    handover.RESPONSE_TIMEOUT_S = float(os.environ.get("RESPONSE_TIMEOUT_S", PATIENT_S))
     code = handover.hand_over(words)
     if code is not None:
         os._exit(code)  # at once, as `start`

@@ -149,5 +149,5 @@ async def test_what_a_restarted_node_makes_is_spared(machine: Machine) -> None:
 
 
 def test_a_fault_has_as_long_to_go_when_the_clock_is_set() -> None:
-    table = FaultTable(("n1", "n2")).power(FaultKind.KILL, "n1", 1000.0, 30.0).moved(-HOUR_S)
+    table = FaultTable(("n1", "n2")).power(FaultKind.KILL, "n1", 1000.0, 30.0).shift_times(-HOUR_S)
     assert table.deadline == 1030.0 - HOUR_S

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import attrs
 import trio
 
-from swarmtui.host.ending_order import ENDING_LIMIT_S, end_dependents
+from swarmtui.host.ending_order import STOP_TIMEOUT_S, stop_dependents
 from swarmtui.host.feed import View
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import Dependency, ServiceSpec
@@ -41,7 +41,7 @@ class Scene:
                 self.changed = trio.Event()
 
     async def end(self, *dead_nodes: str) -> None:
-        await end_dependents(
+        await stop_dependents(
             lambda: self.view, lambda: self.changed, lambda node: node not in dead_nodes, self.stop, self.ended.append
         )
 
@@ -57,7 +57,7 @@ async def test_a_task_that_does_not_end_holds_nobody_up_for_ever(autojump_clock)
     scene = Scene("proxy")
     await scene.end()
     assert scene.told == ["proxy"]
-    assert trio.current_time() == ENDING_LIMIT_S
+    assert trio.current_time() == STOP_TIMEOUT_S
 
 
 async def test_a_service_waits_only_for_those_that_depend_on_it(autojump_clock) -> None:

@@ -124,7 +124,7 @@ def test_the_same_again_is_the_same_fault() -> None:
 
 def test_start_ends_what_was_done_to_the_power_and_nothing_else() -> None:
     table = EMPTY.cut("n1", "n2", 0.0).power(FaultKind.STOP, "n1", 0.0).power(FaultKind.KILL, "n2", 0.0)
-    assert [report.text for report in table.restored("n1").reports()] == ["cut n1 n2", "kill n2"]
+    assert [report.text for report in table.without_power_fault("n1").reports()] == ["cut n1 n2", "kill n2"]
 
 
 def test_up_after_a_power_cut_keeps_the_links_only() -> None:
@@ -179,7 +179,7 @@ def test_a_node_that_joins_when_only_named_nodes_are_still_apart_is_linked_to_al
 
 
 def test_a_clock_set_back_makes_nothing_last_longer() -> None:
-    table = EMPTY.cut("n1", "n2", 1000.0, for_s=30.0).since_at_most(400.0)
+    table = EMPTY.cut("n1", "n2", 1000.0, for_s=30.0).clamp_start_times(400.0)
     assert table.deadline == 430.0
 
 

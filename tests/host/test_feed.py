@@ -15,11 +15,11 @@ def service(name: str) -> Service:
 def test_of_a_long_list_the_first_part_is_not_all_there_is() -> None:
     """The view with the highest index counts: published ports were shut while the rest was on its way."""
     view = View()
-    view.take(RecordsChanged(5, True, (service("a"), service("b"))))
-    view.take(RecordsChanged(9, True, (service("a"),), more=True))
+    view.apply(RecordsChanged(5, True, (service("a"), service("b"))))
+    view.apply(RecordsChanged(9, True, (service("a"),), more=True))
     assert (view.index, set(view.services)) == (5, {"a", "b"})
-    view.take(RecordsChanged(9, False, (service("b"), service("c"))))
+    view.apply(RecordsChanged(9, False, (service("b"), service("c"))))
     assert (view.index, set(view.services)) == (9, {"a", "b", "c"})
-    view.take(RecordsChanged(10, True, (service("a"),), more=True))  # its stream is lost, and another one begins
-    view.take(RecordsChanged(11, True, (service("c"),)))
+    view.apply(RecordsChanged(10, True, (service("a"),), more=True))  # its stream is lost, and another one begins
+    view.apply(RecordsChanged(11, True, (service("c"),)))
     assert (view.index, set(view.services)) == (11, {"c"})

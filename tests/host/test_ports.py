@@ -56,7 +56,7 @@ class World:
     ports: PublishedPorts = attrs.field(init=False)
 
     def __attrs_post_init__(self) -> None:
-        self.events = EventRing(also=lambda event: self.told.append(event.text))
+        self.events = EventRing(on_event=lambda event: self.told.append(event.text))
         self.network = TaskNetwork(self.directory, CLUSTER_ID, lambda: self.view, set, self.events)
         self.ports = PublishedPorts(
             lambda: self.view, lambda node_id: node_id not in self.dead, self.events, self.network.proxy
@@ -289,7 +289,7 @@ async def test_a_connection_waits_for_the_task_that_replaces_the_only_one() -> N
 
 async def test_a_task_that_never_listens_is_told_of_once_until_one_does(monkeypatch: pytest.MonkeyPatch) -> None:
     """Clients of a program that knows nothing of `$PORT` were sent away, and nothing said why."""
-    monkeypatch.setattr(ports_module, "TARGET_LIMIT_S", 0.1)
+    monkeypatch.setattr(ports_module, "TARGET_TIMEOUT_S", 0.1)
     async with world() as some:
         await some.task(1, named(b"1"))
         await some.listening()
@@ -382,7 +382,7 @@ async def test_idle_connections_to_one_port_leave_the_others_alone_and_are_told_
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(ports_module, "CONNECTIONS_MAX", 20)
-    monkeypatch.setattr(ports_module, "WAIT_TOLD_S", 0.01)
+    monkeypatch.setattr(ports_module, "WAIT_REPORT_AFTER_S", 0.01)
     async with world() as some:
         await some.task(1, named(b"1"))
         await some.listening()
@@ -449,13 +449,15 @@ class Managers:
 
     channels: dict[str, trio.MemorySendChannel[RecordsChanged | None]] = attrs.field(factory=dict)
 
-    async def watch(self, node: NodeEntry, tables: tuple[str, ...], take: Callable[[RecordsChanged], None]) -> None:
+    async def watch(
+        self, node: NodeEntry, tables: tuple[str, ...], on_change: Callable[[RecordsChanged], None]
+    ) -> None:
         send, receive = trio.open_memory_channel[RecordsChanged | None](10)
         self.channels[node.name] = send
         async for change in receive:
             if change is None:
                 raise NotReached("gone")
-            take(change)
+            on_change(change)
 
     async def tell(self, name: str, index: int, *records: AnyRecord, reset: bool = False) -> None:
         await self.channels[name].send(RecordsChanged(index, reset, records))
@@ -504,6 +506,6 @@ def test_the_longest_grace_is_that_of_tasks_that_live() -> None:
 
     tasks = (task("1", "n1", 3, TaskState.RUNNING), task("2", "n2", 30, TaskState.RUNNING))
     cluster = Cluster(id="c", name="c")
-    feed.best.take(RecordsChanged(1, True, (*tasks, task("3", "n1", 99, TaskState.FAILED), cluster)))
+    feed.best.apply(RecordsChanged(1, True, (*tasks, task("3", "n1", 99, TaskState.FAILED), cluster)))
     assert (feed.longest_grace_s(), feed.longest_grace_s("n1")) == (30.0, 3.0)
     assert feed.best.cluster == cluster

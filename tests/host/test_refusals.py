@@ -21,8 +21,8 @@ from swarmtui.host.events import EventRing
 from swarmtui.host.forking import fork_server
 from swarmtui.host.forking.spawning import ForkServer, NodeProcess, spawn_fresh
 from swarmtui.host.log import HostLog
-from swarmtui.host.retries import carry_on
-from swarmtui.host.supervisor import RETURN_PAUSES_S, NodeSupervisor, PowerRefused
+from swarmtui.host.retries import retry_with_backoff
+from swarmtui.host.supervisor import RESTART_DELAYS_S, NodeSupervisor, PowerRefused
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.errors import DISK_FAILED_STATUS
@@ -47,7 +47,7 @@ async def test_work_that_fails_is_told_and_begun_again(autojump_clock: trio.test
             async with trio.open_nursery():
                 raise OSError(errno.EMFILE, "Too many open files")
 
-    await carry_on("forwarding", work, events)
+    await retry_with_backoff("forwarding", work, events)
     assert [after - before for before, after in itertools.pairwise(begun)] == [0.25, 0.5, 1.0]
     assert texts(events)[0] == "forwarding failed, retrying in 0.25 s: Too many open files"
 
@@ -55,7 +55,7 @@ async def test_work_that_fails_is_told_and_begun_again(autojump_clock: trio.test
 async def test_work_that_goes_on_can_be_cancelled(autojump_clock: trio.testing.MockClock) -> None:
     events = EventRing()
     with trio.move_on_after(5) as scope:
-        await carry_on("waiting", trio.sleep_forever, events)
+        await retry_with_backoff("waiting", trio.sleep_forever, events)
     assert scope.cancelled_caught
     assert texts(events) == []
 
@@ -79,7 +79,7 @@ async def test_a_refused_fork_is_said_and_loses_no_descriptor(
         async with trio.open_nursery() as asking:
             asking.start_soon(refused, host, tmp_path)
             await trio.testing.wait_all_tasks_blocked()
-            assert works._obey()
+            assert works._handle_request()
     assert len(os.listdir("/dev/fd")) == before
     nursery.cancel_scope.cancel()
 
@@ -145,7 +145,7 @@ def supply_of(
         find_marked=lambda node_id: [],
         calls=Deaf(),
         events=events,
-        handover=lambda node_id: SetLinkFaults(()),
+        startup_faults=lambda node_id: SetLinkFaults(()),
         changed=lambda supervisor: None,
     )
 
@@ -166,7 +166,7 @@ async def test_a_directory_that_cannot_be_read_is_this_nodes_harm(tmp_path: Path
 async def test_a_refused_process_is_asked_for_again(
     tmp_path: Path, nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(node_run, "SPAWN_PAUSES_S", (0.0, 0.0))
+    monkeypatch.setattr(node_run, "SPAWN_RETRY_DELAYS_S", (0.0, 0.0))
     real, asked = spawn_fresh(lambda directory: ["sleep", "600"]), []
 
     async def spawn(directory: Path, log: int) -> NodeProcess:
@@ -186,7 +186,7 @@ async def test_a_refused_process_is_asked_for_again(
 async def test_a_node_whose_disk_fails_is_started_again_a_few_times(
     tmp_path: Path, nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(supervisor, "RETURN_PAUSES_S", (0.0,) * len(RETURN_PAUSES_S))
+    monkeypatch.setattr(supervisor, "RESTART_DELAYS_S", (0.0,) * len(RESTART_DELAYS_S))
     monkeypatch.setattr(supervisor, "SWEEP_DELAY_S", 0.0)
     events = EventRing()
     lives: list[Path] = []
@@ -199,11 +199,11 @@ async def test_a_node_whose_disk_fails_is_started_again_a_few_times(
     node = supply_of(tmp_path, events, spawn)
     await nursery.start(node.run)
     await node.start()
-    last = f"n1 stays down: its disk failed {len(RETURN_PAUSES_S) + 1} times; fix it, then: swarmtui start n1"
+    last = f"n1 stays down: its disk failed {len(RESTART_DELAYS_S) + 1} times; fix it, then: swarmtui start n1"
     with trio.fail_after(20):
         while last not in texts(events):
             await trio.sleep(0.01)
-    assert len(lives) == len(RETURN_PAUSES_S) + 1
+    assert len(lives) == len(RESTART_DELAYS_S) + 1
     assert node.power is Power.EXITED
     nursery.cancel_scope.cancel()
 
@@ -213,7 +213,7 @@ async def test_a_node_killed_by_a_signal_without_a_name(tmp_path: Path, nursery:
     await nursery.start(node.run)
     await node.start()
     with trio.fail_after(10):
-        while node.runs:
+        while node.has_process:
             await trio.sleep(0.01)
     assert node.report().text == "killed by signal 40"
     nursery.cancel_scope.cancel()

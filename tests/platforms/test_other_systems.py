@@ -37,8 +37,8 @@ def test_a_process_that_psutil_cannot_read_is_passed_over(error: type[Exception]
     assert portable.read_process(process.pid) is None
     assert not portable.is_same_user(process.pid)
     assert name.find() is None
-    assert processes.below(process) == processes.children(process) == []
-    assert not processes.alive(process)
+    assert processes.descendants(process) == processes.children(process) == []
+    assert not processes.is_alive(process)
     sweep._kill([process])
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]

@@ -16,7 +16,7 @@ import traceback
 from pathlib import Path
 from typing import NoReturn
 
-from swarmtui.host.forking.forks import close_files, forget_signals, set_title
+from swarmtui.host.forking.forks import close_files, reset_signals, set_title
 from swarmtui.util.local_sockets import STARTING, fingerprint, listen_at, remove
 
 WARM_PROGRAM = "swarmtui.cli.warm"
@@ -34,30 +34,30 @@ class CommandSocket:
         self._directory = directory
         self._imported = imported
         self._listener: socket.socket | None = None
-        self._is_over = False
+        self._is_closed = False
         self._warm: tuple[int, int] | None = None  # its pid, and a pipe that stops it when closed
-        self._ending: set[int] = set()  # the pids of stopped warm processes that have not been reaped yet
-        self.look()
+        self._stopping: set[int] = set()  # the pids of stopped warm processes that have not been reaped yet
+        self.maintain()
 
     @property
     def unattended(self) -> list[int]:
         """The listener's descriptor while no warm process accepts on it, otherwise an empty list."""
         return [self._listener.fileno()] if self._listener is not None and self._warm is None else []
 
-    def look(self) -> None:
+    def maintain(self) -> None:
         """Reap exited warm processes, and recreate the socket if it was deleted, as can happen at logout."""
-        self._ending = {pid for pid in self._ending if not os.waitpid(pid, os.WNOHANG)[0]}
+        self._stopping = {pid for pid in self._stopping if not os.waitpid(pid, os.WNOHANG)[0]}
         if self._warm is not None and (ended := os.waitpid(self._warm[0], os.WNOHANG))[0]:
             os.close(self._warm[1])
             self._warm = None
             if os.waitstatus_to_exitcode(ended[1]) > 0:  # a new warm process would fail in the same way
                 self.close()
-        if not self._is_over and (self._listener is None or not os.path.exists(self._path)):
+        if not self._is_closed and (self._listener is None or not os.path.exists(self._path)):
             self._stop_listening()
             with contextlib.suppress(OSError):
                 self._listener = socket.socket(fileno=listen_at(self._path))
 
-    def answer(self, *, stays: bool) -> None:
+    def accept(self, *, persistent: bool) -> None:
         """Accept a command's connection and start a warm process to serve it."""
         assert self._listener is not None
         try:
@@ -67,9 +67,9 @@ class CommandSocket:
             return
         with caller, contextlib.suppress(OSError):
             caller.send(STARTING)
-            self.start(stays=stays, first=caller)
+            self.start(persistent=persistent, first=caller)
 
-    def start(self, *, stays: bool, first: socket.socket | None = None) -> None:
+    def start(self, *, persistent: bool, first: socket.socket | None = None) -> None:
         """Fork a warm process unless one is running. `first` is an accepted connection for it to serve."""
         if not self.unattended:
             return
@@ -79,13 +79,13 @@ class CommandSocket:
                 closing.callback(os.close, end)
             pid = os.fork()
             if pid == 0:
-                self._become_warm_process(read_end, first, None if stays else IDLE_S)
+                self._become_warm_process(read_end, first, None if persistent else IDLE_S)
             closing.pop_all()
             os.close(read_end)
             self._warm = pid, write_end
 
     def close(self) -> None:
-        self._is_over = True
+        self._is_closed = True
         self._stop_listening()
 
     def _stop_listening(self) -> None:
@@ -93,14 +93,14 @@ class CommandSocket:
             remove(self._path)
             self._listener.close()
         if self._warm is not None:
-            self._ending.add(self._warm[0])
+            self._stopping.add(self._warm[0])
             os.close(self._warm[1])
         self._listener = self._warm = None
 
     def _become_warm_process(self, parent: int, first: socket.socket | None, idle_s: float | None) -> NoReturn:
         status = 1
         try:
-            forget_signals()
+            reset_signals()
             set_title(f"{sys.executable} -m {WARM_PROGRAM}")
             os.dup2(parent, 0)
             close_files(*(kept.fileno() for kept in (self._listener, first) if kept is not None))

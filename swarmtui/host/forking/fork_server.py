@@ -34,15 +34,15 @@ from pathlib import Path
 from typing import Any, NamedTuple, NoReturn
 
 from swarmtui.host.forking.command_socket import CommandSocket
-from swarmtui.host.forking.forks import ENDING_SIGNALS, close_files, forget_signals, set_title, tidy_memory
+from swarmtui.host.forking.forks import ENDING_SIGNALS, close_files, reset_signals, set_title, tidy_memory
 from swarmtui.util.descriptors import nonblocking_pipe
 from swarmtui.util.local_sockets import fingerprint, remove_abandoned, runs_commands
 
 MESSAGE_BYTES_MAX = 64 * 1024
 NODE_PROGRAM = "swarmtui.node.__main__"
-LOOK_MS = 60_000  # the interval between checks of the command socket
+POLL_INTERVAL_MS = 60_000  # the interval between checks of the command socket
 QUIET_MS = 2_000  # the warm process starts after this much idle time, so as not to compete with starting nodes
-CHILDREN_MS = 100  # how long to wait for each child to exit after the host has
+CHILD_EXIT_TIMEOUT_MS = 100  # how long to wait for each child to exit after the host has
 WARM = ("swarmtui.node.run", "swarmtui.host.process", "swarmtui.host.forking.preload")
 """Modules that the nodes and the host import later. The `warm_up()` of each is called, if it has one."""
 
@@ -130,66 +130,67 @@ class _ForkServer:
     def _step(self) -> bool:
         commands, is_large = self._commands, len(self._nodes) > 1
         unattended = commands.unattended if commands is not None else []
-        ready = _readable(
-            [self._control.fileno(), self._signals, *unattended], QUIET_MS if unattended and is_large else LOOK_MS
+        ready = _wait_readable(
+            [self._control.fileno(), self._signals, *unattended],
+            QUIET_MS if unattended and is_large else POLL_INTERVAL_MS,
         )
         if self._signals in ready:
             os.read(self._signals, 4096)
         if commands is not None:
             if ready.intersection(unattended):
-                commands.answer(stays=is_large)
+                commands.accept(persistent=is_large)
             elif not ready and is_large:
-                commands.start(stays=True)
-            commands.look()
-        return self._control.fileno() not in ready or self._obey()
+                commands.start(persistent=True)
+            commands.maintain()
+        return self._control.fileno() not in ready or self._handle_request()
 
     def _await_children(self) -> None:
         """Wait briefly for the nodes, which exit along with the host, so that their sockets can be removed."""
         with contextlib.suppress(ChildProcessError):
             while True:
                 if not os.waitpid(-1, os.WNOHANG)[0]:
-                    if not _readable([self._signals], CHILDREN_MS):
+                    if not _wait_readable([self._signals], CHILD_EXIT_TIMEOUT_MS):
                         return
                     os.read(self._signals, 4096)
 
-    def _obey(self) -> bool:
+    def _handle_request(self) -> bool:
         try:
             data, descriptors, _, _ = socket.recv_fds(self._control, MESSAGE_BYTES_MAX, 2)
         except ConnectionResetError:  # the host exited with a message unread
             return False
         if not data:
             return False
-        order: dict[str, Any] = json.loads(data)
-        if "seen" in order:
-            self._seen.add(order["seen"])
+        request: dict[str, Any] = json.loads(data)
+        if "seen" in request:
+            self._seen.add(request["seen"])
             return True
-        if "commands" in order:
-            self._commands = CommandSocket(order["commands"], Path(order["directory"]), self._imported)
+        if "commands" in request:
+            self._commands = CommandSocket(request["commands"], Path(request["directory"]), self._imported)
             return True
-        self._nodes.add(order["fork"])
-        answer = {"number": order["number"]}
+        self._nodes.add(request["fork"])
+        answer = {"number": request["number"]}
         try:
             if len(descriptors) < 2:  # the kernel drops passed descriptors when our table is full
                 raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
             pid = os.fork()
             if pid == 0:
-                self._become_node(order["fork"], *descriptors)
+                self._become_node(request["fork"], *descriptors)
             answer["forked"] = pid
         except OSError as error:
             answer["refused"] = error.errno
         finally:
             for descriptor in descriptors:
                 os.close(descriptor)
-        return self._tell(answer)
+        return self._send(answer)
 
     def _reap(self) -> None:
         for pid in tuple(self._seen):
             ended, status = os.waitpid(pid, os.WNOHANG)
             if ended:
                 self._seen.discard(pid)
-                self._tell({"ended": pid, "status": os.waitstatus_to_exitcode(status)})
+                self._send({"ended": pid, "status": os.waitstatus_to_exitcode(status)})
 
-    def _tell(self, message: dict[str, int]) -> bool:
+    def _send(self, message: dict[str, int]) -> bool:
         try:
             self._control.send(json.dumps(message).encode())
         except OSError:
@@ -200,7 +201,7 @@ class _ForkServer:
         """Drop the fork server's state in the forked child, run the node's `main` and exit. Never returns."""
         status = 1
         try:
-            forget_signals()
+            reset_signals()
             for standard, descriptor in enumerate((power, log, log)):
                 os.dup2(descriptor, standard)
             close_files()
@@ -218,7 +219,7 @@ class _ForkServer:
             os._exit(status)
 
 
-def _readable(descriptors: list[int], limit_ms: int) -> set[int]:
+def _wait_readable(descriptors: list[int], limit_ms: int) -> set[int]:
     waiting = select.poll()  # select(2) cannot handle descriptors above 1,023, which we may have
     for descriptor in descriptors:
         waiting.register(descriptor, select.POLLIN)

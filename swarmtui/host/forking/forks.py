@@ -25,7 +25,7 @@ def tidy_memory() -> None:
         ctypes.CDLL(None).malloc_trim(0)
 
 
-def forget_signals() -> None:
+def reset_signals() -> None:
     """Restore the default signal handlers, and leave the fork server's process group."""
     os.setpgid(0, 0)
     signal.set_wakeup_fd(-1)

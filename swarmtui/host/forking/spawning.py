@@ -25,8 +25,8 @@ from swarmtui.platforms.linux_calls import open_process
 from swarmtui.util.descriptors import as_given
 from swarmtui.util.local_sockets import runs_commands, warm_socket_path
 
-FORK_LIMIT_S = 15.0  # the fork server may still be importing on a slow machine
-LOOK_S = 0.05  # for processes whose exit cannot be awaited with a pidfd
+FORK_TIMEOUT_S = 15.0  # the fork server may still be importing on a slow machine
+POLL_INTERVAL_S = 0.05  # for processes whose exit cannot be awaited with a pidfd
 
 
 class NodeProcess(Protocol):
@@ -47,7 +47,7 @@ Spawn = Callable[[Path, int], Awaitable[NodeProcess]]
 """Starts the node in a directory, with its standard output and error going to a file descriptor. Raises OSError."""
 
 
-class Handle:
+class ProcessHandle:
     """Waits for the exit of any process: with a pidfd where one is available, otherwise by polling."""
 
     def __init__(self, pid: int) -> None:
@@ -62,7 +62,7 @@ class Handle:
             if self._pidfd >= 0:
                 await trio.lowlevel.wait_readable(self._pidfd)
             while self._name is not None and self._name.find() is not None:  # noqa: ASYNC110  it is no child of ours
-                await trio.sleep(LOOK_S)
+                await trio.sleep(POLL_INTERVAL_S)
         finally:
             self.close()
 
@@ -87,10 +87,10 @@ class FreshProcess:
         return self.process.pid
 
     async def wait(self) -> int | None:
-        await Handle(self.pid).wait()
+        await ProcessHandle(self.pid).wait()
         # On macOS, setting the clock shifts psutil's start times, so the handle may mistake a live process for gone.
         while (status := self.process.poll()) is None:  # noqa: ASYNC110
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
         return status
 
 
@@ -124,15 +124,15 @@ class ForkServerGone(OSError):
 class ForkedProcess:
     pid: int
     pipe: trio.abc.SendStream
-    handle: Handle  # detects the exit even if the fork server is gone
-    let_reap: Callable[[int], Awaitable[None]]
-    told: trio.Event = attrs.field(factory=trio.Event)
+    handle: ProcessHandle  # detects the exit even if the fork server is gone
+    allow_reap: Callable[[int], Awaitable[None]]
+    exit_reported: trio.Event = attrs.field(factory=trio.Event)
     status: int | None = None
 
     async def wait(self) -> int | None:
         """Wait for the fork server to report the exit status. If the server is gone, wait for the exit itself."""
-        await self.let_reap(self.pid)
-        await self.told.wait()
+        await self.allow_reap(self.pid)
+        await self.exit_reported.wait()
         if self.status is None:
             await self.handle.wait()
         self.handle.close()
@@ -144,9 +144,9 @@ class ForkServer:
 
     def __init__(self, control: socket.socket) -> None:
         self._control = trio.socket.from_stdlib_socket(control)
-        self._copies: dict[int, ForkedProcess] = {}
-        self._asked: dict[int, trio.MemorySendChannel[dict[str, int]]] = {}
-        self._last = 0
+        self._forks: dict[int, ForkedProcess] = {}
+        self._pending: dict[int, trio.MemorySendChannel[dict[str, int]]] = {}
+        self._last_request = 0
         self._gone = False
 
     async def run(self) -> None:
@@ -157,29 +157,29 @@ class ForkServer:
             pass  # treated like the server's exit
         finally:
             self._gone = True
-            for channel in self._asked.values():
+            for channel in self._pending.values():
                 channel.close()
-            for copy in self._copies.values():
-                copy.told.set()
+            for fork in self._forks.values():
+                fork.exit_reported.set()
             self._control.close()
 
     async def spawn(self, directory: Path, log: int) -> NodeProcess:
         """Fork the node of this directory. Raises ForkServerGone or another OSError."""
         read_end, write_end = os.pipe()
         try:
-            pid = await self._ask(directory, [read_end, log])
+            pid = await self._request_fork(directory, [read_end, log])
         except BaseException:
             os.close(write_end)
             raise
         finally:
             os.close(read_end)
-        copy = ForkedProcess(pid, trio.lowlevel.FdStream(write_end), Handle(pid), self._let_reap)
-        self._copies[pid] = copy
+        fork = ForkedProcess(pid, trio.lowlevel.FdStream(write_end), ProcessHandle(pid), self._allow_reap)
+        self._forks[pid] = fork
         if self._gone:
-            copy.told.set()
-        return copy
+            fork.exit_reported.set()
+        return fork
 
-    async def offer_commands(self, directory: Path, cluster_id: str) -> str:
+    async def listen_for_commands(self, directory: Path, cluster_id: str) -> str:
         """Have the fork server listen for commands. Return the socket's path, or "" if that is disabled or fails."""
         with contextlib.suppress(OSError):
             if runs_commands():
@@ -188,24 +188,24 @@ class ForkServer:
                 return path
         return ""
 
-    async def _let_reap(self, pid: int) -> None:
+    async def _allow_reap(self, pid: int) -> None:
         """Allow the fork server to reap this process."""
         with contextlib.suppress(OSError, trio.ClosedResourceError):  # the fork server has exited, which `run` handles
             await self._send({"seen": pid})
 
-    async def _ask(self, directory: Path, descriptors: list[int]) -> int:
-        self._last += 1
-        number = self._last
+    async def _request_fork(self, directory: Path, descriptors: list[int]) -> int:
+        self._last_request += 1
+        number = self._last_request
         send, receive = trio.open_memory_channel[dict[str, int]](1)
-        self._asked[number] = send
+        self._pending[number] = send
         try:
             await self._send({"fork": str(directory), "number": number}, descriptors)
-            with trio.fail_after(FORK_LIMIT_S):
+            with trio.fail_after(FORK_TIMEOUT_S):
                 answer = await receive.receive()
         except (trio.EndOfChannel, trio.TooSlowError):
             raise ForkServerGone("the fork server is not responding") from None
         finally:
-            self._asked.pop(number, None)
+            self._pending.pop(number, None)
         if "refused" in answer:
             raise OSError(answer["refused"], os.strerror(answer["refused"]))
         return answer["forked"]
@@ -218,14 +218,14 @@ class ForkServer:
 
     def _receive(self, message: dict[str, int]) -> None:
         if "number" in message:
-            channel = self._asked.get(message["number"])
+            channel = self._pending.get(message["number"])
             if channel is not None:
                 channel.send_nowait(message)
         elif "ended" in message:
-            copy = self._copies.pop(message["ended"], None)
-            if copy is not None:
-                copy.status = message["status"]
-                copy.told.set()
+            fork = self._forks.pop(message["ended"], None)
+            if fork is not None:
+                fork.status = message["status"]
+                fork.exit_reported.set()
 
 
 def spawn_forks(fork_server: ForkServer, otherwise: Spawn) -> Spawn:

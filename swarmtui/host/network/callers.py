@@ -28,7 +28,7 @@ class Callers:
         self._recent: list[int] = []  # pids, the latest caller first
 
     async def of_processes(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
-        index, sockets = self._index(), _callers_sockets(streams)
+        index, sockets = self._index(), _by_caller_address(streams)
         try:
             owners = await run_in_thread(self._search, sockets.keys(), index)
         except OSError:  # out of descriptors; the proxy retries the lookup later
@@ -42,7 +42,7 @@ class Callers:
         return {ends: tasks.get(pid, NoTask.OUTSIDER) for ends, pid in pids.items()}
 
     async def of_containers(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
-        index, sockets = self._index(), _callers_sockets(streams)
+        index, sockets = self._index(), _by_caller_address(streams)
         try:
             containers = await self._containers(index)
         except ContainersUnknown:
@@ -55,7 +55,7 @@ def _caller(owner: Task | NoTask, index: TaskIndex) -> Caller:
     return owner if isinstance(owner, NoTask) else index.places[owner.id]
 
 
-def _callers_sockets(streams: Collection[trio.SocketStream]) -> dict[Ends, trio.SocketStream]:
+def _by_caller_address(streams: Collection[trio.SocketStream]) -> dict[Ends, trio.SocketStream]:
     """Return the streams, keyed by the local and remote address of the caller's socket."""
     found = {}
     for stream in streams:

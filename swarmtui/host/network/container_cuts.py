@@ -28,10 +28,10 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.traffic import Place, TrafficRule
 
-LOOK_S = 1.0
+POLL_INTERVAL_S = 1.0
 RETRY_S = 5.0  # after a failure
-PULL_LIMIT_S = 20.0  # short, because the fault command waits for the pull
-HELPER_LIMIT_S = 20.0
+PULL_TIMEOUT_S = 20.0  # short, because the fault command waits for the pull
+HELPER_TIMEOUT_S = 20.0
 HELPERS_MAX = 8  # helper containers that run at once
 NOT_CUT = "cannot cut the traffic between containers"
 NOT_HEALED = "cannot restore the traffic between containers yet"
@@ -55,7 +55,7 @@ def blocked_addresses(
 
 
 class ContainerCuts:
-    """Applies cuts to containers. `containers` lists all that run on the cluster's engines, and `tell` emits an
+    """Applies cuts to containers. `containers` lists all that run on the cluster's engines, and `report` emits an
     event.
     """
 
@@ -64,17 +64,16 @@ class ContainerCuts:
         cluster_id: str,
         containers: Callable[[], Awaitable[Sequence[Container]]],
         place_of: Callable[[Task], Place],
-        tell: Callable[[str], object],
+        report: Callable[[str], object],
     ) -> None:
-        self._cluster_id, self._containers, self._place_of, self._tell = cluster_id, containers, place_of, tell
+        self._cluster_id, self._containers, self._place_of, self._report = cluster_id, containers, place_of, report
         self._rules: Sequence[TrafficRule] = ()  # only cuts
         self._owners: dict[Address, Place] = {}
-        self._blocked: dict[
-            str, frozenset[str] | None
-        ] = {}  # the blocked addresses by `Container.run`; None if a helper is running or has failed
+        # The blocked addresses by `Container.run`; None if a helper is running or has failed.
+        self._blocked: dict[str, frozenset[str] | None] = {}
         self._seen: set[str] | None = None  # the `Container.run` values at the last poll, if a cut was active
         self._may_pull = False  # the helper image is pulled at most once per change of the faults
-        self._turn = trio.StrictFIFOLock()
+        self._lock = trio.StrictFIFOLock()
         self._changed = trio.Event()
         self._settled = trio.Event()
         self._settled.set()
@@ -86,7 +85,7 @@ class ContainerCuts:
         The cut is lifted again unless `set_rules` follows at once.
         """
         try:
-            async with self._turn:
+            async with self._lock:
                 self._may_pull = True
                 await self._apply([*self._rules, rule])
         except _CutFailed as error:
@@ -118,15 +117,15 @@ class ContainerCuts:
     async def run(self) -> None:
         """Apply the cuts until cancelled. Can be restarted after an error."""
         while True:
-            async with self._turn:
+            async with self._lock:
                 self._changed, rules = trio.Event(), self._rules
-                await self._look(rules)
+                await self._poll(rules)
                 if rules is self._rules:
                     self._settled.set()
-            with trio.move_on_after(RETRY_S if self.failure else LOOK_S if rules else math.inf):
+            with trio.move_on_after(RETRY_S if self.failure else POLL_INTERVAL_S if rules else math.inf):
                 await self._changed.wait()
 
-    async def _look(self, rules: Sequence[TrafficRule]) -> None:
+    async def _poll(self, rules: Sequence[TrafficRule]) -> None:
         failure = ""
         try:
             if rules or self._blocked:
@@ -134,7 +133,7 @@ class ContainerCuts:
         except _CutFailed as error:
             failure = f"{NOT_CUT if rules else NOT_HEALED}: {error}"
             if failure != self.failure:
-                self._tell(f"warning: {failure}")
+                self._report(f"warning: {failure}")
         self.failure = failure
         if not rules:
             self._owners, self._seen = {}, None
@@ -149,10 +148,10 @@ class ContainerCuts:
         new = [one for one in due if self._seen is not None and one.run not in self._seen]
         self._seen = running
         for address in {container.engine for container in due}:
-            await self._have_helper(address)
+            await self._ensure_helper_image(address)
         await self._block_all(due, wanted)
         for task in filter(None, (container.task for container in new)):
-            self._tell(f"the cut now applies to {self._place_of(task)}; packets may have passed while it started")
+            self._report(f"the cut now applies to {self._place_of(task)}; packets may have passed while it started")
 
     def _wanted(self, rules: Sequence[TrafficRule], containers: Sequence[Container]) -> dict[str, frozenset[str]]:
         """Return the addresses to block, by `Container.run`."""
@@ -177,7 +176,7 @@ class ContainerCuts:
             self._blocked[container.run] = None
             try:
                 async with helpers, aclosing(Engine(container.engine)) as engine:
-                    with trio.fail_after(HELPER_LIMIT_S):
+                    with trio.fail_after(HELPER_TIMEOUT_S):
                         await set_blocked_peers(engine, container.id, wanted[container.run], self._cluster_id)
             except (EngineAway, EngineRefused, trio.TooSlowError) as error:
                 failures[container.run] = str(error) or "the engine timed out"
@@ -199,11 +198,11 @@ class ContainerCuts:
         except ContainersUnknown as error:
             raise _CutFailed(str(error)) from None
 
-    async def _have_helper(self, address: str) -> None:
+    async def _ensure_helper_image(self, address: str) -> None:
         spec = ContainerSpec(HELPER_IMAGE, pull_policy="" if self._may_pull else "never")
         self._may_pull = False
         try:
-            with trio.fail_after(PULL_LIMIT_S):
+            with trio.fail_after(PULL_TIMEOUT_S):
                 async with aclosing(Engine(address)) as engine:
                     await have_images(engine, spec, os.environ, silent)
         except EngineAway as error:

@@ -15,7 +15,7 @@ from swarmtui.engine.labels import CLUSTER, NODE, SLOT, TASK, slot_key
 from swarmtui.engine.leftovers import node_engines
 from swarmtui.objects.records import Task
 
-LIST_LIMIT_S = 5.0
+LIST_TIMEOUT_S = 5.0
 
 
 class ContainersUnknown(Exception):
@@ -57,7 +57,7 @@ async def running_containers(
     found: list[Container] = []
     for address in node_engines(directory):
         try:
-            with trio.fail_after(LIST_LIMIT_S):
+            with trio.fail_after(LIST_TIMEOUT_S):
                 async with aclosing(Engine(address)) as engine:
                     listed = await engine.list_containers(labels, status=["running", "paused"])
         except (EngineAway, EngineRefused, trio.TooSlowError) as error:
@@ -65,13 +65,13 @@ async def running_containers(
         for one in listed:
             own = one.get("Labels") or {}
             if own.get(NODE) and own.get(CLUSTER) == cluster_id:
-                found.append(_container(one, address, _task_of(one, tasks)))
+                found.append(_parse_container(one, address, _find_task(one, tasks)))
             elif with_others:
-                found.append(_container(one, address, None))
+                found.append(_parse_container(one, address, None))
     return found
 
 
-def _task_of(container: Mapping[str, Any], tasks: Collection[Task]) -> Task | None:
+def _find_task(container: Mapping[str, Any], tasks: Collection[Task]) -> Task | None:
     """Find a container's task. A reused container keeps its first task's label, so the slot serves as a fallback."""
     labels = container["Labels"]
     own = [task for task in tasks if container["Id"] == task.status.container_id or labels.get(TASK) == task.id]
@@ -79,7 +79,7 @@ def _task_of(container: Mapping[str, Any], tasks: Collection[Task]) -> Task | No
     return min(own or in_slot, key=lambda task: task.desired_state, default=None)
 
 
-def _container(listed: Mapping[str, Any], engine: str, task: Task | None) -> Container:
+def _parse_container(listed: Mapping[str, Any], engine: str, task: Task | None) -> Container:
     by_name = (listed.get("NetworkSettings") or {}).get("Networks") or {}
     endpoints = {one.get("NetworkID") or name: one for name, one in by_name.items()}
     ipv4, ipv6 = (

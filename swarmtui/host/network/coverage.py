@@ -43,13 +43,13 @@ class Coverage:
         pairs = self._pairs(rule, places)
         if not pairs:
             return "every task is on one side; list only the services of one side"
-        if not_delayed := _not_delayed(rule, pairs):
+        if not_delayed := _container_delay_warning(rule, pairs):
             return not_delayed
         if self.cuts_containers(rule) or any(self._passes_proxy(caller, target) for caller, target in pairs):
             return ""
-        if missed := next(self._without_own_network(rule, places), "") or self._unbridged(pairs):
+        if missed := next(self._shared_network_warnings(rule, places), "") or self._unbridged_warning(pairs):
             return missed
-        names = _listed(service.name for pair in pairs for service in pair)
+        names = _join_names(service.name for pair in pairs for service in pair)
         if all(_is_container(service) for service, _ in pairs):
             return f"{names} share no network across this fault, so it would have no effect"
         remedy = PROCFILE_REMEDY if all(slot_ports(service.spec) for service, _ in pairs) else PORTS_REMEDY
@@ -63,16 +63,16 @@ class Coverage:
     def gaps(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
         """Yield a warning for each kind of traffic that the rule misses. `listening` names services seen listening."""
         pairs = self._pairs(rule, places)
-        yield from filter(None, [_not_delayed(rule, pairs), self._unbridged(pairs)])
+        yield from filter(None, [_container_delay_warning(rule, pairs), self._unbridged_warning(pairs)])
         if rule.delay is None:
-            yield from self._without_own_network(rule, places)
+            yield from self._shared_network_warnings(rule, places)
         called = {target.name: target for caller, target in pairs if not _is_container(caller)}
         for name, target in called.items():
             ports = target.spec.endpoint_spec.ports
             if (ports or name in listening) and not any(map(is_forwarded, ports)):
                 yield (
                     f"{name} has no port that swarmtui forwards, so this fault does not affect connections to it; "
-                    f"{_way_to_forward(target)}"
+                    f"{_forwarding_advice(target)}"
                 )
 
     def _possible_places(self, rule: TrafficRule) -> list[Place]:
@@ -99,7 +99,7 @@ class Coverage:
         spec = service.spec.task_template.container_spec
         return bool(spec.attachments or shared_service(spec.network_mode)) and stack_of(spec.labels) in self.bridged
 
-    def _without_own_network(self, rule: TrafficRule, places: Collection[Place]) -> Iterator[str]:
+    def _shared_network_warnings(self, rule: TrafficRule, places: Collection[Place]) -> Iterator[str]:
         """Yield a warning for each container service that the cut misses because it has no network of its own."""
 
         def sides_of(name: str) -> set[int | None]:
@@ -116,8 +116,8 @@ class Coverage:
             elif spec.network_mode == "host" or spec.network_mode.startswith(CONTAINER_MODE):
                 yield f"{name} has network_mode {spec.network_mode}, {missed}; attach it to a network"
 
-    def _unbridged(self, pairs: Iterable[tuple[Service, Service]]) -> str:
-        names = _listed(
+    def _unbridged_warning(self, pairs: Iterable[tuple[Service, Service]]) -> str:
+        names = _join_names(
             caller.name
             for caller, target in pairs
             if _is_container(caller) and not self._is_bridged(caller)
@@ -129,8 +129,8 @@ class Coverage:
         )
 
 
-def _not_delayed(rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) -> str:
-    names = _listed(one.name for one, other in pairs if _is_container(one) and _is_container(other))
+def _container_delay_warning(rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) -> str:
+    names = _join_names(one.name for one, other in pairs if _is_container(one) and _is_container(other))
     return f"{CONTAINERS_NOT_DELAYED}: {names}" if names and rule.delay is not None else ""
 
 
@@ -149,13 +149,13 @@ def _is_container(service: Service) -> bool:
     return service.spec.task_template.is_container
 
 
-def _way_to_forward(service: Service) -> str:
+def _forwarding_advice(service: Service) -> str:
     if _is_container(service):
         return "publish a TCP port above 1023 without an address"
     return 'publish it as "PORT:auto" and have the program listen on $PORT'
 
 
-def _listed(names: Iterable[str]) -> str:
+def _join_names(names: Iterable[str]) -> str:
     ordered = sorted(set(names))
     if len(ordered) > NAMES_MAX:
         ordered[NAMES_MAX - 1 :] = [f"{len(ordered) - NAMES_MAX + 1} others"]

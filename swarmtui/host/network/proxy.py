@@ -54,7 +54,7 @@ class Proxy:
 
     async def identify_open(self) -> None:
         """Look up the unknown callers of all connections whose target is affected by a fault."""
-        unknown = [one for one in self._connections if one.caller in (None, NoTask.UNKNOWN) and self._is_concerned(one)]
+        unknown = [one for one in self._connections if one.caller in (None, NoTask.UNKNOWN) and self._is_affected(one)]
         if unknown:
             await self._identify(unknown)
             self.wake()
@@ -85,26 +85,26 @@ class Proxy:
 
         The flag stays set while `tasks` is empty, so that a connection also stays blocked while its target restarts.
         """
-        await self._lead_to(connection, tasks or connection.targets)
+        await self._set_targets(connection, tasks or connection.targets)
         if not self._rules:
             return tasks
         return [task for task in tasks if not self._conditions(connection, task).is_cut]
 
     async def forward(self, connection: Connection, task: Task, backend: trio.SocketStream) -> None:
         """Relay between the caller and `backend`, a connection to `task`, until both sides are done."""
-        await self._lead_to(connection, (task,))
+        await self._set_targets(connection, (task,))
         await connection.relay.run(backend)
 
-    async def _lead_to(self, connection: Connection, targets: Sequence[Task]) -> None:
+    async def _set_targets(self, connection: Connection, targets: Sequence[Task]) -> None:
         connection.targets = targets
         if self._rules:
-            if connection.caller is None and self._is_concerned(connection):
+            if connection.caller is None and self._is_affected(connection):
                 await self._identify([connection])
             self._apply(connection)
 
     # ------------------------------------------------------------------------------------------------------- callers
 
-    def _is_concerned(self, connection: Connection) -> bool:
+    def _is_affected(self, connection: Connection) -> bool:
         places = [self._place_of(task) for task in connection.targets]
         return any(rule.side_of(place) is not None for rule in self._rules for place in places)
 

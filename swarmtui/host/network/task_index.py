@@ -56,7 +56,7 @@ class TaskIndex:
         for generation in range(ANCESTORS_MAX):
             if pid in self._node_pids:  # a node's child is the launcher, whose descendants are tasks
                 return NoTask.UNKNOWN if generation > 1 else NoTask.OUTSIDER
-            found = self._by_own_signs(pid)
+            found = self._task_by_mark_or_label(pid)
             process = read_process(pid)  # read last, to detect an exit that has erased the mark and label
             if process is not None and process.session in self._by_session:
                 return self._by_session[process.session]
@@ -68,7 +68,7 @@ class TaskIndex:
                 break
         return NoTask.OUTSIDER
 
-    def _by_own_signs(self, pid: int) -> Task | NoTask | None:
+    def _task_by_mark_or_label(self, pid: int) -> Task | NoTask | None:
         mark = mark_of(pid)
         if mark.startswith(f"{self._cluster_id}/"):
             return self._by_mark.get(mark.removesuffix(".health"), NoTask.UNKNOWN)

@@ -27,7 +27,7 @@ from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import FaultReport
 
 SURVEY_INTERVAL_S = 2.0
-SETTLE_LIMIT_S = 30.0  # a fault command returns after this even if an engine has not responded
+SETTLE_TIMEOUT_S = 30.0  # a fault command returns after this even if an engine has not responded
 BYPASSES_MAX = 100  # recorded per fault
 LOSS_NOT_APPLIED = "loss affects only the nodes' own traffic, not that of their tasks"
 
@@ -112,7 +112,7 @@ class TaskNetwork:
 
     async def settled(self) -> None:
         """Wait until the latest faults apply to all traffic, and their gaps are known."""
-        with trio.move_on_after(SETTLE_LIMIT_S):
+        with trio.move_on_after(SETTLE_TIMEOUT_S):
             if self._unsettled:
                 await self._unsettled[-1].wait()
             await self._cuts.settled()
@@ -145,14 +145,14 @@ class TaskNetwork:
             await self.proxy.identify_open()
             if trio.current_time() >= self._survey_at:
                 self._survey_at = trio.current_time() + SURVEY_INTERVAL_S if self._faults else math.inf
-                await self._find_missed()
+                await self._find_missed_traffic()
             for event in settling:
                 self._unsettled.remove(event)
                 event.set()
             with trio.move_on_at(self._survey_at):
                 await self._changed.wait()
 
-    async def _find_missed(self) -> None:
+    async def _find_missed_traffic(self) -> None:
         index = self._index()
         places = [index.places[id] for id in index.live]
         separating = {

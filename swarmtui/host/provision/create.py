@@ -87,19 +87,19 @@ def create_cluster(
     """
     base = base.resolve()
     try:
-        with _alone_in(base):
+        with _lock_directory(base):
             layout, old = Layout(base / DIRECTORY_NAME), base / OLD_DIRECTORY_NAME
-            _put_back(old, layout.directory)
+            _recover_replacement(old, layout.directory)
             with suppress(OSError):
                 layout.directory.rmdir()  # an empty directory holds no cluster
             if layout.directory.exists() and not may_replace(layout.directory):
                 raise ClusterExists(f"{layout.directory} already exists")
-            manifest = _manifest(cluster_file, layout, [os.path.relpath(file, base) for file in files])
+            manifest = _build_manifest(cluster_file, layout, [os.path.relpath(file, base) for file in files])
             new = Layout(base / NEW_DIRECTORY_NAME)
             if new.directory.exists():
                 shutil.rmtree(new.directory)
             try:
-                _fill(new, manifest, plant, step)
+                _write_and_sync(new, manifest, plant, step)
                 _refuse_without_permissions(new.directory)
             except (OSError, DiskFailure, CreationFailed, KeyboardInterrupt):
                 shutil.rmtree(new.directory, ignore_errors=True)  # frees the space if the disk is full
@@ -111,7 +111,7 @@ def create_cluster(
             new.directory.rename(layout.directory)
             step("sync the name")
             REAL.sync_directory(base)
-            _retire(old, layout.directory)
+            _delete_replaced(old, layout.directory)
             return manifest
     except PermissionError as error:
         where = error.filename or base
@@ -132,14 +132,14 @@ def _refuse_without_permissions(directory: Path) -> None:
         )
 
 
-def _put_back(old: Path, directory: Path) -> None:
+def _recover_replacement(old: Path, directory: Path) -> None:
     """Recover from a crash during a replacement: restore the old cluster if the new one is missing, else delete it."""
     if old.is_dir() and not directory.exists():
         old.rename(directory)
-    _retire(old, directory)
+    _delete_replaced(old, directory)
 
 
-def _retire(old: Path, directory: Path) -> None:
+def _delete_replaced(old: Path, directory: Path) -> None:
     """Move a replaced cluster's volumes, which are the user's data, into the new cluster and delete the rest."""
     if os.path.lexists(old / VOLUMES_DIRECTORY):
         (old / VOLUMES_DIRECTORY).rename(directory / VOLUMES_DIRECTORY)
@@ -148,9 +148,9 @@ def _retire(old: Path, directory: Path) -> None:
     shutil.rmtree(old, ignore_errors=True)
 
 
-def _fill(layout: Layout, manifest: Manifest, plant: Plant | None, step: Step) -> None:
+def _write_and_sync(layout: Layout, manifest: Manifest, plant: Plant | None, step: Step) -> None:
     """Write and sync the whole cluster directory."""
-    _write(layout, manifest, step)
+    _write_files(layout, manifest, step)
     if plant is not None:
         for node in manifest.managers:
             step(f"state of {node.name}")
@@ -159,7 +159,7 @@ def _fill(layout: Layout, manifest: Manifest, plant: Plant | None, step: Step) -
     sync_directories(layout.directory)
 
 
-def _write(layout: Layout, manifest: Manifest, step: Step) -> None:
+def _write_files(layout: Layout, manifest: Manifest, step: Step) -> None:
     step("directory")
     layout.directory.mkdir(mode=PRIVATE_DIRECTORY)
     write_new(layout.directory / ".gitignore", b"*\n")
@@ -212,7 +212,7 @@ def genesis(manifest: Manifest) -> Configuration:
 def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
     """Check a node's directory, recreating a worker's if it is missing. Return why the node cannot start, or ""."""
     own = layout.node(node.name)
-    if why := _mismatch(own, node, manifest):
+    if why := _check_owner(own, node, manifest):
         return why
     if own.birth.exists() and (node.role is NodeRole.WORKER or own.raft_of(node).is_dir()):
         return ""
@@ -238,7 +238,7 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
     return ""
 
 
-def _mismatch(own: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
+def _check_owner(own: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
     """Return an error message if the directory holds another node's data, which would run under the wrong name.
 
     An unreadable `node.json` is not an error here, because the node reports it when it starts.
@@ -270,8 +270,8 @@ def anew(node: NodeEntry) -> str:
 # ------------------------------------------------------------------------------------------------------------- choices
 
 
-def _manifest(definition: ClusterFile, layout: Layout, files: Sequence[str]) -> Manifest:
-    addresses = _addresses(definition)
+def _build_manifest(definition: ClusterFile, layout: Layout, files: Sequence[str]) -> Manifest:
+    addresses = _choose_addresses(definition)
     nodes = tuple(
         NodeEntry(
             id=new_id(),
@@ -307,7 +307,7 @@ def _manifest(definition: ClusterFile, layout: Layout, files: Sequence[str]) -> 
     )
 
 
-def _addresses(definition: ClusterFile) -> dict[str, str]:
+def _choose_addresses(definition: ClusterFile) -> dict[str, str]:
     """Return each node's address by name: the one from the file, or else a distinct free port on loopback."""
     chosen = {node.name: node.address for node in definition.nodes if node.address is not None}
     taken = {int(address.rpartition(":")[2]) for address in chosen.values()}
@@ -335,7 +335,7 @@ def free_port(excluded: Callable[[int], bool]) -> int:
 
 
 @contextmanager
-def _alone_in(base: Path) -> Iterator[None]:
+def _lock_directory(base: Path) -> Iterator[None]:
     """Lock the directory, waiting for any other creation in it to finish."""
     if not base.is_dir():
         raise CreationFailed(f"no such directory: {base}")

@@ -44,7 +44,7 @@ class NodeChangeRefused(Exception):
 
 
 @contextmanager
-def _refusing(what: str) -> Iterator[None]:
+def _convert_errors(what: str) -> Iterator[None]:
     """Turn disk, certificate and storage errors into NodeChangeRefused, so that they do not stop the host."""
     try:
         yield
@@ -61,11 +61,11 @@ def make_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> tuple[Man
     """
     if manifest.node(entry.name) is not None or manifest.node(entry.id) is not None:
         raise NodeChangeRefused(f"node {entry.name} already exists; choose another name")
-    entry = attrs.evolve(entry, address=_address(manifest, entry.address))
+    entry = attrs.evolve(entry, address=_choose_address(manifest, entry.address))
     wanted = manifest.with_node(entry)
     own = layout.node(entry.name)
     new = NodeLayout(own.directory.with_name(f".{entry.name}.new"))
-    with _refusing(f"cannot create {entry.name}"):
+    with _convert_errors(f"cannot create {entry.name}"):
         for leftover in (new.directory, own.directory):
             if leftover.exists():
                 shutil.rmtree(leftover)
@@ -80,7 +80,7 @@ def make_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> tuple[Man
 def forget_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
     """Delete a stopped node's files, and return the manifest without it. Raises NodeChangeRefused."""
     wanted = manifest.without_node(entry.id)
-    with _refusing(f"cannot remove {entry.name}"):
+    with _convert_errors(f"cannot remove {entry.name}"):
         write_manifest(layout, wanted)
     directory = layout.node(entry.name).directory
     shutil.rmtree(directory, ignore_errors=True)
@@ -93,9 +93,9 @@ def forget_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifes
 def move_node(layout: Layout, manifest: Manifest, entry: NodeEntry, address: str) -> tuple[Manifest, NodeEntry]:
     """Set the address on which a node listens from its next start. Raises NodeChangeRefused."""
     others = manifest.without_node(entry.id)
-    moved = attrs.evolve(entry, address=_address(others, address))
-    with _refusing(f"cannot change the address of {entry.name}"):
-        return _rewritten(layout, manifest, moved), moved
+    moved = attrs.evolve(entry, address=_choose_address(others, address))
+    with _convert_errors(f"cannot change the address of {entry.name}"):
+        return _save_entry(layout, manifest, moved), moved
 
 
 def change_role(
@@ -104,9 +104,9 @@ def change_role(
     """Give a node the role from version `version` of its record, and return the manifest. Raises NodeChangeRefused."""
     changed = attrs.evolve(entry, role=role, promotions=promotions, role_version=version)
     own = layout.node(entry.name)
-    with _refusing(f"{entry.name} cannot become a {role}"):
+    with _convert_errors(f"{entry.name} cannot become a {role}"):
         if (entry.role, entry.promotions) != (role, promotions):
-            if role is NodeRole.MANAGER and not _is_already(own, changed):
+            if role is NodeRole.MANAGER and not _has_role_on_disk(own, changed):
                 _make_empty_log(own, changed)
             if own.directory.is_dir():  # a lost directory is recreated or refused when the node starts
                 replace_file(
@@ -115,14 +115,14 @@ def change_role(
             share_key(layout, manifest.with_node(changed))
             if role is NodeRole.WORKER:
                 (own.directory / KEY_FILE).unlink(missing_ok=True)
-        return _rewritten(layout, manifest, changed)
+        return _save_entry(layout, manifest, changed)
 
 
 def adopt_own(layout: Layout, manifest: Manifest) -> Manifest:
     """Update the manifest from the nodes' own files and the directory's current path, and save it. Raises OSError."""
     adopted = manifest.with_home(str(layout.directory))
     for entry in manifest.nodes:
-        own = own_entry(layout.node(entry.name))
+        own = read_node_entry(layout.node(entry.name))
         if own is not None and own != entry and (own.id, own.name) == (entry.id, entry.name):
             adopted = adopted.with_node(own)
     if not layout.manifest.exists() or layout.manifest.read_bytes() != encode_manifest(adopted):
@@ -130,7 +130,7 @@ def adopt_own(layout: Layout, manifest: Manifest) -> Manifest:
     return adopted
 
 
-def own_entry(layout: NodeLayout) -> NodeEntry | None:
+def read_node_entry(layout: NodeLayout) -> NodeEntry | None:
     """Return the entry from a node's own `node.json`, or None if that file is missing or unreadable."""
     try:
         birth = decode_json(layout.birth.read_bytes(), NodeBirth)
@@ -146,7 +146,7 @@ def write_manifest(layout: Layout, manifest: Manifest) -> None:
 # --------------------------------------------------------------------------------------------------------------- inside
 
 
-def _rewritten(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
+def _save_entry(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
     wanted = manifest.with_node(entry)
     own = layout.node(entry.name)
     if own.birth.exists():  # a lost directory must not be recreated as a side effect
@@ -155,9 +155,9 @@ def _rewritten(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest
     return wanted
 
 
-def _is_already(own: NodeLayout, entry: NodeEntry) -> bool:
+def _has_role_on_disk(own: NodeLayout, entry: NodeEntry) -> bool:
     """Whether `node.json` already has this role, written before a crash. The log then exists and may hold a vote."""
-    known = own_entry(own)
+    known = read_node_entry(own)
     return known is not None and (known.role, known.promotions) == (entry.role, entry.promotions)
 
 
@@ -171,7 +171,7 @@ def _make_empty_log(own: NodeLayout, entry: NodeEntry) -> None:
     REAL.sync_directory(own.directory)
 
 
-def _address(others: Manifest, wanted: str) -> str:
+def _choose_address(others: Manifest, wanted: str) -> str:
     """Validate the `wanted` address, or choose a free one if it is empty."""
     if wanted:
         try:
@@ -185,10 +185,10 @@ def _address(others: Manifest, wanted: str) -> str:
     if wanted:
         return wanted
     ports = {int(address.rpartition(":")[2]) for address in taken}
-    return f"127.0.0.1:{_free(lambda port: port in ports or others.task_ports[0] <= port <= others.task_ports[1])}"
+    return f"127.0.0.1:{_free_port(lambda port: port in ports or others.task_ports[0] <= port <= others.task_ports[1])}"
 
 
-def _free(excluded: Callable[[int], bool]) -> int:
+def _free_port(excluded: Callable[[int], bool]) -> int:
     try:
         return free_port(excluded)
     except CreationFailed as error:

@@ -45,7 +45,7 @@ class Epoch:
 def survey(directory: Path) -> tuple[Survey, ...]:
     """Inspect every manager in this `.swarmtui/`, briefly locking each one's directory. Raises UnreadableCluster."""
     layout, manifest = Layout(directory), read_manifest(directory)
-    return tuple(_look_at(layout, manifest, node) for node in manifest.managers)
+    return tuple(_inspect(layout, manifest, node) for node in manifest.managers)
 
 
 def lost_managers(directory: Path, off: Collection[str], refused: Collection[str]) -> tuple[Survey, ...]:
@@ -58,22 +58,22 @@ def lost_managers(directory: Path, off: Collection[str], refused: Collection[str
     found: list[Survey] = []
     for node in manifest.managers:
         if node.name in refused:
-            one = _look_at(layout, manifest, node)
+            one = _inspect(layout, manifest, node)
             if one.condition not in (Condition.INTACT, Condition.RUNNING):
                 found.append(one)
-        elif node.name in off and (what := _missing(layout, node)):
+        elif node.name in off and (what := _describe_missing(layout, node)):
             found.append(Survey(name=node.name, id=node.member_id, condition=Condition.LOST, text=what))
     return tuple(found)
 
 
-def _missing(layout: Layout, node: NodeEntry) -> str:
+def _describe_missing(layout: Layout, node: NodeEntry) -> str:
     own = layout.node(node.name)
     if own.birth.exists() and own.raft_of(node).is_dir():
         return ""
     return f"its {'log' if own.directory.is_dir() else 'directory'} is gone"
 
 
-def _look_at(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
+def _inspect(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
     def found(condition: Condition, text: str = "") -> Survey:
         return Survey(name=node.name, id=node.member_id, condition=condition, text=text)
 
@@ -86,11 +86,11 @@ def _look_at(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
             storage = RaftStorage.open(own.raft_of(node), node.member_id)
             storage.close()
             holding = holding_of(storage.restored)
-            return _described(node, holding, _why_older(own.directory, own.raft_of(node), node, holding))
+            return _to_survey(node, holding, _why_older(own.directory, own.raft_of(node), node, holding))
     except DirectoryInUse:
         return found(Condition.RUNNING)
     except DirectoryMissing:
-        return found(Condition.LOST, _missing(layout, node))
+        return found(Condition.LOST, _describe_missing(layout, node))
     except (StorageError, OSError) as error:
         return found(Condition.DAMAGED, str(error).partition(";")[0])
 
@@ -105,7 +105,7 @@ def _why_older(directory: Path, raft: Path, node: NodeEntry, holding: Holding) -
     return ""
 
 
-def _described(node: NodeEntry, holding: Holding, why_older: str) -> Survey:
+def _to_survey(node: NodeEntry, holding: Holding, why_older: str) -> Survey:
     configuration = holding.configuration
     return Survey(
         name=node.name,
@@ -139,7 +139,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
             storage = RaftStorage.open(own.raft_of(node), node.member_id)
             try:
                 epoch_of(holding_of(storage.restored), member)  # raises NoSurvivor before the costly replay
-                frozen = replayed(storage)
+                frozen = replay_log(storage)
 
                 def state(index: int, term: int) -> Iterable[bytes]:
                     return attrs.evolve(frozen, index=index, term=term).chunks()
@@ -157,7 +157,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
     return Epoch(node.name, mark.index, mark.term, mark.configuration.removed)
 
 
-def replayed(storage: RaftStorage) -> Frozen:
+def replay_log(storage: RaftStorage) -> Frozen:
     """Return the state after applying the whole log, including uncommitted entries."""
     restored, store = storage.restored, Store()
     if restored.snapshot is not None:

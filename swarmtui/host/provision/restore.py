@@ -26,7 +26,7 @@ from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.manifest_file import UnreadableCluster, holds_manifest, read_manifest
 from swarmtui.datadir.secrets_keys import find_key
 from swarmtui.host.provision.create import CreationFailed, genesis
-from swarmtui.host.provision.recovery import replayed, survey
+from swarmtui.host.provision.recovery import replay_log, survey
 from swarmtui.manager.genesis import cluster_record
 from swarmtui.objects.manifest import Manifest, NodeEntry, node_record
 from swarmtui.objects.records import Cluster, Node, Record, Secret, Service, Task, stamped
@@ -106,7 +106,7 @@ def read_copy(directory: Path) -> Backup:
         try:
             storage = RaftStorage.open(layout.node(node.name).raft_of(node), node.member_id)
             storage.close()
-            state = replayed(storage)
+            state = replay_log(storage)
             key = find_key(layout, manifest)
         except (StorageError, MalformedSnapshot, OSError):
             continue  # fall back to the next most advanced manager
@@ -147,15 +147,15 @@ def cluster_file_of(head: Head) -> ClusterFile:
     )
 
 
-def in_new_cluster(state: Frozen, manifest: Manifest, before: Manifest) -> Frozen:
+def initial_state(state: Frozen, manifest: Manifest, before: Manifest) -> Frozen:
     """Return the new cluster's initial state. `before` is the old cluster's manifest."""
-    born = manifest.created_at
+    created_at = manifest.created_at
     index = state.index + INDEXES_SKIPPED
-    index = max(index, reached_by(born)[0])
+    index = max(index, reached_by(created_at)[0])
 
     def table(*records: Record) -> dict[str, Record]:
         return {
-            record.id: stamped(record, version=index, spec_version=index, created_at=born, updated_at=born)
+            record.id: stamped(record, version=index, spec_version=index, created_at=created_at, updated_at=created_at)
             for record in records
         }
 
@@ -166,7 +166,7 @@ def in_new_cluster(state: Frozen, manifest: Manifest, before: Manifest) -> Froze
         **state.tables,
         Cluster.TABLE: table(cluster_record(manifest)),
         Node.TABLE: table(*(_node_record(entry, before, state) for entry in manifest.nodes)),
-        Task.TABLE: {id: _restored_task(task, node_ids, born) for id, task in state.tables[Task.TABLE].items()},
+        Task.TABLE: {id: _restored_task(task, node_ids, created_at) for id, task in state.tables[Task.TABLE].items()},
     }
     return attrs.evolve(state, index=index, term=GENESIS_TERM, tables=tables, sessions=FrozenSessions())
 
@@ -207,7 +207,7 @@ class Planter:
     def __call__(self, layout: NodeLayout, node: NodeEntry, manifest: Manifest) -> None:
         if self._state is None:
             state = _without_key(self.backup.state) if self.backup.lost_secrets else self.backup.state
-            self._state = in_new_cluster(state, manifest, self.backup.head.manifest)
+            self._state = initial_state(state, manifest, self.backup.head.manifest)
         if self.backup.head.secrets_key:
             write_new(layout.directory / KEY_FILE, self.backup.head.secrets_key)
         state, raft = self._state, layout.raft_of(node)

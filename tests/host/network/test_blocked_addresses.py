@@ -12,7 +12,7 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.engine.api import EngineRefused
 from swarmtui.host.faults import InvalidFault
 from swarmtui.host.network import container_cuts
-from swarmtui.host.network.container_cuts import LOOK_S, RETRY_S, ContainerCuts
+from swarmtui.host.network.container_cuts import POLL_INTERVAL_S, RETRY_S, ContainerCuts
 from swarmtui.host.network.containers import Address, Container
 from swarmtui.host.network.coverage import Coverage
 from swarmtui.objects.networks import NetworkAttachment, NetworkSpec
@@ -91,11 +91,11 @@ async def test_a_stopped_containers_address_stays_blocked_until_another_gets_it(
         await world.set_rules(cut("web", "db"))
         assert world.blocked == {"web1": {".3"}, "db1": {".2"}}
         world.stop("db1")
-        await trio.sleep(2 * LOOK_S)
+        await trio.sleep(2 * POLL_INTERVAL_S)
         assert world.blocked == {"web1": {".3"}}
         world.start("other1", ".3", is_task=False)
         world.start("db2", ".5")
-        await trio.sleep(2 * LOOK_S)
+        await trio.sleep(2 * POLL_INTERVAL_S)
         assert world.blocked == {"web1": {".5"}, "db2": {".2"}}
         assert world.told == ["the cut now applies to db.1; packets may have passed while it started"]
         await world.set_rules()
@@ -122,7 +122,7 @@ async def test_a_heal_while_the_helpers_run_is_not_lost(world: World, autojump_c
         world.cuts.set_rules([cut("web", "db")])
         await trio.sleep(0.05)
         await world.set_rules()
-        await trio.sleep(LOOK_S)
+        await trio.sleep(POLL_INTERVAL_S)
         assert world.blocked == {}
 
 

@@ -186,7 +186,7 @@ async def test_a_new_connection_goes_to_a_replica_that_its_caller_reaches(scene:
 
 
 async def test_a_held_connection_outlasts_the_time_limit_and_its_targets_restart(scene: Scene, monkeypatch) -> None:
-    monkeypatch.setattr(ports_module, "TARGET_LIMIT_S", QUIET_S)
+    monkeypatch.setattr(ports_module, "TARGET_TIMEOUT_S", QUIET_S)
     app = await scene.start("app")
     await scene.cut("app", "web")
     await scene.call(app, "patient")

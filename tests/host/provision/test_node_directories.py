@@ -18,9 +18,9 @@ from swarmtui.host.provision.node_directories import (
     forget_node,
     make_node,
     move_node,
-    own_entry,
+    read_node_entry,
 )
-from swarmtui.host.roles import has_changed
+from swarmtui.host.roles import has_new_role
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec
@@ -86,7 +86,7 @@ def test_a_directory_that_a_crash_left_over_is_not_taken_for_the_node(born: tupl
             make_node(layout, manifest, entry("n9"))
     assert layout.node("n9").directory.exists()
     manifest, _ = make_node(layout, manifest, attrs.evolve(entry("n9"), id="another"))
-    known = own_entry(layout.node("n9"))
+    known = read_node_entry(layout.node("n9"))
     assert known is not None
     assert known.id == "another"
 
@@ -132,7 +132,7 @@ def test_a_role_for_a_node_whose_directory_is_lost_is_noted_and_its_start_says_t
     lost, worker = manifest.nodes[2], manifest.nodes[1]
     assert "node rm --force n3" in repair_node(layout, lost, manifest)
     assert repair_node(layout, worker, manifest) == ""
-    known = own_entry(layout.node("n2"))
+    known = read_node_entry(layout.node("n2"))
     assert known == worker
 
 
@@ -172,9 +172,9 @@ def test_cluster_json_follows_what_the_nodes_themselves_say(born: tuple[Layout, 
 def test_an_old_record_brings_no_role_back():
     known = attrs.evolve(entry("n3"), role_version=20)
     old = Node(id="idn3", spec=NodeSpec(), role=NodeRole.MANAGER, promotions=1, version=10)
-    assert not has_changed(known, old)
-    assert has_changed(known, attrs.evolve(old, version=21))
-    assert not has_changed(known, attrs.evolve(old, version=21, role=NodeRole.WORKER, promotions=0))
+    assert not has_new_role(known, old)
+    assert has_new_role(known, attrs.evolve(old, version=21))
+    assert not has_new_role(known, attrs.evolve(old, version=21, role=NodeRole.WORKER, promotions=0))
 
 
 def test_the_format_is_written_so_that_the_first_release_refuses_the_directory(born: tuple[Layout, Manifest]) -> None:

@@ -12,7 +12,7 @@ import pytest
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.members import why_out
 from swarmtui.host.provision.create import create_cluster
-from swarmtui.host.provision.recovery import RecoveryRefused, force_new_cluster, lost_managers, replayed, survey
+from swarmtui.host.provision.recovery import RecoveryRefused, force_new_cluster, lost_managers, replay_log, survey
 from swarmtui.host.provision.survey import Condition
 from swarmtui.objects.codec import encode
 from swarmtui.objects.manifest import Manifest
@@ -93,7 +93,7 @@ def test_what_the_log_holds_is_kept_committed_or_not(cluster: Cluster, clock: Ca
     assert (epoch.survivor, epoch.index, epoch.term) == ("n1", 6 + INDEXES_SKIPPED, 2 + TERMS_SKIPPED)
     assert set(epoch.out) == {ids["n2"], ids["n3"]}
     storage = cluster.storage("n1")
-    frozen = replayed(storage)
+    frozen = replay_log(storage)
     storage.close()
     assert (frozen.index, frozen.term) == (epoch.index, epoch.term)
     assert sorted(frozen.tables["kv"]) == ["k2", "k3", "k4", "k5", "k6"]

@@ -12,8 +12,8 @@ import pytest
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.host.provision.create import ClusterExists, CreationFailed, create_cluster
-from swarmtui.host.provision.recovery import replayed
-from swarmtui.host.provision.restore import Planter, cluster_file_of, in_new_cluster, read_backup, read_copy
+from swarmtui.host.provision.recovery import replay_log
+from swarmtui.host.provision.restore import Planter, cluster_file_of, initial_state, read_backup, read_copy
 from swarmtui.objects.codec import encode
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Create, Put, Transaction
@@ -79,7 +79,7 @@ def state_of(layout: Layout, manifest: Manifest, name: str) -> tuple[RaftStorage
     assert node is not None
     storage = RaftStorage.open(layout.node(name).raft_of(node), node.member_id)
     storage.close()
-    return storage, replayed(storage)
+    return storage, replay_log(storage)
 
 
 def test_every_manager_is_born_with_the_same_state(backup: Path, tmp_path: Path) -> None:
@@ -117,13 +117,13 @@ def test_a_backup_restored_twice_gives_no_version_twice(backup: Path, tmp_path: 
     state, old = read.state, read.head.manifest
     manifest = create_cluster(small_file(1, 0), _directory(tmp_path / "new"))
     first, second = (
-        in_new_cluster(state, attrs.evolve(manifest, created_at=manifest.created_at + later_s), old).index
+        initial_state(state, attrs.evolve(manifest, created_at=manifest.created_at + later_s), old).index
         for later_s in (0, 60)
     )
     assert second - first == 60 * 100_000, "more than the first can have written in this minute"
-    unset = in_new_cluster(state, attrs.evolve(manifest, created_at=5.0), old)
+    unset = initial_state(state, attrs.evolve(manifest, created_at=5.0), old)
     assert unset.index == OLD_INDEX + INDEXES_SKIPPED, "a clock that is not set counts for nothing"
-    assert in_new_cluster(attrs.evolve(state, index=second), manifest, old).index == second + INDEXES_SKIPPED, (
+    assert initial_state(attrs.evolve(state, index=second), manifest, old).index == second + INDEXES_SKIPPED, (
         "nor one put back"
     )
 
@@ -164,7 +164,7 @@ def test_what_was_changed_of_a_node_since_it_was_made_is_kept(backup: Path, tmp_
     manifest = create_cluster(cluster_file_of(read.head), _directory(tmp_path / "new"))
     n1, n2, n3, n4 = manifest.nodes
     manifest = attrs.evolve(manifest, nodes=(n1, attrs.evolve(n2, labels={"said": "anew"}), n3, n4))
-    born = in_new_cluster(state, manifest, old).tables[Node.TABLE]
+    born = initial_state(state, manifest, old).tables[Node.TABLE]
     assert (born[n1.id].spec.availability, born[n1.id].spec.labels) == (Availability.DRAIN, {"disk": "ssd"})
     assert (born[n2.id].spec.availability, born[n2.id].spec.labels) == (Availability.ACTIVE, {"said": "anew"})
     assert born[n3.id].spec.labels == n3.labels
