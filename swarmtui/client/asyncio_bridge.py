@@ -49,7 +49,7 @@ class _AsyncioBridge:
 
     @asynccontextmanager
     async def lock(self, context: AbstractAsyncContextManager[Any]) -> AsyncIterator[Any]:
-        body = _Body()
+        body = _CancellableBlock()
         hold = self.thread.hold(context, body.interrupt)
         try:
             with body:
@@ -63,7 +63,7 @@ class _AsyncioBridge:
         await asyncio.wrap_future(hold.job.done)
 
 
-class _Body:
+class _CancellableBlock:
     """A block of the current task that another thread can cancel. As with `asyncio.timeout`, the task continues."""
 
     def __init__(self) -> None:

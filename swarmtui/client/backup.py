@@ -17,8 +17,8 @@ from swarmtui.storage.backup import BackupRefused, BackupWriter, Head, Saved
 from swarmtui.wire.node_calls import NodeReport, StatePiece, StreamState
 from swarmtui.wire.rules import NO_QUORUM
 
-COMPARE_S = 2.0  # for the managers' status reports; a paused manager never answers
-PIECE_QUIET_S = 5.0  # between pieces; a paused manager keeps its connection open but sends nothing
+REPORT_TIMEOUT_S = 2.0  # for the managers' status reports; a paused manager never answers
+PIECE_TIMEOUT_S = 5.0  # between pieces; a paused manager keeps its connection open but sends nothing
 
 
 async def save_backup(
@@ -39,7 +39,7 @@ async def save_backup(
     if node:
         names = [node]
     elif stale:
-        names = await _most_advanced_first(state)
+        names = await _managers_by_progress(state)
     else:
         best = await best_manager(state.connections)
         first = best.name if best is not None else ""
@@ -53,20 +53,20 @@ async def save_backup(
         except ClientError as error:  # try the next manager
             failure = failure if _is_no_quorum(failure) else error
     if _is_no_quorum(failure):
-        raise await _without_quorum(state)
+        raise await _no_quorum_error(state)
     raise failure or state.connections.unreachable_error(len(state.connections.manifest.managers))
 
 
-async def _most_advanced_first(state: ReplicatedState) -> list[str]:
+async def _managers_by_progress(state: ReplicatedState) -> list[str]:
     async def ask(name: str) -> NodeReport | None:
-        return await state.connections.report(name, COMPARE_S)
+        return await state.connections.report(name, REPORT_TIMEOUT_S)
 
-    everybody = await HedgedRequest(state.connections, ask, lambda _: False).answers()
-    reports = [report for report in everybody if report.raft_role]
+    answers = await HedgedRequest(state.connections, ask, lambda _: False).answers()
+    reports = [report for report in answers if report.raft_role]
     return [report.name for report in sorted(reports, key=lambda report: (-report.applied, -report.term, report.name))]
 
 
-async def _without_quorum(state: ReplicatedState) -> ClientError:
+async def _no_quorum_error(state: ReplicatedState) -> ClientError:
     """Return the error for a backup that no quorum confirmed, which suggests --stale."""
     quorum = (await state.status()).quorum
     if quorum.known and quorum.reachable < quorum.needed:
@@ -83,7 +83,7 @@ def _is_no_quorum(failure: ClientError | None) -> bool:
 async def _save_from(state: ReplicatedState, name: str, path: Path, replace: bool, stale: bool, key: bytes) -> Saved:
     writer: BackupWriter | None = None
     try:
-        async for piece in _pieces(state, name, stale):
+        async for piece in _receive_pieces(state, name, stale):
             if writer is None:
                 head = Head(
                     cluster=state.connections.manifest.id,
@@ -105,18 +105,20 @@ async def _save_from(state: ReplicatedState, name: str, path: Path, replace: boo
             writer.close()
 
 
-async def _pieces(state: ReplicatedState, name: str, stale: bool) -> AsyncIterator[StatePiece]:
+async def _receive_pieces(state: ReplicatedState, name: str, stale: bool) -> AsyncIterator[StatePiece]:
     """Yield a manager's state in pieces. There is no overall timeout, but a stall raises NotReached."""
     call = StreamState(stale=stale)
     answers = state.connections.stream(name, call)
-    patience_s = PIECE_QUIET_S if stale else PIECE_QUIET_S + call.timeout_s  # the first piece also waits for the quorum
+    timeout_s = (
+        PIECE_TIMEOUT_S if stale else PIECE_TIMEOUT_S + call.timeout_s
+    )  # the first piece also waits for the quorum
     while True:
-        with trio.move_on_after(patience_s) as waiting:
+        with trio.move_on_after(timeout_s) as waiting:
             answer = await anext(answers, None)
         if waiting.cancelled_caught:
-            raise NotReached(name, f"the state transfer stalled for {patience_s:.3g} s")
+            raise NotReached(name, f"the state transfer stalled for {timeout_s:.3g} s")
         if answer is None:
             return
         assert isinstance(answer, StatePiece)
         yield answer
-        patience_s = PIECE_QUIET_S
+        timeout_s = PIECE_TIMEOUT_S

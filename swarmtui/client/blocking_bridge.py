@@ -31,11 +31,11 @@ class BlockingConnection:
 
     def __exit__(self, *_: object) -> None:
         self._thread.close()
-        if self._thread.answers:
+        if self._thread.is_usable:
             self._thread.ended.result()
 
 
-class _Locks(threading.local):
+class _HeldLocks(threading.local):
     """The locks that one thread holds, keyed by the event that signals their loss."""
 
     def __init__(self) -> None:
@@ -45,7 +45,7 @@ class _Locks(threading.local):
 class _BlockingBridge:
     def __init__(self, thread: TrioThread) -> None:
         self.thread = thread
-        self._locks = _Locks()
+        self._locks = _HeldLocks()
 
     def call(self, work: Callable[[], Awaitable[Any]]) -> Any:
         for lost, fence in self._locks.held.items():
@@ -74,6 +74,6 @@ class _BlockingBridge:
         finally:
             held.pop(lost, None)
             hold.release()
-            error = hold.job.done.exception() if self.thread.answers else None
+            error = hold.job.done.exception() if self.thread.is_usable else None
         if error is not None:
             raise error

@@ -71,9 +71,9 @@ def spec_update(found: Record, record: Record) -> Update:
 
 
 async def change_spec(
-    cluster: ClusterCalls, found: Record, change: Callable[[Any], Any], wanted: Callable[[Record, Any], Record]
+    cluster: ClusterCalls, found: Record, change: Callable[[Any], Any], with_spec: Callable[[Record, Any], Record]
 ) -> Record:
-    """Apply `change` to a record's spec and return the new record. `wanted` builds a record from the new spec.
+    """Apply `change` to a record's spec and return the new record. `with_spec` builds a record from the new spec.
 
     After a concurrent update the change is applied again to the new spec. Raises Conflict if both set the same field.
     """
@@ -81,7 +81,7 @@ async def change_spec(
         spec = change(found.spec)
         if spec == found.spec:
             return found
-        record = wanted(found, spec)
+        record = with_spec(found, spec)
         try:
             await cluster.transact(Transaction((spec_update(found, record),)))
             return record

@@ -15,7 +15,7 @@ from swarmtui.client.errors import ClientError, NoCluster
 from swarmtui.client.events import merged_events
 from swarmtui.client.kv import Keys
 from swarmtui.client.nodes import Nodes
-from swarmtui.client.power import switch
+from swarmtui.client.power import apply_power_action
 from swarmtui.client.replicated_state import PROPOSE_TIMEOUT_S, ReplicatedState
 from swarmtui.client.routing.connections import QUICK_REPORT_S, Connections
 from swarmtui.client.secrets import Values
@@ -71,7 +71,7 @@ class Cluster:
         self.clock = self._connections.clock
         self.suspects = self._connections.suspects
         self.host = self._connections.host
-        self.host._switch_tasks = partial(switch, self._state)
+        self.host._apply_to_tasks = partial(apply_power_action, self._state)
         self.kv = Keys(self._state)
         self.services = Services(self._state)
         self.nodes = Nodes(self)

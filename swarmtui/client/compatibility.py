@@ -106,7 +106,7 @@ def _unknown_names(value: Any, schema: Schema) -> Iterator[str]:
             return
         for field in attrs.fields(type(value)):
             item = getattr(value, field.name)
-            if item == _default_of(field) or f"{name}.{field.name}" in OPTIONAL:  # a default is never sent
+            if item == _default_value(field) or f"{name}.{field.name}" in OPTIONAL:  # a default is never sent
                 continue
             if field.name in schema[name]:
                 yield from _unknown_names(item, schema)
@@ -114,6 +114,6 @@ def _unknown_names(value: Any, schema: Schema) -> Iterator[str]:
                 yield field.name
 
 
-def _default_of(field: attrs.Attribute[Any]) -> object:
+def _default_value(field: attrs.Attribute[Any]) -> object:
     factory = getattr(field.default, "factory", None)
     return field.default if factory is None else factory()

@@ -33,7 +33,7 @@ class Connection:
         self._used = False
 
     async def __aenter__(self) -> Cluster:
-        self._use()
+        self._mark_used()
         if not trio.lowlevel.in_trio_task():
             from swarmtui.client.asyncio_bridge import AsyncioConnection
 
@@ -46,14 +46,14 @@ class Connection:
     def __enter__(self) -> BlockingCluster:
         from swarmtui.client.blocking_bridge import BlockingConnection
 
-        self._use()
+        self._mark_used()
         self._blocking = BlockingConnection(self._connection)
         return self._blocking.__enter__()
 
     def __exit__(self, *error: Any) -> None:
         self._blocking.__exit__(*error)
 
-    def _use(self) -> None:
+    def _mark_used(self) -> None:
         if self._used:
             raise RuntimeError("a connection can only be used once; call connect() or start() again")
         self._used = True

@@ -92,7 +92,7 @@ def read_manifest(directory: Path) -> Manifest:
 def original_of(directory: Path) -> Path | None:
     """Return the `.swarmtui/` that this one was copied from, or None if it is not a copy. Raises NoCluster."""
     manifest = read_manifest(directory)
-    return directory_identity.original_of(directory, manifest, _noted(manifest.id))
+    return directory_identity.original_of(directory, manifest, _registered_directory(manifest.id))
 
 
 def find_cluster(
@@ -111,7 +111,7 @@ def find_cluster(
 
 def _find(selector: str | Path | None, start: Path | None, stopped_default: bool) -> Path:
     if chosen := selector or os.environ.get(CLUSTER_VARIABLE):
-        return _selected(str(chosen), start or Path())
+        return _find_selected(str(chosen), start or Path())
     try:
         start = (start or Path()).resolve()
     except FileNotFoundError:
@@ -122,28 +122,28 @@ def _find(selector: str | Path | None, start: Path | None, stopped_default: bool
     default = default_base() / DIRECTORY_NAME
     if holds_cluster(default) and (stopped_default or running_host(default) is not None):
         return default
-    raise NoCluster(_none_here())
+    raise NoCluster(_no_cluster_message())
 
 
-def _none_here() -> str:
+def _no_cluster_message() -> str:
     running = [found for found in list_clusters() if found.running]
     if not running:
         return "no cluster here, and none is running; start one with swarmtui up"
     if len(running) == 1:
         (only,) = running
         where = only.directory.parent
-        return f"no cluster here; {only.name} is running in {where}: select it with --cluster {shlex.quote(_choice(only, running))}"
-    names = ", ".join(_choice(found, running) for found in running)
+        return f"no cluster here; {only.name} is running in {where}: select it with --cluster {shlex.quote(_selector_for(only, running))}"
+    names = ", ".join(_selector_for(found, running) for found in running)
     return f"no cluster here; {names} are running: select one with --cluster"
 
 
-def _choice(found: FoundCluster, running: list[FoundCluster]) -> str:
+def _selector_for(found: FoundCluster, running: list[FoundCluster]) -> str:
     """Return the `--cluster` value that selects this cluster: its name if that is unique, otherwise its directory."""
     is_named_alone = [other.name for other in running].count(found.name) == 1
     return found.name if is_named_alone else str(found.directory.parent)
 
 
-def _selected(chosen: str, start: Path) -> Path:
+def _find_selected(chosen: str, start: Path) -> Path:
     path = (start / chosen).expanduser()
     for directory in (path, path / DIRECTORY_NAME):
         if holds_cluster(directory):
@@ -172,7 +172,7 @@ def nearest_cluster(start: Path) -> Path | None:
         try:
             check_trusted(directory)
         except UntrustedCluster as error:
-            if directory in _noted_directories().values():
+            if directory in _registrations().values():
                 raise
             untrusted = untrusted or error
         else:
@@ -225,15 +225,15 @@ def holds_cluster(directory: Path) -> bool:
 def register_cluster(directory: Path) -> None:
     """Register a `.swarmtui/` directory, so that its cluster can be found by name from anywhere."""
     manifest = read_manifest(directory)
-    notes = state_directory() / "clusters"
-    notes.mkdir(parents=True, exist_ok=True, mode=0o700)
-    note = notes / f"{manifest.id}.json"
+    registry = state_directory() / "clusters"
+    registry.mkdir(parents=True, exist_ok=True, mode=0o700)
+    registration = registry / f"{manifest.id}.json"
     text = json.dumps({"name": manifest.name, "directory": str(directory.resolve())}) + "\n"
     with suppress(FileNotFoundError):  # a concurrent `up` has just written the same file
-        replace_file(note, text.encode(), durable=False)
+        replace_file(registration, text.encode(), durable=False)
 
 
-def _noted(cluster_id: str) -> Path | None:
+def _registered_directory(cluster_id: str) -> Path | None:
     """Return the directory that the cluster's last `up` registered."""
     try:
         return Path(json.loads((state_directory() / "clusters" / f"{cluster_id}.json").read_text())["directory"])
@@ -241,28 +241,28 @@ def _noted(cluster_id: str) -> Path | None:
         return None
 
 
-def _noted_directories() -> dict[Path, Path | None]:
+def _registrations() -> dict[Path, Path | None]:
     """Return the registered directories, keyed by their registration file."""
-    notes = sorted((state_directory() / "clusters").glob("*.json"))[:CLUSTERS_MAX]
-    return {note: _noted(note.stem) for note in notes}
+    registry = sorted((state_directory() / "clusters").glob("*.json"))[:CLUSTERS_MAX]
+    return {registration: _registered_directory(registration.stem) for registration in registry}
 
 
 def list_clusters() -> list[FoundCluster]:
     """Return the registered clusters, sorted by name. Delete the registrations of those that no longer exist."""
     found: list[FoundCluster] = []
-    for note, directory in _noted_directories().items():
+    for registration, directory in _registrations().items():
         if directory is None:
-            note.unlink(missing_ok=True)
+            registration.unlink(missing_ok=True)
             continue
         try:
             if not _may_hold_cluster(directory):
-                note.unlink(missing_ok=True)
+                registration.unlink(missing_ok=True)
                 continue
             manifest = read_manifest(directory)
         except NoCluster:
             continue  # keep the registration: a newer version may be able to read this cluster
-        if manifest.id != note.stem:  # the cluster was deleted, and another one now uses its directory
-            note.unlink(missing_ok=True)
+        if manifest.id != registration.stem:  # the cluster was deleted, and another one now uses its directory
+            registration.unlink(missing_ok=True)
             continue
         running = running_host(directory) is not None
         found.append(FoundCluster(manifest.name, manifest.id, directory, running, len(manifest.nodes)))

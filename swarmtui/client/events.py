@@ -24,10 +24,10 @@ from swarmtui.wire.rpc import CallFailed
 
 HOST = ""  # the host's name as a source
 RETRY_S = 0.25
-HELD_QUIET_S = 1.0  # for the host's buffered events
+HOST_TIMEOUT_S = 1.0  # for the host's buffered events
 BUFFER_EVENTS = 1_000
 LATE_S = 0.25  # how long after `until` to wait for events that are still in transit
-SOURCES_LOOK_S = 0.5  # between checks for nodes that joined or left
+SOURCES_POLL_INTERVAL_S = 0.5  # between checks for nodes that joined or left
 
 
 async def merged_events(
@@ -38,26 +38,26 @@ async def merged_events(
     end = math.inf if until is None else until
     if since is None and follow:
         since = began
-    everything = await _held(cluster)
-    kept = await _kept(cluster, everything) if since is None or since < began else []
-    held = [event for event in (*everything, *kept) if since is None or event.time >= since]
-    for event in sorted(held, key=lambda event: (event.time, event.node, event.seq)):
+    buffered = await _buffered_events(cluster)
+    journalled = await _journalled_events(cluster, buffered) if since is None or since < began else []
+    past = [event for event in (*buffered, *journalled) if since is None or event.time >= since]
+    for event in sorted(past, key=lambda event: (event.time, event.node, event.seq)):
         if event.time <= end:
             yield event
     if not follow or end <= began:
         return
     # Each source's events are in sequence, so its last one wins.
-    last = {_source_of(cluster, event): event.seq for event in everything}
+    last = {_source_of(cluster, event): event.seq for event in buffered}
     # A node that did not answer at first may send these again.
-    told = {(event.node, event.seq, event.time) for event in kept}
+    seen = {(event.node, event.seq, event.time) for event in journalled}
     send, receive = trio.open_memory_channel[Event](BUFFER_EVENTS)
     scope = trio.CancelScope()
     cluster.nursery.start_soon(_follow_all, cluster, last, since or began, send, scope)
-    last_call = max(end, time.time()) + LATE_S  # fetching the past events may have lasted beyond `end`
+    deadline = max(end, time.time()) + LATE_S  # fetching the past events may have lasted beyond `end`
     try:
-        while (news := await _next_before(receive, last_call)) is not None:
-            if news.time <= end and (news.node, news.seq, news.time) not in told:
-                yield news
+        while (event := await _next_before(receive, deadline)) is not None:
+            if event.time <= end and (event.node, event.seq, event.time) not in seen:
+                yield event
     except trio.EndOfChannel:
         raise cluster.unreachable_error(0) from None
     finally:
@@ -92,7 +92,7 @@ async def _follow_all(
                         nursery.start_soon(
                             _follow, cluster, source, last.pop(source, None), since, send, followed[source]
                         )
-                await trio.sleep(SOURCES_LOOK_S)
+                await trio.sleep(SOURCES_POLL_INTERVAL_S)
             nursery.cancel_scope.cancel()
 
 
@@ -104,48 +104,48 @@ def _source_of(cluster: Connections, event: Event) -> str:
     return event.node if cluster.manifest.node(event.node) is not None else HOST
 
 
-async def _held(cluster: Connections) -> list[Event]:
+async def _buffered_events(cluster: Connections) -> list[Event]:
     """Return the events in every source's buffer, skipping the sources that do not respond."""
-    held: list[Event] = []
+    buffered: list[Event] = []
 
-    async def tell(source: str) -> None:
+    async def collect(source: str) -> None:
         try:
             async for answer in _observe(cluster, source, -1, follow=False):
                 if isinstance(answer, Event):
-                    held.append(answer)  # noqa: PERF401 - what came counts, also of one who falls silent
+                    buffered.append(answer)  # noqa: PERF401 - what came counts, also of one who falls silent
         except (ClientError, CallFailed):
             return
 
-    async def one(source: str) -> None:
+    async def collect_until_silent(source: str) -> None:
         async with open_unwrapping_nursery() as nursery:
 
             async def give_up() -> None:
                 if source == HOST:
-                    await trio.sleep(HELD_QUIET_S)
+                    await trio.sleep(HOST_TIMEOUT_S)
                 else:
                     await until_silent(cluster, source)
                 nursery.cancel_scope.cancel()
 
             nursery.start_soon(give_up)
-            await tell(source)
+            await collect(source)
             nursery.cancel_scope.cancel()
 
     async with open_unwrapping_nursery() as nursery:
         for source in _sources(cluster):
-            nursery.start_soon(one, source)
-    return held
+            nursery.start_soon(collect_until_silent, source)
+    return buffered
 
 
-async def _kept(cluster: Connections, held: list[Event]) -> list[Event]:
+async def _journalled_events(cluster: Connections, buffered: list[Event]) -> list[Event]:
     """Return the journalled events that are older than each source's buffered events."""
-    oldest = {_source_of(cluster, event): event for event in reversed(held)}
+    oldest = {_source_of(cluster, event): event for event in reversed(buffered)}
     if HOST not in oldest:
         return []  # the host did not answer, so do not wait for it again
-    kept: list[Event] = []
+    journalled: list[Event] = []
     for source, journal in (await fetch_journals(cluster.host, cluster.manifest, events_only=True)).items():
         first = oldest.get(source)
-        kept += [event for _, event in journal if first is None or event.time < first.time]
-    return kept
+        journalled += [event for _, event in journal if first is None or event.time < first.time]
+    return journalled
 
 
 def _observe(cluster: Connections, source: str, after_seq: int, *, follow: bool = True) -> AsyncIterator[object]:
@@ -166,14 +166,14 @@ async def _follow(
     `seq` is the last event already received, or None if the source has not answered yet. Events are resumed by sequence
     number rather than by time, because the clock may be set back. A restarted process numbers its events from 1 again.
     """
-    life: float | None = None
+    process: float | None = None
     with scope:
         while True:
             try:
-                now = await _life(cluster, source)
-                if life not in (None, now):
+                now = await _process_identity(cluster, source)
+                if process not in (None, now):
                     seq = 0
-                life = now
+                process = now
                 if seq is None:
                     async for answer in _observe(cluster, source, -1, follow=False):
                         if isinstance(answer, Event):
@@ -189,7 +189,7 @@ async def _follow(
             await trio.sleep(RETRY_S)
 
 
-async def _life(cluster: Connections, source: str) -> float:
+async def _process_identity(cluster: Connections, source: str) -> float:
     """Return a value that identifies the source's current process. Raises ClientError."""
     if source == HOST:
         return (await cluster.host.report()).pid

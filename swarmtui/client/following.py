@@ -14,25 +14,25 @@ import trio
 from swarmtui.client.errors import NotReached, Refused
 from swarmtui.client.routing.connections import Connections
 from swarmtui.client.routing.hedged_requests import SILENT_S, HedgedRequest
-from swarmtui.client.routing.suspects import is_in_touch
+from swarmtui.client.routing.suspects import reaches_quorum
 from swarmtui.wire.node_calls import NodeReport, RecordsChanged, WatchRecords
 from swarmtui.wire.rules import NOT_A_MANAGER
 
-REJOIN_PAUSE_S = 0.1  # before resuming a lost stream on another manager
-REJOIN_PAUSE_MAX_S = 5.0  # the delay doubles up to this while streams keep ending quickly
+RETRY_DELAY_S = 0.1  # before resuming a lost stream on another manager
+RETRY_DELAY_MAX_S = 5.0  # the delay doubles up to this while streams keep ending quickly
 
 
-class Pauses:
+class Backoff:
     """Exponential backoff between a watcher's streams, so that watchers do not flood an overloaded manager."""
 
     def __init__(self) -> None:
-        self._pause_s = REJOIN_PAUSE_S / 2
+        self._delay_s = RETRY_DELAY_S / 2
         self._began = trio.current_time()
 
-    async def rest(self) -> None:
+    async def sleep(self) -> None:
         lasted_s = trio.current_time() - self._began
-        self._pause_s = REJOIN_PAUSE_S if lasted_s > REJOIN_PAUSE_MAX_S else min(REJOIN_PAUSE_MAX_S, 2 * self._pause_s)
-        await trio.sleep(self._pause_s)
+        self._delay_s = RETRY_DELAY_S if lasted_s > RETRY_DELAY_MAX_S else min(RETRY_DELAY_MAX_S, 2 * self._delay_s)
+        await trio.sleep(self._delay_s)
         self._began = trio.current_time()
 
 
@@ -46,17 +46,17 @@ async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncItera
         cluster.check_runs()
         return
 
-    async def leave_if_worse() -> None:
+    async def switch_if_cut_off() -> None:
         report = await cluster.report(source.name, SILENT_S)
-        if report is not None and is_in_touch(report):
+        if report is not None and reaches_quorum(report):
             return
         better = await best_manager(cluster)
-        if better is not None and better.name != source.name and is_in_touch(better):
+        if better is not None and better.name != source.name and reaches_quorum(better):
             cluster.suspect(source.name)
             raise NotReached(source.name, "it is unresponsive or cut off from the other managers")
 
     try:
-        async for change in cluster.stream(source.name, call, when_quiet=leave_if_worse):
+        async for change in cluster.stream(source.name, call, when_quiet=switch_if_cut_off):
             if isinstance(change, RecordsChanged):
                 yield change
     except NotReached:
@@ -69,6 +69,6 @@ async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncItera
 async def best_manager(cluster: Connections) -> NodeReport | None:
     """Return a manager that is in contact with the quorum, otherwise the most up-to-date one that responds."""
     reports = [
-        report for report in await HedgedRequest(cluster, cluster.report, is_in_touch).answers() if report.raft_role
+        report for report in await HedgedRequest(cluster, cluster.report, reaches_quorum).answers() if report.raft_role
     ]
-    return max(reports, key=lambda report: (is_in_touch(report), report.applied), default=None)
+    return max(reports, key=lambda report: (reaches_quorum(report), report.applied), default=None)

@@ -17,7 +17,7 @@ from swarmtui.client.errors import ClientError, NoCluster, NoHost, NotHealthy, R
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.silent_tasks import LISTEN_PATIENCE_S, accepts, silent_tasks
 from swarmtui.client.tasks import Tasks
-from swarmtui.client.waiting import LOOK_S
+from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
 from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, is_unhealthy
 from swarmtui.objects.jobs import run_of
@@ -29,7 +29,7 @@ from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Consistency
 
 OUTPUT_LINES = 20  # per service, in an error message
-OUTPUT_LIMIT_S = 3.0  # for reading that output; a paused node never answers
+OUTPUT_TIMEOUT_S = 3.0  # for reading that output; a paused node never answers
 
 
 @attrs.frozen
@@ -88,7 +88,7 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
                 if not found:
                     return
                 reasons, unhealthy = list(found.values()), list(found)
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
     output = await last_output(Tasks(state), unhealthy)
     raise NotHealthy("\n".join([f"not healthy after {timeout_s:g} s: {'; '.join(reasons)}", *output]))
 
@@ -100,7 +100,7 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     nodes = {one.id: one for one in read.records if isinstance(one, Node)}
     off = down_nodes(nodes.values()) | {node.node_id for node in host.nodes if node.power is not Power.RUNNING}
     snapshot = Snapshot(nodes, [one for one in read.records if isinstance(one, Task)], off, time.time())
-    services = _selected([one for one in read.records if isinstance(one, Service)], names)
+    services = _select_services([one for one in read.records if isinstance(one, Service)], names)
     if found := {service.name: why for service in services if (why := why_unhealthy(service, snapshot))}:
         return found
     # A program need not use its port, so only new tasks are expected to begin listening.
@@ -115,7 +115,7 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     }
 
 
-def _selected(services: Sequence[Service], names: Collection[str]) -> list[Service]:
+def _select_services(services: Sequence[Service], names: Collection[str]) -> list[Service]:
     if not names:
         return [service for service in services if not (service.stopped or service.schedule)]
     known = {word: service for service in services for word in (service.id, service.name)}
@@ -127,7 +127,7 @@ def _selected(services: Sequence[Service], names: Collection[str]) -> list[Servi
 async def last_output(tasks: Tasks, services: Collection[str]) -> list[str]:
     """Return each service's last output lines under a heading: from its newest failed task, or else its newest task."""
     lines = []
-    with trio.move_on_after(OUTPUT_LIMIT_S), suppress(ClientError):
+    with trio.move_on_after(OUTPUT_TIMEOUT_S), suppress(ClientError):
         every = sorted(await tasks.list(), key=lambda task: (has_failed(task), task.spec_version))
         for task in {task.service_name: task for task in every if task.service_name in services}.values():
             with suppress(ClientError):

@@ -20,7 +20,9 @@ from swarmtui.wire.node_calls import LogLines, Mark, NodeReport, RecordsChanged
 from swarmtui.wire.rpc import CallFailed
 
 PIECE_TIMEOUT_S = 5.0
-KEPT = {cls.__name__: cls for cls in (Event, Mark, NodeReport, LogLines, Manifest, HostReport, RecordsChanged)}
+JOURNAL_CLASSES = {
+    cls.__name__: cls for cls in (Event, Mark, NodeReport, LogLines, Manifest, HostReport, RecordsChanged)
+}
 
 
 class FetchedJournal:
@@ -36,7 +38,7 @@ class FetchedJournal:
         for piece in self._pieces:
             for line in zlib.decompress(piece).splitlines():
                 with contextlib.suppress(MalformedObject):  # a crash can leave a partial line in mid-file
-                    if (found := decode_line(line, KEPT)) is not None:
+                    if (found := decode_line(line, JOURNAL_CLASSES)) is not None:
                         yield found
 
 
@@ -45,12 +47,12 @@ async def fetch_journals(
 ) -> dict[str, FetchedJournal]:
     """Return the journals keyed by node name ("" for the host). If the host fails, return those already received."""
     journals: dict[str, FetchedJournal] = {}
-    with contextlib.suppress(ClientError, CallFailed), trio.move_on_after(PIECE_TIMEOUT_S) as patience:
+    with contextlib.suppress(ClientError, CallFailed), trio.move_on_after(PIECE_TIMEOUT_S) as timeout:
         for name in ("", *(node.name for node in manifest.nodes)):
             journal = FetchedJournal()
             async for piece in host.observe(ReadJournal(name, events_only)):
                 if isinstance(piece, JournalPiece):
                     journal.add(piece.lines)
-                patience.deadline = trio.current_time() + PIECE_TIMEOUT_S
+                timeout.deadline = trio.current_time() + PIECE_TIMEOUT_S
             journals[name] = journal
     return journals

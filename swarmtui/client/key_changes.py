@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator, Iterator, Sequence
 
 import attrs
 
-from swarmtui.client.following import Pauses, follow_records
+from swarmtui.client.following import Backoff, follow_records
 from swarmtui.client.routing.connections import Connections
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
@@ -30,32 +30,32 @@ class KeyChange:
 
 async def watch_keys(cluster: Connections, prefix: str, after: int) -> AsyncIterator[KeyChange]:
     """Yield the changes of keys with this prefix. See `Keys.watch`."""
-    told, pauses = _Told(after), Pauses()
+    reader, backoff = _ReaderState(after), Backoff()
     while True:
-        call = WatchRecords((KeyValue.TABLE,), prefix, after=told.version, each=True)
-        step: list[RecordsChanged] = []
+        call = WatchRecords((KeyValue.TABLE,), prefix, after=reader.version, each=True)
+        parts: list[RecordsChanged] = []
         async for part in follow_records(cluster, call):
-            step = [part] if part.reset else [*step, part]
+            parts = [part] if part.reset else [*parts, part]
             if not part.more:
-                for change in told.take(step):
+                for change in reader.advance(parts):
                     yield change
-                step = []
-        await pauses.rest()
+                parts = []
+        await backoff.sleep()
 
 
-class _Told:
+class _ReaderState:
     """What the reader has received: all changes up to `version`, and the keys that existed then."""
 
     def __init__(self, after: int) -> None:
         self.version = after
         self._keys: dict[str, int] = {}  # the version of each key
 
-    def take(self, step: Sequence[RecordsChanged]) -> Iterator[KeyChange]:
+    def advance(self, parts: Sequence[RecordsChanged]) -> Iterator[KeyChange]:
         """Yield the new changes in the parts of one update, and record them."""
-        if step[-1].index < self.version:
+        if parts[-1].index < self.version:
             return  # this manager is behind the previous one
-        changes = self._compare(step) if step[0].reset else self._read(step)
-        self.version = max(self.version, step[-1].index)
+        changes = self._diff_with_reset(parts) if parts[0].reset else self._listed_changes(parts)
+        self.version = max(self.version, parts[-1].index)
         for change in changes:
             if change.record is None:
                 self._keys.pop(change.key, None)
@@ -64,25 +64,25 @@ class _Told:
         yield from changes
 
     @staticmethod
-    def _read(step: Sequence[RecordsChanged]) -> list[KeyChange]:
+    def _listed_changes(parts: Sequence[RecordsChanged]) -> list[KeyChange]:
         changes = []
-        for part in step:
+        for part in parts:
             changes += [KeyChange(key.id, key, key.version) for key in _keys(part)]
             versions = part.removed_at or (part.index,) * len(part.removed)
             changes += [KeyChange(id, None, at) for (_, id), at in zip(part.removed, versions, strict=False)]
         return changes
 
-    def _compare(self, step: Sequence[RecordsChanged]) -> list[KeyChange]:
+    def _diff_with_reset(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
         """Return the differences between a full list of the current keys and the keys that the reader knows."""
-        found = {key.id: key for part in step for key in _keys(part)}
+        found = {key.id: key for part in parts for key in _keys(part)}
         if not self.version:
             self._keys = {id: key.version for id, key in found.items()}
             return []  # the watch starts here
-        news = [key for key in found.values() if key.version > self.version]
+        changed = [key for key in found.values() if key.version > self.version]
         changes = [
-            KeyChange(key.id, key, key.version, missed=True) for key in sorted(news, key=lambda key: key.version)
+            KeyChange(key.id, key, key.version, missed=True) for key in sorted(changed, key=lambda key: key.version)
         ]
-        return changes + [KeyChange(id, None, step[-1].index, missed=True) for id in self._keys.keys() - found.keys()]
+        return changes + [KeyChange(id, None, parts[-1].index, missed=True) for id in self._keys.keys() - found.keys()]
 
 
 def _keys(part: RecordsChanged) -> list[KeyValue]:

@@ -55,8 +55,8 @@ GRACE_S = 2.0  # for the body to exit before the lease expires
 RENEWALS = 5  # per TTL
 ELECTIONS = 2  # that a lease must outlast, each taking up to two election timeouts
 RETRY_S = 0.1  # while there is no leader or no quorum
-LOOK_S = 2.0  # a waiter also polls, because the manager that it watches may be partitioned
-RELEASE_S = 3.0  # for releasing the lock; after that the lease is left to expire
+POLL_INTERVAL_S = 2.0  # a waiter also polls, because the manager that it watches may be partitioned
+RELEASE_TIMEOUT_S = 3.0  # for releasing the lock; after that the lease is left to expire
 
 LOCK_NAME = re.compile(r"[A-Za-z0-9_.:-]{1,128}")
 BLOCKED = (
@@ -65,7 +65,7 @@ BLOCKED = (
 )
 
 
-def usual_ttl_s(election_timeout_s: float, grace_s: float = GRACE_S) -> float:
+def default_ttl_s(election_timeout_s: float, grace_s: float = GRACE_S) -> float:
     """Return the default TTL: just before a renewal, enough is left for two elections and the grace period."""
     wanted_s = (ELECTIONS * 2 * election_timeout_s + grace_s) / (1 - 1 / RENEWALS)
     return min(max(TTL_MIN_S, wanted_s), LEASE_TTL_MAX_S)
@@ -114,21 +114,21 @@ async def hold_lock(
     if not LOCK_NAME.fullmatch(name):
         raise Refused("invalid", f"invalid lock name {name!r}: expected 1 to 128 letters, digits or . _ : -")
     if ttl_s is None:
-        ttl_s = usual_ttl_s(state.connections.manifest.raft.election_timeout_s, grace_s)
+        ttl_s = default_ttl_s(state.connections.manifest.raft.election_timeout_s, grace_s)
     if not 0 <= grace_s < ttl_s / 2:
         raise Refused("invalid", f"invalid grace period {grace_s:g} s: must be less than half of the {ttl_s:g} s lease")
     lease = Lease(id=new_id(), holder=(holder or _holder_name())[:LEASE_HOLDER_LENGTH_MAX], ttl_s=ttl_s)
     contender = _Contender(state, name, lease, grace_s)
     async with open_unwrapping_nursery() as nursery:
-        nursery.start_soon(contender.keep)
+        nursery.start_soon(contender.keep_renewing)
         try:
             with contender.scope:
-                yield await contender.take(timeout_s)
+                yield await contender.acquire(timeout_s)
         finally:
             lost = contender.why_lost()
             nursery.cancel_scope.cancel()
-            with trio.move_on_after(RELEASE_S, shield=True):
-                await contender.give_up()
+            with trio.move_on_after(RELEASE_TIMEOUT_S, shield=True):
+                await contender.release()
     if lost:
         raise LockLost(name, lost)
 
@@ -138,36 +138,36 @@ class _Contender:
 
     def __init__(self, state: ReplicatedState, name: str, lease: Lease, grace_s: float) -> None:
         self.scope = trio.CancelScope()
-        self._ended = False  # the lease was revoked or has expired
+        self._lease_ended = False  # the lease was revoked or has expired
         self._state = state
         self._name = name
         self._key = PREFIX + name
-        self._place = f"{self._key}/{lease.id}"
+        self._queue_key = f"{self._key}/{lease.id}"
         self._lease = lease
         self._grace_s = grace_s
-        self._asked = False  # the lease was requested, so it may exist
-        self._begun = trio.Event()  # the lease exists
+        self._lease_requested = False  # the lease was requested, so it may exist
+        self._lease_created = trio.Event()  # the lease exists
         self._version = 0  # the lease's last known version
         self._valid_until = math.inf
         self._renewing = False
-        self._moved = trio.Event()
+        self._changed = trio.Event()
 
     async def _write(self, *operations: Operation) -> Result:
         return await self._state.transact(Transaction(operations))
 
     # -------------------------------------------------------------------------------------------------------- taking
 
-    async def take(self, timeout_s: float | None) -> Fence:
+    async def acquire(self, timeout_s: float | None) -> Fence:
         """Acquire the lock, queueing for it if necessary. Raises LockHeld after the timeout."""
         deadline = math.inf if timeout_s is None else trio.current_time() + timeout_s
-        held, waiting = await self._look()
-        if held is None and not waiting and (version := await self._begin(self._key)):
+        held, waiting = await self._read_lock()
+        if held is None and not waiting and (version := await self._create_lease(self._key)):
             return self._fence(version)
         if timeout_s != 0:
-            place = await self._begin(self._place)
+            queue_version = await self._create_lease(self._queue_key)
             with trio.move_on_at(deadline):
-                return self._fence(await self._wait(place))
-        held, _ = await self._look()
+                return self._fence(await self._wait_in_queue(queue_version))
+        held, _ = await self._read_lock()
         raise LockHeld(
             self._name, f"is held by {held.value.decode()}" if held is not None else "has other clients waiting for it"
         )
@@ -176,7 +176,7 @@ class _Contender:
         clock = trio.lowlevel.current_clock()  # unlike `trio.current_time`, this works in other threads
         return Fence(self._name, version, lambda: self._valid_until - clock.current_time())
 
-    async def _look(self) -> tuple[KeyValue | None, list[KeyValue]]:
+    async def _read_lock(self) -> tuple[KeyValue | None, list[KeyValue]]:
         """Return the holder's key, if any, and the waiters' keys."""
         found = await self._state.records(KeyValue.TABLE, consistency=Consistency.LINEARIZABLE, prefix=self._key)
         records = [record for record in found.records if isinstance(record, KeyValue)]
@@ -186,53 +186,55 @@ class _Contender:
     def _put(self, key: str) -> Put:
         return Put(key, self._lease.holder.encode(), 0, self._lease.id)
 
-    async def _begin(self, key: str) -> int:
+    async def _create_lease(self, key: str) -> int:
         """Create the lease and its first key atomically. Return their version, or 0 if the key already exists."""
-        asked_at = trio.current_time()
-        self._asked = True
+        sent_at = trio.current_time()
+        self._lease_requested = True
         try:
             self._version = (await self._write(Create(self._lease), self._put(key))).index
         except Conflict:
             return 0
-        self._is_valid_from(asked_at)
-        self._begun.set()
+        self._extend_deadline(sent_at)
+        self._lease_created.set()
         return self._version
 
-    def _is_valid_from(self, asked_at: float) -> None:
-        """Extend the deadline after a renewal. It is set on the scope, so it applies even if `keep` never runs
+    def _extend_deadline(self, sent_at: float) -> None:
+        """Extend the deadline after a renewal. It is set on the scope, so it applies even if `keep_renewing` never runs
         again.
         """
-        self._valid_until = asked_at + self._lease.ttl_s
+        self._valid_until = sent_at + self._lease.ttl_s
         self.scope.deadline = self._valid_until - self._grace_s
 
-    async def _wait(self, place: int) -> int:
+    async def _wait_in_queue(self, queue_version: int) -> int:
         """Wait in the queue until the lock is acquired, and return its version."""
         version = 0
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(self._watch)
             while not version:
-                self._moved = trio.Event()
-                version = await self._try(place)
+                self._changed = trio.Event()
+                version = await self._try_acquire(queue_version)
                 if not version:
-                    with trio.move_on_after(LOOK_S):
-                        await self._moved.wait()
+                    with trio.move_on_after(POLL_INTERVAL_S):
+                        await self._changed.wait()
             nursery.cancel_scope.cancel()
         return version
 
     async def _watch(self) -> None:
         try:
             async for _ in self._state.watch_records(KeyValue.TABLE, prefix=self._key):
-                self._moved.set()
+                self._changed.set()
         except NoHost:
             return  # the next poll raises the same error
 
-    async def _try(self, place: int) -> int:
+    async def _try_acquire(self, queue_version: int) -> int:
         """Acquire the lock if it is free and this client is first in the queue. Return its version, or 0."""
         try:
-            held, waiting = await self._look()
-            if held is not None or any((other.version, other.id) < (place, self._place) for other in waiting):
+            held, waiting = await self._read_lock()
+            if held is not None or any(
+                (other.version, other.id) < (queue_version, self._queue_key) for other in waiting
+            ):
                 return 0
-            return (await self._write(Remove(KeyValue.TABLE, self._place), self._put(self._key))).index
+            return (await self._write(Remove(KeyValue.TABLE, self._queue_key), self._put(self._key))).index
         except Conflict:
             return 0  # another client acquired it after seeing an empty queue
         except (Refused, NoHost):
@@ -243,10 +245,10 @@ class _Contender:
 
     # ------------------------------------------------------------------------------------------------------- keeping
 
-    async def keep(self) -> None:
+    async def keep_renewing(self) -> None:
         """Renew the lease until cancelled, or until it is lost."""
-        await self._begun.wait()
-        while not self._ended:
+        await self._lease_created.wait()
+        while not self._lease_ended:
             await trio.sleep(self._lease.ttl_s / RENEWALS)
             self._renewing = True
             await self._renew()
@@ -255,7 +257,7 @@ class _Contender:
 
     def why_lost(self) -> str:
         """Return why the lock was lost, or "" if it was held until the body exited."""
-        if self._ended:
+        if self._lease_ended:
             return "its lease was revoked"
         if not self.scope.cancelled_caught and trio.current_time() < self._valid_until:
             return ""
@@ -266,24 +268,24 @@ class _Contender:
     async def _renew(self) -> None:
         """Retry a renewal until it succeeds or the lease is gone."""
         while True:
-            asked_at = trio.current_time()
+            sent_at = trio.current_time()
             try:
                 self._version = (await self._write(Update(self._lease, version=self._version))).index
-                self._is_valid_from(asked_at)
+                self._extend_deadline(sent_at)
                 return
             except Conflict as error:  # an earlier renewal succeeded, but its response was lost
                 self._version = error.found or self._version
             except Refused as error:
                 if error.rule == Verdict.ABSENT:
-                    self._ended = True
+                    self._lease_ended = True
                     return
                 await trio.sleep(RETRY_S)
             except ClientError:
                 await trio.sleep(RETRY_S)
 
-    async def give_up(self) -> None:
+    async def release(self) -> None:
         """Remove the lease, which deletes this client's keys. If that fails, the lease expires on its own."""
-        if not self._asked:
+        if not self._lease_requested:
             return
         try:
             await self._write(Remove(Lease.TABLE, self._lease.id))

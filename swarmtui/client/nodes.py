@@ -15,7 +15,7 @@ import trio
 from swarmtui.client.changes import change_spec
 from swarmtui.client.errors import NoHost, NoLeader, NoQuorum, Refused, Unknown
 from swarmtui.client.status import ClusterStatus
-from swarmtui.client.waiting import LOOK_S, Say, unheard, wait_until
+from swarmtui.client.waiting import POLL_INTERVAL_S, OnProgress, ignore_progress, wait_until
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry, node_record
 from swarmtui.objects.operations import Create, Remove, Result, Transaction
@@ -27,11 +27,11 @@ from swarmtui.wire.host_calls import HostReport, Power
 from swarmtui.wire.node_calls import Consistency, Done, GetStatus, MayLeave, NodeReport, PeerReport, Records
 
 ROLE_TIMEOUT_S = 30.0  # for a role change to complete, or a new node to become ready
-LEADER_PATIENCE_S = 3.0  # for an election to finish
-QUORUM_PATIENCE_S = 1.0  # before reporting a missing quorum, since managers may be starting
+LEADER_TIMEOUT_S = 3.0  # for an election to finish
+QUORUM_TIMEOUT_S = 1.0  # before reporting a missing quorum, since managers may be starting
 
 # For each node state that is not running, the command that ends it.
-_OFF = {"stopped": "start", "down": "start", "paused": "resume"}
+_START_COMMANDS = {"stopped": "start", "down": "start", "paused": "resume"}
 
 
 class Host(Protocol):
@@ -93,30 +93,30 @@ class Nodes:
 
     # -------------------------------------------------------------------------------------------------------- roles
 
-    async def promote(self, node: str, *, timeout_s: float = ROLE_TIMEOUT_S, say: Say = unheard) -> bool:
+    async def promote(self, node: str, *, timeout_s: float = ROLE_TIMEOUT_S, say: OnProgress = ignore_progress) -> bool:
         """Promote a node to manager and wait until it is a voter. Returns False if it already was a manager. `say`
         receives progress messages. With a timeout of 0, returns immediately; otherwise a node that is not running is
         refused. Raises Unknown on timeout; the promotion continues in the background."""
         found = await self.inspect(node)
-        wants = found.spec.role is not NodeRole.MANAGER
-        if wants and found.role is NodeRole.MANAGER:
+        is_new = found.spec.role is not NodeRole.MANAGER
+        if is_new and found.role is NodeRole.MANAGER:
             raise Refused("demoting", f"{found.name} is being demoted; try again when it is a worker")
-        if timeout_s > 0 and (wants or not await self._votes(found.id)):
-            await self._check_runs(found, wants)
-            await self._leader()  # fail early if there is no leader to carry out the promotion
-        if wants:
-            await self._want_role(found, NodeRole.MANAGER)
-        await self._until_votes(found.id, found.name, timeout_s, say)
-        return wants
+        if timeout_s > 0 and (is_new or not await self._is_voter(found.id)):
+            await self._check_running(found, is_new)
+            await self._wait_for_leader()  # fail early if there is no leader to carry out the promotion
+        if is_new:
+            await self._set_desired_role(found, NodeRole.MANAGER)
+        await self._wait_until_voter(found.id, found.name, timeout_s, say)
+        return is_new
 
-    async def demote(self, node: str, *, timeout_s: float = ROLE_TIMEOUT_S, say: Say = unheard) -> bool:
+    async def demote(self, node: str, *, timeout_s: float = ROLE_TIMEOUT_S, say: OnProgress = ignore_progress) -> bool:
         """Demote a manager to worker and wait until it has left the Raft cluster. Returns False if it already was a
         worker. `say` receives progress messages. Raises Refused if quorum would be lost, or Unknown on timeout."""
         found = await self.inspect(node)
         changes = found.spec.role is not NodeRole.WORKER
         if changes:
-            await self._check_may_leave(found)
-            await self._want_role(found, NodeRole.WORKER)
+            await self._check_demotable(found)
+            await self._set_desired_role(found, NodeRole.WORKER)
         await wait_until(
             f"{found.name} to become a worker",
             lambda: self._is_worker(found.id),
@@ -126,35 +126,35 @@ class Nodes:
         )
         return changes
 
-    async def _until_votes(self, node_id: str, name: str, timeout_s: float, say: Say) -> None:
-        votes, why_not = (lambda: self._votes(node_id)), (lambda: self._why_voteless(node_id))
+    async def _wait_until_voter(self, node_id: str, name: str, timeout_s: float, say: OnProgress) -> None:
+        votes, why_not = (lambda: self._is_voter(node_id)), (lambda: self._why_not_voter(node_id))
         await wait_until(f"{name} to become a voter", votes, why_not, timeout_s, say)
 
-    async def _check_runs(self, node: Node, wants: bool) -> None:
+    async def _check_running(self, node: Node, is_new: bool) -> None:
         """Raise Refused, suggesting the command that starts the node, if it is not running."""
         status = await self._cluster.status()
         state = next((row.state for row in status.nodes if row.id == node.id), "")
-        if state not in _OFF:
+        if state not in _START_COMMANDS:
             return
-        start = f"swarmtui {_OFF[state]} {node.name}"
-        later = f"; or queue the promotion: swarmtui node promote -d {node.name}" if wants else ""
-        what = "it must be running to become a manager" if wants else "its promotion is pending until it is running"
+        start = f"swarmtui {_START_COMMANDS[state]} {node.name}"
+        later = f"; or queue the promotion: swarmtui node promote -d {node.name}" if is_new else ""
+        what = "it must be running to become a manager" if is_new else "its promotion is pending until it is running"
         raise Refused("off", f"{node.name} is {state}; {what}: {start}{later}")
 
-    async def _want_role(self, node: Node, role: NodeRole) -> None:
+    async def _set_desired_role(self, node: Node, role: NodeRole) -> None:
         await self._change(node, lambda spec: attrs.evolve(spec, role=role))
 
-    async def _check_may_leave(self, node: Node) -> None:
+    async def _check_demotable(self, node: Node) -> None:
         """Raise Refused if demoting the node would lose the quorum."""
-        leader = await self._leader()
+        leader = await self._wait_for_leader()
         answer = await self._cluster.ask(leader, MayLeave(node.id))
         if isinstance(answer, Done) and answer.refused:
             raise Refused("quorum", f"{node.name} cannot be demoted: {answer.refused}")
 
-    async def _leader(self) -> str:
+    async def _wait_for_leader(self) -> str:
         """Return the leader's name, waiting briefly for an election. Raises NoQuorum, NoLeader."""
         begun = trio.current_time()
-        with trio.move_on_after(LEADER_PATIENCE_S):
+        with trio.move_on_after(LEADER_TIMEOUT_S):
             while True:  # clients are not notified of elections, so poll
                 status = await self._cluster.status()
                 if status.leader is not None:
@@ -163,17 +163,17 @@ class Nodes:
                 if (
                     quorum.known
                     and quorum.reachable < quorum.needed
-                    and trio.current_time() >= begun + QUORUM_PATIENCE_S
+                    and trio.current_time() >= begun + QUORUM_TIMEOUT_S
                 ):
                     raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters)
-                await trio.sleep(LOOK_S)
+                await trio.sleep(POLL_INTERVAL_S)
         raise NoLeader("no leader is available to check whether quorum would be lost; try again")
 
     async def _is_worker(self, node_id: str) -> bool:
         found = await self._find(node_id)
         return found is None or found.role is NodeRole.WORKER
 
-    async def _votes(self, node_id: str) -> bool:
+    async def _is_voter(self, node_id: str) -> bool:
         report = await self._leader_report()
         return report is not None and node_id in {id for id, _ in report.voters}
 
@@ -187,18 +187,18 @@ class Nodes:
             return None
         return answer if isinstance(answer, NodeReport) else None
 
-    async def _why_voteless(self, node_id: str) -> str:
+    async def _why_not_voter(self, node_id: str) -> str:
         """Return why the node is not yet ready or not yet a voter, or "" if the reason is unknown."""
         status = await self._cluster.status()
         row = next((row for row in status.nodes if row.id == node_id), None)
         if status.leader is None:
-            return _no_leader(status)
-        if row is not None and row.state in _OFF:
+            return _no_leader_message(status)
+        if row is not None and row.state in _START_COMMANDS:
             return f"it is {row.state}"
         if row is not None and row.state == "unknown":
             return "it is unreachable"
         report = await self._leader_report()
-        if learning := next((peer for peer in _learning(report) if peer.node_id == node_id), None):
+        if learning := next((peer for peer in _learners(report) if peer.node_id == node_id), None):
             return f"it is catching up, {learning.catch_up}"
         if status.faults:
             return f"active faults: {', '.join(status.faults)}; clear them with swarmtui heal"
@@ -208,7 +208,7 @@ class Nodes:
         """Return why the node's demotion has not completed, or "" if the reason is unknown."""
         status = await self._cluster.status()
         if status.leader is None:
-            return _no_leader(status)
+            return _no_leader_message(status)
         try:
             answer = await self._cluster.ask(status.leader, MayLeave(node_id))
         except (Refused, Unknown):
@@ -226,22 +226,22 @@ class Nodes:
         labels: Mapping[str, str] = {},
         address: str = "",
         timeout_s: float = ROLE_TIMEOUT_S,
-        say: Say = unheard,
+        say: OnProgress = ignore_progress,
     ) -> Node:
         """Add a node on this machine and wait until it is ready and, for a manager, a voter. A refused join leaves
         nothing behind. Raises NoHost, Refused or Unknown."""
-        entry = await self._made(
+        entry = await self._create_node(
             NodeEntry(
                 id=new_id(), name=name, role=role, address=address, availability=availability, labels=dict(labels)
             )
         )
-        ready, why_not = (lambda: self._is_ready(entry.id)), (lambda: self._why_voteless(entry.id))
+        ready, why_not = (lambda: self._is_ready(entry.id)), (lambda: self._why_not_voter(entry.id))
         await wait_until(f"{entry.name} to be ready", ready, why_not, timeout_s, say)
         if role is NodeRole.MANAGER:
-            await self._until_votes(entry.id, entry.name, timeout_s, say)
+            await self._wait_until_voter(entry.id, entry.name, timeout_s, say)
         return await self.inspect(entry.id)
 
-    async def _made(self, requested: NodeEntry) -> NodeEntry:
+    async def _create_node(self, requested: NodeEntry) -> NodeEntry:
         """Create the node's record and directory. A node without a name gets the next free one.
 
         If two joins pick the same name, the host refuses the second, which then retries with another.
@@ -271,7 +271,7 @@ class Nodes:
         return found is not None and found.status.state is NodeState.READY
 
     async def remove(
-        self, node: str, *, force: bool = False, timeout_s: float = ROLE_TIMEOUT_S, say: Say = unheard
+        self, node: str, *, force: bool = False, timeout_s: float = ROLE_TIMEOUT_S, say: OnProgress = ignore_progress
     ) -> None:
         """Permanently remove a node from the cluster and this machine. Ready nodes and managers are refused; `force`
         removes a ready worker, or demotes and removes a manager that is down. Raises Refused or Unknown."""
@@ -283,7 +283,7 @@ class Nodes:
             await self._cluster.host.forget(here.id)  # an interrupted removal has already deleted the record
             return
         if NodeRole.MANAGER in (found.role, found.spec.role):
-            await self._check_may_go(found, force)
+            await self._check_manager_removable(found, force)
             await self.demote(found.id, timeout_s=timeout_s, say=say)
             found = await self.inspect(found.id)
         elif found.status.state is NodeState.READY and not force and not await self._is_off(found):
@@ -298,7 +298,7 @@ class Nodes:
         except NoHost:
             return  # the node is on another machine, or a later removal will delete its directory
 
-    async def _check_may_go(self, manager: Node, force: bool) -> None:
+    async def _check_manager_removable(self, manager: Node, force: bool) -> None:
         is_off = manager.status.state is NodeState.DOWN or await self._is_off(manager)
         if force and is_off:
             return
@@ -328,10 +328,10 @@ class Nodes:
         return await self._cluster.host.move(here.id if here is not None else node, address)
 
 
-def _no_leader(status: ClusterStatus) -> str:
+def _no_leader_message(status: ClusterStatus) -> str:
     quorum = status.quorum
     return f"there is no leader, {quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"
 
 
-def _learning(report: NodeReport | None) -> list[PeerReport]:
+def _learners(report: NodeReport | None) -> list[PeerReport]:
     return [peer for peer in report.peers if peer.catch_up] if report is not None else []

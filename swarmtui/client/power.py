@@ -17,7 +17,9 @@ from swarmtui.objects.updates import Phase, phase_of, started, stopped
 from swarmtui.wire.host_calls import PowerAction
 
 
-async def switch(state: ReplicatedState, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction) -> None:
+async def apply_power_action(
+    state: ReplicatedState, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction
+) -> None:
     """Apply a power action to a service or a task. Raises ClientError."""
     match target, action:
         case ServiceTarget(service), "stop":
@@ -25,7 +27,7 @@ async def switch(state: ReplicatedState, names: Names, target: ServiceTarget | T
             if tasks := live_tasks(names, target):
                 await until_ended(state, tasks, with_grace=True)
         case ServiceTarget(service), "start" if not service.stopped and current_tasks(names, service):
-            await _start_ended(state, service)
+            await _refill_empty_slots(state, service)
         case ServiceTarget(service), "start" | "restart":
             is_paused = not service.restarted and phase_of(service) in (Phase.PAUSED, Phase.ROLLBACK_PAUSED)
             if is_paused and current_tasks(names, service):  # new tasks would run the spec that failed
@@ -49,10 +51,10 @@ async def _restart_task(state: ReplicatedState, names: Names, target: TaskTarget
         raise Refused("update", f"{service.name} is being updated; wait for that, or restart the whole service")
     await signal_target(state, names, target, "stop")
     if service is not None:
-        await _start_ended(state, service)
+        await _refill_empty_slots(state, service)
 
 
-async def _start_ended(state: ReplicatedState, service: Service) -> None:
+async def _refill_empty_slots(state: ReplicatedState, service: Service) -> None:
     """Start a new task in each slot that the restart policy has left empty."""
     records = (await state.records(Task.TABLE, service_id=service.id)).records
     tasks = [one for one in records if isinstance(one, Task)]

@@ -34,10 +34,10 @@ class Stream:
 
     def __init__(self, thread: TrioThread, items: AsyncGenerator[Any, None]) -> None:
         self._thread, self._items = thread, items
-        self._turn = trio.Lock()
+        self._lock = trio.Lock()
 
     async def next(self) -> Any:
-        async with self._turn:
+        async with self._lock:
             return await anext(self._items, END)
 
     def close(self) -> None:
@@ -49,7 +49,7 @@ class Stream:
             self._thread.start(self._close)
 
     async def _close(self) -> None:
-        async with self._turn:
+        async with self._lock:
             await self._items.aclose()
 
 

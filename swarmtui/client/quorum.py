@@ -55,36 +55,36 @@ def judge(
     running, even if a report still counts them. `refusing` has those that refused a connection, which cannot be the
     leader.
     """
-    spoken = {report.node_id: report for report in reports if report.raft_role}
-    leading = _leading(spoken, {*off, *refusing})
-    known = leading or max((one for one in spoken.values() if one.voters), key=lambda one: one.last, default=None)
+    by_id = {report.node_id: report for report in reports if report.raft_role}
+    leading = _report_naming_leader(by_id, {*off, *refusing})
+    known = leading or max((one for one in by_id.values() if one.voters), key=lambda one: one.last, default=None)
     voters = {id for id, _ in known.voters} if known is not None else set(managers)
     needed = majority(len(voters))
     if leading is not None and not leading.holds_quorum and len(voters - set(off)) < needed:
         leading = None  # the follower's leader has just lost its majority
 
-    def living(report: NodeReport) -> frozenset[str]:
+    def reachable_from(report: NodeReport) -> frozenset[str]:
         return frozenset((set(report.heard) & voters) - (set(off) - {report.node_id}))
 
-    term = leading.term if leading else max((one.term for one in spoken.values()), default=0)
+    term = leading.term if leading else max((one.term for one in by_id.values()), default=0)
     if leading is None:
-        reachable = max((len(living(one)) for one in spoken.values()), default=0)
-        silent = voters - set(spoken) - set(off) - set(refusing)
+        reachable = max((len(reachable_from(one)) for one in by_id.values()), default=0)
+        silent = voters - set(by_id) - set(off) - set(refusing)
         return Judgement(Quorum(len(voters), needed, reachable, False, len(silent) < needed), "", term, frozenset())
     if leading.holds_quorum:
-        heard = living(leading)
+        heard = reachable_from(leading)
         return Judgement(Quorum(len(voters), needed, len(heard), True), leading.node_id, term, heard)
     leader = leading.leader_id
-    following = {id for id, one in spoken.items() if one.leader_id == leader and one.term == term}
+    following = {id for id, one in by_id.items() if one.leader_id == leader and one.term == term}
     heard = frozenset(({leader} | following) & voters)
     reachable = max(needed, len(heard))  # the leader has a majority, even if some of it did not answer this client
     return Judgement(Quorum(len(voters), needed, reachable, True), leader, term, heard)
 
 
-def _leading(spoken: Mapping[str, NodeReport], off: Collection[str]) -> NodeReport | None:
+def _report_naming_leader(by_id: Mapping[str, NodeReport], off: Collection[str]) -> NodeReport | None:
     """Return the report that identifies the leader: its own, or a follower's if the leader did not answer."""
 
-    def believed(one: NodeReport) -> bool:
-        return one.holds_quorum or bool(one.leader_id and one.leader_id not in spoken and one.leader_id not in off)
+    def names_leader(one: NodeReport) -> bool:
+        return one.holds_quorum or bool(one.leader_id and one.leader_id not in by_id and one.leader_id not in off)
 
-    return max(filter(believed, spoken.values()), key=lambda one: (one.term, one.holds_quorum), default=None)
+    return max(filter(names_leader, by_id.values()), key=lambda one: (one.term, one.holds_quorum), default=None)

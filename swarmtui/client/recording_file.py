@@ -49,7 +49,7 @@ class RecordingWriter:
             raise RecordingError(f"{path} already exists; choose another name or delete it") from None
         except OSError as error:
             raise RecordingError(f"cannot write {path}: {error.strerror}") from None
-        self._packer = zlib.compressobj(wbits=GZIP)
+        self._compressor = zlib.compressobj(wbits=GZIP)
         self._lines: list[bytes] = []
         self.add(now, Header(RECORDING_FORMAT, __version__))
         self.add(
@@ -72,7 +72,7 @@ class RecordingWriter:
     def _write(self, mode: int) -> None:
         lines, self._lines = self._lines, []
         try:
-            self._file.write(self._packer.compress(b"".join(lines)) + self._packer.flush(mode))
+            self._file.write(self._compressor.compress(b"".join(lines)) + self._compressor.flush(mode))
             self._file.flush()
         except OSError as error:
             with contextlib.suppress(OSError):
@@ -118,25 +118,25 @@ class RecordingReader:
 
     def _lines(self) -> Iterator[bytes]:
         rest = b""
-        for piece in self._unpacked():
+        for piece in self._decompress():
             *lines, rest = (rest + piece).split(b"\n")
             yield from lines
             if len(rest) > LINE_BYTES_MAX:
                 raise MalformedObject("unterminated line")
 
-    def _unpacked(self) -> Iterator[bytes]:
+    def _decompress(self) -> Iterator[bytes]:
         """Yield every byte that can be decompressed, then raise EOFError or zlib.error if the file is damaged.
 
         The `gzip` module would lose up to a buffer of data before the damage.
         """
-        unpacker = zlib.decompressobj(GZIP)
+        decompressor = zlib.decompressobj(GZIP)
         with open(self.path, "rb") as file:
-            while not unpacker.eof:
-                data, before = file.read(READ_BYTES), unpacker.copy()
+            while not decompressor.eof:
+                data, before = file.read(READ_BYTES), decompressor.copy()
                 if not data:
                     raise EOFError
                 try:
-                    yield unpacker.decompress(data)
+                    yield decompressor.decompress(data)
                 except zlib.error:
                     with contextlib.suppress(zlib.error):
                         for byte in data:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any
 
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached, Refused, Unknown
-from swarmtui.client.following import Pauses, follow_records
+from swarmtui.client.following import Backoff, follow_records
 from swarmtui.client.requests.leader_finder import LeaderFinder
 from swarmtui.client.requests.writes import Writes
 from swarmtui.client.routing.connections import Connections
@@ -130,8 +130,8 @@ class ReplicatedState:
 
     async def watch_records(self, *tables: str, prefix: str = "") -> AsyncIterator[RecordsChanged]:
         """Yield the matching records and then their changes, across manager failures. See `Cluster.watch_records`."""
-        pauses = Pauses()
+        backoff = Backoff()
         while True:
             async for change in follow_records(self.connections, WatchRecords(tables, prefix)):
                 yield change
-            await pauses.rest()
+            await backoff.sleep()

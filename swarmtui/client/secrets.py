@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 V = TypeVar("V", bound=Secret | Config)
 Data = bytes | bytearray | str
 
-SERVICES_TOGETHER_MAX = 20  # services updated in one transaction
+SERVICES_PER_TRANSACTION_MAX = 20  # services updated in one transaction
 
 
 class Values(Generic[V]):
@@ -44,8 +44,8 @@ class Values(Generic[V]):
 
     async def create(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> str:
         """Create a secret or config and return its ID. Raises Refused if the name is taken."""
-        record = self._record(name, data, labels or {})
-        if (await self._read(name))[0]:
+        record = self._new_record(name, data, labels or {})
+        if (await self._read_generations(name))[0]:
             again = f"update it with: swarmtui {self._kind} update {name} FILE"
             raise Refused(Verdict.EXISTS, f"{self._kind} {name} already exists; {again}")
         await self._state.transact(Transaction((Create(record),)))
@@ -65,36 +65,36 @@ class Values(Generic[V]):
         """Set a new value and start a rolling update of the services that use it. Returns those services without
         waiting."""
         found = await self.inspect(name)
-        return await self._spread(found.name, self._record(found.name, data, found.labels))
+        return await self._store_and_roll_out(found.name, self._new_record(found.name, data, found.labels))
 
     async def stage(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> V | None:
         """Create or update a value without updating any service (see `roll_out`). Returns None if the value is
         unchanged, or only fills in a secret that was restored without its value."""
-        record = self._record(name, data, labels or {})
+        record = self._new_record(name, data, labels or {})
         for _ in range(ATTEMPTS_MAX):
-            generations, _ = await self._read(name)
+            generations, _ = await self._read_generations(name)
             if generations and isinstance(lost := generations[-1], Secret) and not lost.fingerprint:
                 # Keep the secret's ID: a new one would update the services that use it, and run finished jobs again.
-                await self._write(Update(self._with_data(lost, _encoded(data)), version=lost.version))
+                await self._try_write(Update(self._with_data(lost, _encoded(data)), version=lost.version))
                 continue
-            if generations and _same(generations[-1], record):
+            if generations and _has_same_content(generations[-1], record):
                 return None
-            new = _after(generations, record)
-            if await self._write(Create(new)):
+            new = _next_generation(generations, record)
+            if await self._try_write(Create(new)):
                 return new
-        raise self._contended(name)
+        raise self._contention_error(name)
 
     async def roll_out(self, name: str) -> Sequence[Service]:
         """Start a rolling update of the services that use an older value, and return them."""
-        return await self._spread((await self.inspect(name)).name, None)
+        return await self._store_and_roll_out((await self.inspect(name)).name, None)
 
     async def remove(self, name: str) -> None:
         """Remove a secret or config and its older values. Raises Refused while a service uses it."""
         name = (await self.inspect(name)).name
-        while generations := (await self._read(name))[0]:
-            await self._write(*(Remove(self._kind, one.id) for one in generations[:OPERATIONS_MAX]))
+        while generations := (await self._read_generations(name))[0]:
+            await self._try_write(*(Remove(self._kind, one.id) for one in generations[:OPERATIONS_MAX]))
 
-    async def _spread(self, name: str, record: V | None) -> Sequence[Service]:
+    async def _store_and_roll_out(self, name: str, record: V | None) -> Sequence[Service]:
         """Store `record`, if given, and update the services until all use the newest value. Return those services.
 
         The record is written in the same transaction as the first services. With two concurrent updates, both clients
@@ -102,24 +102,26 @@ class Values(Generic[V]):
         """
         changed: dict[str, Service] = {}
         for _ in range(ATTEMPTS_MAX):
-            generations, services = await self._read(name)
+            generations, services = await self._read_generations(name)
             if not generations:
-                raise _absent(self._kind, name)
+                raise _not_found_error(self._kind, name)
             last, operations = generations[-1], list[Operation]()
-            if record is not None and not _same(last, record):
-                last = _after(generations, record)
+            if record is not None and not _has_same_content(last, record):
+                last = _next_generation(generations, record)
                 operations.append(Create(last))
-            moved = [new for one in services if (new := _with_value(one, last)) is not one][:SERVICES_TOGETHER_MAX]
+            moved = [new for one in services if (new := _with_value(one, last)) is not one][
+                :SERVICES_PER_TRANSACTION_MAX
+            ]
             operations += [Update(service, version=service.version) for service in moved]
             if not operations:
-                await self._forget(generations[:-1], services)
+                await self._remove_unused(generations[:-1], services)
                 return tuple(changed.values())
-            if await self._write(*operations):
+            if await self._try_write(*operations):
                 record = None
                 changed.update((service.id, service) for service in moved)
-        raise self._contended(name)
+        raise self._contention_error(name)
 
-    async def _forget(self, earlier: Sequence[V], services: Sequence[Service]) -> None:
+    async def _remove_unused(self, earlier: Sequence[V], services: Sequence[Service]) -> None:
         """Remove the earlier values that no service needs, even for a rollback."""
         specs = [spec for service in services for spec in (service.spec, service.previous_spec)]
         needed = {reference.id for spec in specs for _, reference in references_of(spec)}
@@ -127,13 +129,13 @@ class Values(Generic[V]):
         if unused:  # if this is refused, the next update tries again
             await self._state.propose(Transaction(tuple(unused[:OPERATIONS_MAX])))
 
-    async def _read(self, name: str) -> tuple[Sequence[V], Sequence[Service]]:
+    async def _read_generations(self, name: str) -> tuple[Sequence[V], Sequence[Service]]:
         """Return the generations of the named value, oldest first, and all services."""
         records = (await self._state.records(self._kind, Service.TABLE, consistency=Consistency.LINEARIZABLE)).records
         named = [one for one in records if isinstance(one, self._cls) and one.name.lower() == name.lower()]
         return sorted(named, key=lambda one: one.generation), [one for one in records if isinstance(one, Service)]
 
-    async def _write(self, *operations: Operation) -> bool:
+    async def _try_write(self, *operations: Operation) -> bool:
         """Commit the operations. Return False if a concurrent change conflicted with them."""
         try:
             await self._state.transact(Transaction(operations))
@@ -143,10 +145,10 @@ class Values(Generic[V]):
             return False
         return True
 
-    def _contended(self, name: str) -> Conflict:
+    def _contention_error(self, name: str) -> Conflict:
         return Conflict(None, None, f"too many concurrent changes to {self._kind} {name} or its services; try again")
 
-    def _record(self, name: str, data: Data, labels: Mapping[str, str]) -> V:
+    def _new_record(self, name: str, data: Data, labels: Mapping[str, str]) -> V:
         value = _encoded(data)
         try:
             check_value_name(name)
@@ -192,7 +194,7 @@ def find_value(kind: str, word: str, values: Sequence[V]) -> V:
     found = [one for one in values if one.name.lower() == word.lower()]
     found = found or [one for one in values if word and one.id.startswith(word)]
     if len(found) != 1:
-        raise _absent(kind, word)
+        raise _not_found_error(kind, word)
     return found[0]
 
 
@@ -213,17 +215,17 @@ async def binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], ServiceSpec]:
     return lambda spec: with_references(spec, bound)
 
 
-def _absent(kind: str, name: str) -> Refused:
+def _not_found_error(kind: str, name: str) -> Refused:
     return Refused(Verdict.ABSENT, f"no such {kind}: {name}; see swarmtui {kind} ls")
 
 
-def _same(stored: Secret | Config, new: Secret | Config) -> bool:
+def _has_same_content(stored: Secret | Config, new: Secret | Config) -> bool:
     if isinstance(stored, Secret) and isinstance(new, Secret):
         return (stored.fingerprint, stored.labels) == (new.fingerprint, new.labels)
     return (stored.data, stored.labels) == (new.data, new.labels)
 
 
-def _after(generations: Sequence[V], record: V) -> V:
+def _next_generation(generations: Sequence[V], record: V) -> V:
     return attrs.evolve(record, generation=generations[-1].generation + 1) if generations else record
 
 

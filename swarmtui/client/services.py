@@ -100,10 +100,10 @@ class Services:
         the same field. With `against`, a service read earlier, any concurrent change to the spec raises Conflict."""
         found = against or await self.inspect(service)
         bind = await binder(self._state)
-        await self._respecify(found, lambda spec: bind(change(spec)), exactly=against is not None)
+        await self._change_spec(found, lambda spec: bind(change(spec)), exactly=against is not None)
         await resume(self._state, found)
 
-    async def _respecify(
+    async def _change_spec(
         self, found: Service, change: Callable[[ServiceSpec], ServiceSpec], *, exactly: bool = False
     ) -> None:
         def changed(spec: ServiceSpec) -> ServiceSpec:
@@ -124,7 +124,7 @@ class Services:
                 raise Refused("invalid", f"{spec.name} is global: it runs one task per node and cannot be scaled")
             return attrs.evolve(spec, mode=attrs.evolve(spec.mode, replicas=replicas))
 
-        await self._respecify(await self.inspect(service), scaled)
+        await self._change_spec(await self.inspect(service), scaled)
 
     async def rollback(self, service: str) -> None:
         """Restore the previous spec, replacing tasks according to `rollback_config`. A second rollback undoes the

@@ -18,9 +18,9 @@ from swarmtui.util import loopback
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 LISTEN_PATIENCE_S = 10.0  # for a program to start listening
-CONNECT_LIMIT_S = 1.0
+CONNECT_TIMEOUT_S = 1.0
 HANG_UP_S = 0.05
-ASKED_MAX = 100  # tasks probed; more would add no information
+PROBED_TASKS_MAX = 100  # tasks probed; more would add no information
 
 
 @attrs.frozen
@@ -45,18 +45,20 @@ async def silent_tasks(
     services: Iterable[tuple[Service, Iterable[Task]]], accepts: Callable[[int], Awaitable[bool]]
 ) -> list[Silent]:
     """Return the running tasks that accept no connection, among the services that publish ports."""
-    asked = [one for service, tasks in services for task in tasks if (one := _asked(service, task))][:ASKED_MAX]
+    probed = [one for service, tasks in services for task in tasks if (one := _ports_to_probe(service, task))][
+        :PROBED_TASKS_MAX
+    ]
     answering: set[str] = set()
 
-    async def ask(task: Task, port: int) -> None:
+    async def probe(task: Task, port: int) -> None:
         if await accepts(port):
             answering.add(task.id)
 
     async with open_unwrapping_nursery() as nursery:
-        for silent, ports in asked:
+        for silent, ports in probed:
             for port in ports:
-                nursery.start_soon(ask, silent.task, port)
-    return [silent for silent, _ in asked if silent.task.id not in answering]
+                nursery.start_soon(probe, silent.task, port)
+    return [silent for silent, _ in probed if silent.task.id not in answering]
 
 
 async def accepts(port: int) -> bool:
@@ -64,14 +66,14 @@ async def accepts(port: int) -> bool:
 
     A container engine accepts and then closes it at once if nothing is listening inside the container.
     """
-    with trio.move_on_after(CONNECT_LIMIT_S):
+    with trio.move_on_after(CONNECT_TIMEOUT_S):
         if stream := await loopback.connect(port):
             async with stream:
                 return await loopback.stays_open(stream, HANG_UP_S)
     return False
 
 
-def _asked(service: Service, task: Task) -> tuple[Silent, set[int]] | None:
+def _ports_to_probe(service: Service, task: Task) -> tuple[Silent, set[int]] | None:
     """Return the report for a silent task and the ports to probe, or None if the task need not listen.
 
     One open port is enough, since the others may be optional, such as a debugger's.

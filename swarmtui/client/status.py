@@ -29,9 +29,9 @@ if TYPE_CHECKING:  # importing it loads TLS and cryptography, which commands on 
     from swarmtui.client.routing.connections import Connections
 
 STATUS_TIMEOUT_S = 0.3  # once the leader is known
-PATIENCE_S = 1.3  # while the leader is undetermined
-SILENCE_S = 5.0  # while nothing has answered; on a busy machine handshakes can take seconds
-NEXT_S = 0.1  # after each answer, because late answers tend to arrive together
+NO_LEADER_TIMEOUT_S = 1.3  # while the leader is undetermined
+NO_ANSWER_TIMEOUT_S = 5.0  # while nothing has answered; on a busy machine handshakes can take seconds
+NEXT_ANSWER_S = 0.1  # after each answer, because late answers tend to arrive together
 OBJECTS_TIMEOUT_S = 2.0  # for listing the records, of which there may be many
 
 _POWERED_OFF = {
@@ -93,20 +93,20 @@ class ClusterStatus:
 
 async def gather_status(cluster: Connections) -> tuple[ClusterStatus, Records | None, HostReport | None]:
     """Return the status, with the records and host report that it is based on. Raises NoHost if nothing is running."""
-    heard = await _ask_all_nodes(cluster)
-    if not heard.reports and heard.host is None:
+    responses = await _ask_all_nodes(cluster)
+    if not responses.reports and responses.host is None:
         error = cluster.unreachable_error(len(cluster.manifest.managers))
         if not isinstance(error, NoQuorum):
             raise error
-    judgement = heard.judgement
-    managers = [report for report in heard.reports.values() if report.raft_role]
+    judgement = responses.judgement
+    managers = [report for report in responses.reports.values() if report.raft_role]
     best = max(managers, key=lambda one: (one.node_id == judgement.leader, one.applied, one.term), default=None)
-    objects = await _objects(cluster, best, judgement) if best is not None else None
-    return _fold(heard, objects, judgement), objects, heard.host
+    objects = await _read_records(cluster, best, judgement) if best is not None else None
+    return _build_status(responses, objects, judgement), objects, responses.host
 
 
 @attrs.define
-class _Heard:
+class _Responses:
     """The responses received so far. `reports` is keyed by node name."""
 
     manifest: Manifest
@@ -126,47 +126,49 @@ class _Heard:
         return judge(self.reports.values(), managers, off if self.host else self.refused, self.refused)
 
 
-async def _ask_all_nodes(cluster: Connections) -> _Heard:
+async def _ask_all_nodes(cluster: Connections) -> _Responses:
     """Query the host and all nodes concurrently, waiting only as long as needed to determine the leader."""
-    heard = _Heard(cluster.manifest)
+    responses = _Responses(cluster.manifest)
     begun = trio.current_time()
     async with open_unwrapping_nursery() as nursery:
-        nursery.cancel_scope.deadline = begun + SILENCE_S
+        nursery.cancel_scope.deadline = begun + NO_ANSWER_TIMEOUT_S
 
-        def judge_now() -> None:
-            if heard.judgement.quorum.known:
-                patience_s = STATUS_TIMEOUT_S
+        def update_deadline() -> None:
+            if responses.judgement.quorum.known:
+                timeout_s = STATUS_TIMEOUT_S
             else:
-                patience_s = PATIENCE_S if heard.reports or heard.host else SILENCE_S
-            nursery.cancel_scope.deadline = max(begun + patience_s, trio.current_time() + NEXT_S)
+                timeout_s = NO_LEADER_TIMEOUT_S if responses.reports or responses.host else NO_ANSWER_TIMEOUT_S
+            nursery.cancel_scope.deadline = max(begun + timeout_s, trio.current_time() + NEXT_ANSWER_S)
 
         async def ask_node(node: NodeEntry) -> None:
             try:
-                await cluster.link(node.name).caller(SILENCE_S)  # `ask` alone would give up on the connection sooner
-                answer = await cluster.ask(node.name, GetStatus(), SILENCE_S)
+                await cluster.link(node.name).caller(
+                    NO_ANSWER_TIMEOUT_S
+                )  # `ask` alone would give up on the connection sooner
+                answer = await cluster.ask(node.name, GetStatus(), NO_ANSWER_TIMEOUT_S)
             except ClientError as error:
                 if isinstance(error, NotReached) and error.refused:
-                    heard.refused.add(node.id)
-                    judge_now()
+                    responses.refused.add(node.id)
+                    update_deadline()
             else:
                 if isinstance(answer, NodeReport):
-                    heard.reports[node.name] = answer
-                    judge_now()
+                    responses.reports[node.name] = answer
+                    update_deadline()
 
         async def ask_host() -> None:
             try:
-                heard.host = await cluster.host.report(SILENCE_S)
+                responses.host = await cluster.host.report(NO_ANSWER_TIMEOUT_S)
             except ClientError:
                 return  # the nodes' reports are enough
-            judge_now()
+            update_deadline()
 
         nursery.start_soon(ask_host)
-        for node in heard.manifest.nodes:
+        for node in responses.manifest.nodes:
             nursery.start_soon(ask_node, node)
-    return heard
+    return responses
 
 
-async def _objects(cluster: Connections, manager: NodeReport, judgement: Judgement) -> Records | None:
+async def _read_records(cluster: Connections, manager: NodeReport, judgement: Judgement) -> Records | None:
     """Read the nodes, services and tasks from a manager.
 
     Only a follower's read needs confirming: a leader has just reported its quorum, and without a leader none is
@@ -184,8 +186,8 @@ async def _objects(cluster: Connections, manager: NodeReport, judgement: Judgeme
     return records if follows else attrs.evolve(records, stale=not leads)
 
 
-def _fold(heard: _Heard, objects: Records | None, judgement: Judgement) -> ClusterStatus:
-    manifest, host, powers = heard.manifest, heard.host, heard.powers
+def _build_status(responses: _Responses, objects: Records | None, judgement: Judgement) -> ClusterStatus:
+    manifest, host, powers = responses.manifest, responses.host, responses.powers
     records = objects.records if objects is not None else ()
     stored = {record.id: record for record in records if isinstance(record, Node)}
     tasks = [record for record in records if isinstance(record, Task)]
@@ -193,8 +195,10 @@ def _fold(heard: _Heard, objects: Records | None, judgement: Judgement) -> Clust
     down = down_nodes(stored.values())
 
     def row(node: NodeEntry) -> NodeStatus:
-        report, power = heard.reports.get(node.name), powers.get(node.id)
-        return _row(node, report, _state(node.id, report, power, heard, judgement), power, stored.get(node.id))
+        report, power = responses.reports.get(node.name), powers.get(node.id)
+        return _node_status(
+            node, report, _node_state(node.id, report, power, responses, judgement), power, stored.get(node.id)
+        )
 
     return ClusterStatus(
         cluster=manifest.id,
@@ -207,16 +211,18 @@ def _fold(heard: _Heard, objects: Records | None, judgement: Judgement) -> Clust
         services=tuple(service_status(service, tasks, down) for service in sorted(services, key=lambda one: one.name)),
         tasks=task_counts(tasks, down),
         faults=tuple(fault.text for fault in host.faults) if host is not None else (),
-        ports=tuple(_port_trouble(port) for port in host.published if port.trouble) if host is not None else (),
+        ports=tuple(_describe_port_problem(port) for port in host.published if port.trouble)
+        if host is not None
+        else (),
     )
 
 
-def _port_trouble(port: PublishedPort) -> str:
-    deaf = "" if port.listening else " is not listening"
-    return f"port {port.port} of {port.service}{deaf}: {port.trouble}"
+def _describe_port_problem(port: PublishedPort) -> str:
+    state = "" if port.listening else " is not listening"
+    return f"port {port.port} of {port.service}{state}: {port.trouble}"
 
 
-def _row(
+def _node_status(
     node: NodeEntry, report: NodeReport | None, state: str, power: NodePower | None, stored: Node | None
 ) -> NodeStatus:
     return NodeStatus(
@@ -237,16 +243,16 @@ def _row(
     )
 
 
-def _state(
-    node_id: str, report: NodeReport | None, power: NodePower | None, heard: _Heard, judgement: Judgement
+def _node_state(
+    node_id: str, report: NodeReport | None, power: NodePower | None, responses: _Responses, judgement: Judgement
 ) -> str:
     if power is not None and power.power in _POWERED_OFF:
         return _POWERED_OFF[power.power]
     if report is not None:
         role = report.raft_role or "worker"
         return "candidate" if role == "pre-candidate" else role
-    if node_id in heard.refused:
-        return "down" if heard.host is None else "unknown"
+    if node_id in responses.refused:
+        return "down" if responses.host is None else "unknown"
     if node_id in judgement.heard:
         return "leader" if node_id == judgement.leader else "follower"
     return "unknown"

@@ -70,7 +70,7 @@ class ServiceTarget:
 
 Target = NodeTarget | TaskTarget | ServiceTarget
 EVERY_KIND: tuple[Kind, ...] = tuple(Kind)
-KNOWN_MAX = 20  # names listed in an error message
+LISTED_NAMES_MAX = 20  # names listed in an error message
 
 
 class NoSuchTarget(Refused):
@@ -129,17 +129,17 @@ def resolve(word: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) -> Tar
     if slash and kind in kinds:
         return resolve(name, view, (Kind(kind),))
     candidates = [target for target in _candidates(view) if target.kind in kinds]
-    matches = _newest_of_each([target for target in candidates if word in (target.name, target.id)])
+    matches = _keep_current_task([target for target in candidates if word in (target.name, target.id)])
     if not matches and word in NODE_ROLES and Kind.NODE in kinds:
-        if (role := _role(word, view)) is None:
-            raise NoSuchTarget(_no_such_role(word, view))
+        if (role := _node_with_role(word, view)) is None:
+            raise NoSuchTarget(_no_such_role_message(word, view))
         return role
     if not matches and Kind.NODE in kinds:
         refuse_shared_host_name(word, view.nodes)
     if not matches and word:
         matches = [target for target in candidates if target.id.startswith(word)]
     if not matches:
-        raise NoSuchTarget(_unknown(word, candidates, kinds))
+        raise NoSuchTarget(_no_such_target_message(word, candidates, kinds))
     if len(matches) > 1:
         listed = ", ".join(f"{target.kind} {target.name} ({target.id[:12]})" for target in matches[:4])
         forms = " or ".join(f"{target.kind}{KIND_SEPARATOR}{target.name}" for target in matches)
@@ -264,7 +264,7 @@ def _candidates(view: Names) -> list[Target]:
     ]
 
 
-def _newest_of_each(targets: Sequence[Target]) -> list[Target]:
+def _keep_current_task(targets: Sequence[Target]) -> list[Target]:
     """Reduce the matching tasks to one: the slot's live task, or else its newest."""
     tasks = [target for target in targets if isinstance(target, TaskTarget)]
     others: list[Target] = [target for target in targets if not isinstance(target, TaskTarget)]
@@ -275,7 +275,7 @@ def _newest_of_each(targets: Sequence[Target]) -> list[Target]:
     return others
 
 
-def _role(word: str, view: Names) -> NodeTarget | None:
+def _node_with_role(word: str, view: Names) -> NodeTarget | None:
     """Return the leader, the first follower or the first running worker, as `word` selects."""
     for node in view.status.nodes:
         leads = node.name == view.status.leader
@@ -286,20 +286,20 @@ def _role(word: str, view: Names) -> NodeTarget | None:
     return None
 
 
-def _no_such_role(word: str, view: Names) -> str:
+def _no_such_role_message(word: str, view: Names) -> str:
     if word == "leader":
         return "there is no leader; specify a node, or try again after the election"
     is_service = any(service.name == word for service in view.services)
     return f"no {word} is running; specify a node" + (f", or service/{word} for the service" if is_service else "")
 
 
-def _unknown(word: str, candidates: Sequence[Target], kinds: Collection[Kind]) -> str:
+def _no_such_target_message(word: str, candidates: Sequence[Target], kinds: Collection[Kind]) -> str:
     wanted = [kind for kind in Kind if kind in kinds]
     kind_words = " or ".join(filter(None, (", ".join(wanted[:-1]), wanted[-1])))
     names = [target.name for target in candidates] + ([*NODE_ROLES] if Kind.NODE in kinds else [])
     close = did_you_mean(word, names, cutoff=LOOSELY_SIMILAR)
     known = sorted({target.name for target in candidates if target.kind is not Kind.TASK})
-    more = " …" if len(known) > KNOWN_MAX else ""
-    there = f"; available: {', '.join(known[:KNOWN_MAX])}{more}" if known else ""
+    more = " …" if len(known) > LISTED_NAMES_MAX else ""
+    there = f"; available: {', '.join(known[:LISTED_NAMES_MAX])}{more}" if known else ""
     hint = f"; {close}" if close else there
     return f"no such {kind_words}: {word or repr(word)}{hint}"

@@ -23,13 +23,13 @@ from swarmtui.client.targets import (
     live_tasks,
     resolve,
 )
-from swarmtui.client.waiting import LOOK_S
+from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, SignalTask, TaskOutput
 
-SPEAKS_WITHIN_S = 0.8
+REPORT_TIMEOUT_S = 0.8
 REPORTED_WITHIN_S = 5.0  # for the managers to learn that a task has ended
 
 SignalAction = Literal["kill", "stop", "pause", "resume"]
@@ -88,7 +88,9 @@ class Tasks:
         """Yield a task's output; with `follow`, continue until it exits. `since` is a Unix timestamp. Raises Refused or
         NotReached."""
         found = await self.inspect(task)
-        async for answer in self._state.connections.stream(_node_of(found), TaskOutput(found.id, follow, tail, since)):
+        async for answer in self._state.connections.stream(
+            _assigned_node(found), TaskOutput(found.id, follow, tail, since)
+        ):
             if isinstance(answer, OutputLines):
                 for line in answer.lines:
                     yield TaskLine(found, line)
@@ -108,9 +110,9 @@ async def signal_target(
 
 
 async def _signal(connections: Connections, task: Task, action: SignalAction) -> None:
-    node = _node_of(task)
+    node = _assigned_node(task)
     # A paused node would send the signal later, on resuming.
-    if await connections.report(node, SPEAKS_WITHIN_S) is None:
+    if await connections.report(node, REPORT_TIMEOUT_S) is None:
         raise NotReached(connections.link(node).name, "it is not responding")
     answer = await connections.ask(node, SignalTask(task.id, action))
     if refused := getattr(answer, "refused", ""):
@@ -126,10 +128,10 @@ async def until_ended(state: ReplicatedState, tasks: Sequence[Task], *, with_gra
             own = [one for one in read.records if isinstance(one, Task) and one.id in ids]
             if all(task.status.state.is_terminal and task.desired_state > TaskState.RUNNING for task in own):
                 return
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
 
 
-def _node_of(task: Task) -> str:
+def _assigned_node(task: Task) -> str:
     if not task.node_id:
         raise Refused("absent", f"{task.name} is not assigned to a node yet; see swarmtui ps")
     return task.node_id

@@ -23,7 +23,7 @@ def _future() -> Future[Any]:
     return future
 
 
-def _closed() -> ClientError:
+def _closed_error() -> ClientError:
     return ClientError("the connection is closed; use the cluster inside its `with` block")
 
 
@@ -37,14 +37,14 @@ class TrioThread:
         self.opened, self.ended = _future(), _future()
         self._pid = os.getpid()
         self._token: Future[trio.lowlevel.TrioToken] = _future()
-        self._opening, self._life = trio.CancelScope(), trio.CancelScope()
+        self._opening, self._running = trio.CancelScope(), trio.CancelScope()
         self._nursery: trio.Nursery | None = None
         self._releases: set[trio.Event] = set()  # one per active `Hold`
         self._thread = threading.Thread(target=self._run, args=(resource,), name="swarmtui", daemon=True)
         self._thread.start()
 
     @property
-    def answers(self) -> bool:
+    def is_usable(self) -> bool:
         """Whether the thread can be waited for. It cannot in a forked child, or while the interpreter exits."""
         return os.getpid() == self._pid and not sys.is_finalizing()
 
@@ -54,8 +54,8 @@ class TrioThread:
         if threading.current_thread() is self._thread:
             raise RuntimeError("a callback cannot call the client")
         job = Job(self, work)
-        if not self.soon(lambda: self._begin(job)):
-            job.done.set_exception(_closed())
+        if not self.run_soon(lambda: self._begin(job)):
+            job.done.set_exception(_closed_error())
         return job
 
     def hold(self, context: AbstractAsyncContextManager[Any], on_lost: Callable[[], object]) -> Hold:
@@ -63,19 +63,19 @@ class TrioThread:
 
     def close(self) -> None:
         """Cancel all jobs and release all holds, or cancel the opening of the resource."""
-        self.soon(lambda: (self._life if self.opened.done() else self._opening).cancel())
+        self.run_soon(lambda: (self._running if self.opened.done() else self._opening).cancel())
 
-    def soon(self, function: Callable[[], object]) -> bool:
+    def run_soon(self, function: Callable[[], object]) -> bool:
         """Schedule a function in the trio thread. Return False if the thread has ended."""
         with suppress(trio.RunFinishedError):
-            if self.answers:
+            if self.is_usable:
                 self._token.result().run_sync_soon(function)
                 return True
         return False
 
     def _begin(self, job: Job) -> None:
         if self._nursery is None:
-            job.done.set_exception(_closed())
+            job.done.set_exception(_closed_error())
         else:
             self._nursery.start_soon(job.run)
 
@@ -87,7 +87,7 @@ class TrioThread:
                 self._token.set_exception(trio.RunFinishedError())
             (self.ended if self.opened.done() else self.opened).set_exception(error)
         if not self.opened.done():
-            self.opened.set_exception(_closed())
+            self.opened.set_exception(_closed_error())
         if not self.ended.done():
             self.ended.set_result(None)
 
@@ -101,7 +101,7 @@ class TrioThread:
             self._nursery = nursery
             self.opened.set_result(value)
             try:
-                with self._life:
+                with self._running:
                     await trio.sleep_forever()
             finally:
                 self._nursery = None
@@ -120,7 +120,7 @@ class Job:
 
     def cancel(self) -> None:
         if not self.done.done():
-            self._thread.soon(self._scope.cancel)
+            self._thread.run_soon(self._scope.cancel)
 
     async def run(self) -> None:
         try:
@@ -131,7 +131,7 @@ class Job:
             self.done.set_exception(error)
         finally:
             if not self.done.done():
-                self.done.set_exception(_closed())
+                self.done.set_exception(_closed_error())
 
 
 class Hold:
@@ -158,11 +158,11 @@ class Hold:
         """Exit the context, or stop waiting to enter it."""
         if not self.entered.done():
             self.job.cancel()
-        self._thread.soon(self._released.set)
+        self._thread.run_soon(self._released.set)
 
     def _fail_entry(self, done: Future[Any]) -> None:
         if not self.entered.done():
-            self.entered.set_exception(done.exception() or _closed())
+            self.entered.set_exception(done.exception() or _closed_error())
 
     async def _run(self) -> None:
         self._releases.add(self._released)

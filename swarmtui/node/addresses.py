@@ -32,43 +32,43 @@ class ManagerAddresses:
     """The managers' addresses, keyed by node ID."""
 
     def __init__(self, handed_over: Mapping[str, str]) -> None:
-        self._told: dict[str, str] = dict(handed_over)
-        self._told_at = (0, 0)
-        self._handed = dict(handed_over)
-        self._logged: dict[str, str] = {}
+        self._announced: dict[str, str] = dict(handed_over)
+        self._announced_at = (0, 0)
+        self._from_host = dict(handed_over)
+        self._from_log: dict[str, str] = {}
 
-    def told(self, order: Assignment | SessionEnded) -> bool:
+    def told(self, message: Assignment | SessionEnded) -> bool:
         """Adopt the managers listed in a message, unless a newer list is known. Return whether they changed."""
-        at = (order.term, order.index)
-        if not order.managers or at < self._told_at:
+        at = (message.term, message.index)
+        if not message.managers or at < self._announced_at:
             return False
-        before, self._told, self._told_at = self._told, dict(order.managers), at
-        return before != self._told
+        before, self._announced, self._announced_at = self._announced, dict(message.managers), at
+        return before != self._announced
 
     def directions(self, session: str, reason: str) -> SessionEnded:
         """Return a message that redirects an agent, which took this node for a manager, to the current managers."""
-        term, index = self._told_at
-        return SessionEnded(session, reason, term=term, index=index, managers=self._told)
+        term, index = self._announced_at
+        return SessionEnded(session, reason, term=term, index=index, managers=self._announced)
 
     def to_dial(self, side: Members | None) -> dict[str, str]:
         """Return the addresses to dial, by node ID: the members if this node is one, otherwise every known manager."""
         if side is None:
-            return dict(self._told)
+            return dict(self._announced)
         logged = side.addresses()
         for node_id, address in logged.items():
-            if self._logged.get(node_id, address) != address:
-                self._handed.pop(node_id, None)
-        self._logged = logged
-        members = {**logged, **{id: address for id, address in self._handed.items() if id in logged}}
-        return members if side.is_member else {**self._told, **members}
+            if self._from_log.get(node_id, address) != address:
+                self._from_host.pop(node_id, None)
+        self._from_log = logged
+        members = {**logged, **{id: address for id, address in self._from_host.items() if id in logged}}
+        return members if side.is_member else {**self._announced, **members}
 
 
 class LostNodes:
     """The `addresses` of the nodes that are marked down, keyed by node ID. Empty unless this node is the leader."""
 
-    def __init__(self, store: Store, changed: Callable[[], None]) -> None:
+    def __init__(self, store: Store, on_change: Callable[[], None]) -> None:
         self._store = store
-        self._changed = changed
+        self._on_change = on_change
         self.addresses: dict[str, str] = {}
 
     async def watch(self) -> None:
@@ -88,7 +88,7 @@ class LostNodes:
     def _set(self, addresses: dict[str, str]) -> None:
         if addresses != self.addresses:
             self.addresses = addresses
-            self._changed()
+            self._on_change()
 
 
 def _is_lost(node: Node) -> bool:

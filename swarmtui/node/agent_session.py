@@ -22,16 +22,16 @@ INBOX_MAX = 1_000  # unread messages for the agent; the session ends beyond this
 class NodeAgentSession:
     """The agent's end of one session: `send` sends to the leader, and iterating yields the leader's messages."""
 
-    def __init__(self, say: Callable[[DispatchMessage], bool]) -> None:
-        self._say = say
+    def __init__(self, send: Callable[[DispatchMessage], bool]) -> None:
+        self._send = send
         self._inbox: deque[DispatchMessage] = deque()
         self._arrived = trio.lowlevel.ParkingLot()
-        self._over = False
+        self._ended = False
 
     async def send(self, message: DispatchMessage) -> None:
         """Send a message to the leader. Raises SessionLost."""
         await trio.lowlevel.checkpoint()
-        if self._over or not self._say(message):
+        if self._ended or not self._send(message):
             raise SessionLost("the connection to the manager was closed")
 
     def push(self, message: DispatchMessage) -> None:
@@ -44,7 +44,7 @@ class NodeAgentSession:
 
     def end(self) -> None:
         """End the session. The agent still receives the queued messages."""
-        self._over = True
+        self._ended = True
         self._arrived.unpark_all()
 
     def __aiter__(self) -> NodeAgentSession:
@@ -53,7 +53,7 @@ class NodeAgentSession:
     async def __anext__(self) -> DispatchMessage:
         await trio.lowlevel.checkpoint_if_cancelled()
         while not self._inbox:
-            if self._over:
+            if self._ended:
                 raise StopAsyncIteration
             await self._arrived.park()
         return self._inbox.popleft()
@@ -70,31 +70,31 @@ class NodeAgentSession:
 class AgentConnector:
     """Opens sessions for this node's agent. `managers` returns the IDs of the managers that can carry one."""
 
-    def __init__(self, say: Callable[[str, DispatchMessage], bool], managers: Callable[[], list[str]]) -> None:
-        self._say = say
+    def __init__(self, send: Callable[[str, DispatchMessage], bool], managers: Callable[[], list[str]]) -> None:
+        self._send = send
         self._managers = managers
         self._leader = ""
         self._via = ""
-        self._name = ""  # chosen by the agent
+        self._session_id = ""  # chosen by the agent
         self._session: NodeAgentSession | None = None
 
     async def open(self) -> NodeAgentSession:
         """Open a session through a manager. Raises SessionLost if none is reachable."""
         await trio.lowlevel.checkpoint()
-        via = self._choose()
-        session = NodeAgentSession(lambda message: self._say_through(via, message))
+        via = self._choose_manager()
+        session = NodeAgentSession(lambda message: self._send_via(via, message))
         self._via, self._session = via, session
         return session
 
-    def _say_through(self, via: str, message: DispatchMessage) -> bool:
-        self._name = message.session
-        return self._say(via, message)
+    def _send_via(self, via: str, message: DispatchMessage) -> bool:
+        self._session_id = message.session
+        return self._send(via, message)
 
     def is_of_own_session(self, via: str, message: DispatchMessage) -> bool:
         """Whether a message from the peer `via` is for the local agent, rather than from that peer's own agent."""
-        return via == self._via and message.session == self._name
+        return via == self._via and message.session == self._session_id
 
-    def _choose(self) -> str:
+    def _choose_manager(self) -> str:
         managers = self._managers()
         if not managers:
             raise SessionLost("no manager is reachable")

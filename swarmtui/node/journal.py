@@ -15,8 +15,8 @@ from swarmtui.node.wakeup import Wakeup
 from swarmtui.storage.journal import Journal, Timed
 from swarmtui.wire.node_calls import Mark
 
-GATHER_S = 0.05  # the delay after an event, so that journal writes do not slow down an election
-MANAGER_QUIET_S, WORKER_QUIET_S = 0.5, 2.0  # between marks; readers take a much longer gap for an outage
+WRITE_DELAY_S = 0.05  # the delay after an event, so that journal writes do not slow down an election
+MANAGER_INTERVAL_S, WORKER_INTERVAL_S = 0.5, 2.0  # between marks; readers take a much longer gap for an outage
 LOG_LINES_MAX = 12  # only the newest entries are journalled, which bounds the cost under load
 
 
@@ -37,22 +37,22 @@ class NodeJournal:
         self._events.listen(wakeup.ring)
         with contextlib.closing(self._journal):
             while True:
-                with trio.move_on_after(WORKER_QUIET_S if self._answers.manager is None else MANAGER_QUIET_S):
+                with trio.move_on_after(WORKER_INTERVAL_S if self._answers.manager is None else MANAGER_INTERVAL_S):
                     await wakeup.heard()
-                    await trio.sleep(GATHER_S)
+                    await trio.sleep(WRITE_DELAY_S)
                 wakeup.clear()
                 self.write()
 
     def write(self) -> None:
         """Write everything that happened since the last write."""
-        self._journal.write(time.time(), self._news(), self._state)
+        self._journal.write(time.time(), self._new_items(), self._full_report)
 
-    def _state(self) -> Iterator[Timed]:
+    def _full_report(self) -> Iterator[Timed]:
         yield time.time(), self._answers.report()
 
-    def _news(self) -> Iterator[Timed]:
+    def _new_items(self) -> Iterator[Timed]:
         observers, manager = self._answers.observers, self._answers.manager
-        while events := observers.events_after(self._seq, tell_gap=True):
+        while events := observers.events_after(self._seq, report_gap=True):
             for event in events:
                 if (then := observers.mark_at(event)) is not None:
                     yield then.time, then
@@ -69,4 +69,4 @@ class NodeJournal:
             yield mark.time, log_lines(core, store, first, mark.last, mark.commit)
         if core.members.current != self._members:  # the report lists the voters
             self._members = core.members.current
-            yield from self._state()
+            yield from self._full_report()

@@ -33,17 +33,17 @@ log = logging.getLogger("swarmtui.node")
 
 PROPOSAL_TIMEOUT_S = 30.0  # for the manager's own transactions; a step-down usually comes first
 LOST_RULES = frozenset({NOT_LEADER, WRONG_TERM, OVERWRITTEN})
-REOPEN_DELAY_S = 1.0  # after a manager loop failed unexpectedly
+RESTART_DELAY_S = 1.0  # after a manager loop failed unexpectedly
 
 
 class NodeLeadership:
     """The interface through which the manager's loops use this node during one term as leader."""
 
-    def __init__(self, consensus: Consensus, events: Events, term: int, confirm_patience_s: float) -> None:
+    def __init__(self, consensus: Consensus, events: Events, term: int, confirm_timeout_s: float) -> None:
         self.term = term
         self._consensus = consensus
         self._events = events
-        self._confirm_patience_s = confirm_patience_s
+        self._confirm_timeout_s = confirm_timeout_s
 
     @property
     def store(self) -> Store:
@@ -63,7 +63,7 @@ class NodeLeadership:
 
     async def confirmed(self) -> None:
         """Wait until a quorum confirms that this node is still the leader. Raises LeadershipLost."""
-        reason = await self._consensus.reads.confirm(self._confirm_patience_s)
+        reason = await self._consensus.reads.confirm(self._confirm_timeout_s)
         if reason:
             raise LeadershipLost(reason)
 
@@ -90,28 +90,28 @@ class NodeLeadership:
 class ConsensusMembers:
     """Implements the manager's MembershipPort on this node's Raft core.
 
-    `speaks_as_manager` returns whether the node with a given ID is connected with a manager's certificate.
+    `is_connected_manager` returns whether the node with a given ID is connected with a manager's certificate.
     """
 
-    def __init__(self, consensus: Consensus, own_id: str, speaks_as_manager: Callable[[str], bool]) -> None:
+    def __init__(self, consensus: Consensus, own_id: str, is_connected_manager: Callable[[str], bool]) -> None:
         self._consensus = consensus
         self._own_id = own_id
-        self._speaks_as_manager = speaks_as_manager
-        self._ring: Callable[[], None] | None = None
+        self._is_connected_manager = is_connected_manager
+        self._on_change: Callable[[], None] | None = None
 
     def memberships(self) -> Memberships:
         return memberships_of(self._consensus.core)
 
     def is_ready(self, node_id: str) -> bool:
-        return node_id == self._own_id or self._speaks_as_manager(node_id)
+        return node_id == self._own_id or self._is_connected_manager(node_id)
 
     def watch(self, ring: Callable[[], None] | None) -> None:
-        self._ring = ring
+        self._on_change = ring
 
     def changed(self) -> None:
         """Notify the watcher that the members or their connections may have changed."""
-        if self._ring is not None:
-            self._ring()
+        if self._on_change is not None:
+            self._on_change()
 
     async def change(self, request: MembershipRequest) -> Refusal | None:
         refused = await self._consensus.change_members((change_of(request),))
@@ -145,49 +145,49 @@ class LeadershipKeeper:
         self._events = events
         self._election_timeout_s = election_timeout_s
         self._wakeup = Wakeup()
-        self._wanted: RoleChanged | None = None
+        self._elected: RoleChanged | None = None
         self._scope: trio.CancelScope | None = None
         self.open_term = 0  # the term whose loops are running; 0 if none are
 
     def role_changed(self, effect: RoleChanged) -> None:
-        self._wanted = effect if effect.role is Role.LEADER else None
+        self._elected = effect if effect.role is Role.LEADER else None
         if self._scope is not None:
             self._scope.cancel()
         self._wakeup.ring()
 
     def applied(self, _index: int) -> None:
-        if self._wanted is not None and not self.open_term:
+        if self._elected is not None and not self.open_term:
             self._wakeup.ring()
 
     async def run(self, lead: Callable[[NodeLeadership], Awaitable[None]]) -> None:
         """Call `lead` once for each term in which this node is the leader, until cancelled."""
         while True:
             await self._wakeup.heard()
-            wanted = self._wanted
-            if wanted is None or self._consensus.store.index < wanted.first_index:
+            elected = self._elected
+            if elected is None or self._consensus.store.index < elected.first_index:
                 continue
-            await self._lead(wanted, lead)
+            await self._lead(elected, lead)
             self._wakeup.ring()
 
-    async def _lead(self, wanted: RoleChanged, lead: Callable[[NodeLeadership], Awaitable[None]]) -> None:
-        leadership = NodeLeadership(self._consensus, self._events, wanted.term, self._election_timeout_s)
+    async def _lead(self, elected: RoleChanged, lead: Callable[[NodeLeadership], Awaitable[None]]) -> None:
+        leadership = NodeLeadership(self._consensus, self._events, elected.term, self._election_timeout_s)
         failure = ""
         with trio.CancelScope() as self._scope:
-            self.open_term = wanted.term
+            self.open_term = elected.term
             try:
                 await lead(leadership)
             except* (ProposalRefused, OutcomeUnknown) as lost:
-                failure = f"leadership of term {wanted.term} ended: {lost.exceptions[0]}"
+                failure = f"leadership of term {elected.term} ended: {lost.exceptions[0]}"
             except* Exception as broken:
                 # This is a bug. Crashing could take down every manager in turn, so log it and restart the loops.
-                log.exception("leading term %d", wanted.term)
-                failure = f"leadership of term {wanted.term} failed and is restarting: {broken.exceptions[0]!r}"
+                log.exception("leading term %d", elected.term)
+                failure = f"leadership of term {elected.term} failed and is restarting: {broken.exceptions[0]!r}"
             finally:
                 self.open_term = 0
         self._scope = None
-        if failure and self._wanted is wanted:
+        if failure and self._elected is elected:
             # Raft still considers this node the leader, so restart the loops after a delay.
-            self._events.tell("raft", failure, term=wanted.term)
-            with trio.move_on_after(REOPEN_DELAY_S):
-                while self._wanted is wanted:
+            self._events.tell("raft", failure, term=elected.term)
+            with trio.move_on_after(RESTART_DELAY_S):
+                while self._elected is elected:
                     await self._wakeup.heard()

@@ -23,7 +23,7 @@ from swarmtui.node.replication.wiring import Wiring
 from swarmtui.node.replication.writes import Forward, Writes
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.refusals import data_of, in_real_time
-from swarmtui.node.reporting.store_events import tell_store_events
+from swarmtui.node.reporting.store_events import report_store_changes
 from swarmtui.node.sessions import Sessions
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import node_of
@@ -43,11 +43,11 @@ from swarmtui.store import Frozen, Store
 from swarmtui.store.snapshot import MalformedSnapshot, read_snapshot
 from swarmtui.stretched_clock import NODE_CLOCK
 
-CLOSED_RESERVE_SHARE = 1 / 8  # of the last log segment, kept for votes while the directory is read-only
-DISK_LOOK_S = 5.0
+READ_ONLY_RESERVE_SHARE = 1 / 8  # of the last log segment, kept for votes while the directory is read-only
+DISK_CHECK_INTERVAL_S = 5.0
 GENESIS_LAST_INDEX = 1
 CLIENTS_FIRST_S = 0.02  # how long a new leader serves waiting clients before it starts its loops
-STARTING_S = 3.0  # after a cold start, a refused dial may only mean that the peer is not listening yet
+STARTUP_GRACE_S = 3.0  # after a cold start, a refused dial may only mean that the peer is not listening yet
 
 
 @attrs.frozen
@@ -82,10 +82,10 @@ def open_disk(directory: Path, member_id: str, introduction: Configuration | Non
             for _ in chunks:  # reading to the end raises DamagedSnapshot if the cause is corruption
                 continue
             raise
-    return Opened(storage, snapshots, store, _count_start(directory, member_id, storage.restored))
+    return Opened(storage, snapshots, store, _record_start(directory, member_id, storage.restored))
 
 
-def _count_start(directory: Path, member_id: str, restored: Restored) -> Seen:
+def _record_start(directory: Path, member_id: str, restored: Restored) -> Seen:
     """Record this start. Raises OlderDirectory if the directory was rolled back since the last one."""
     mark, entries = restored.snapshot, restored.entries
     snapshot = mark.index if mark is not None else 0
@@ -94,7 +94,7 @@ def _count_start(directory: Path, member_id: str, restored: Restored) -> Seen:
     return begin_start(directory.parent, directory, now, last)
 
 
-def _read_state(snapshots: SnapshotFiles, mark: SnapshotMark, before: Frozen) -> Frozen:
+def _read_snapshot_file(snapshots: SnapshotFiles, mark: SnapshotMark, before: Frozen) -> Frozen:
     return read_snapshot(resting(snapshots.open_chunks(mark)), before)
 
 
@@ -140,20 +140,20 @@ class ManagerSide:
             self.consensus.hear,
             self._installed,
             self.compaction.discarded,
-            self._tell_of_disk,
+            self._report_disk,
         )
         self.keeper = LeadershipKeeper(self.consensus, events, election_timeout_s=raft.election_timeout_s)
         self._log_worker = log_worker
         self._started = NODE_CLOCK.now()
         self._role_since = trio.current_time()
         self._has_followed = False  # if it has followed another leader, this is not a cold start
-        self._closed = ""  # low free space or missing permissions; "" if the disk is fine
+        self._disk_problem = ""  # low free space or missing permissions; "" if the disk is fine
         restored = opened.storage.restored
-        self._is_first = self._is_first_at_genesis(restored)
+        self._campaigns_first = self._is_first_at_genesis(restored)
         # The core owns them now and must be able to free them.
         opened.storage.restored = attrs.evolve(restored, entries=())
         self._gaps: trio.MemorySendChannel[float] | None = None
-        self._moved: Callable[[], None] = lambda: None  # called when the Raft status may have changed
+        self._on_status_change: Callable[[], None] = lambda: None  # called when the Raft status may have changed
 
     def attach(
         self,
@@ -161,13 +161,13 @@ class ManagerSide:
         sessions: Sessions,
         forward: Forward,
         reachable: Callable[[], list[str]],
-        hear: Hearing,
+        callbacks: Hearing,
     ) -> Manager:
         """Connect this manager to the node's peers and sessions. Return the parts that `Answers` needs."""
         self._peers = peers
         self._sessions = sessions
-        self._hear = hear
-        self.lost = LostNodes(self.store, hear.members_changed)
+        self._membership_callbacks = callbacks
+        self.lost = LostNodes(self.store, callbacks.members_changed)
         self.members = ConsensusMembers(self.consensus, self.node.id, peers.is_manager)
         timeout_s = self.manifest.raft.election_timeout_s
         writes = Writes(self.node.id, self.consensus, forward, reachable, timeout_s)
@@ -175,7 +175,7 @@ class ManagerSide:
             self.consensus,
             writes,
             take_snapshot=self.compaction.ask,
-            disk_refuses=lambda: self._closed or self.disk.refusal,
+            disk_refuses=lambda: self._disk_problem or self.disk.refusal,
             why_stays=self.members.why_stays,
             let_go=self.compaction.let_go,
             role_since=lambda: self._role_since,
@@ -206,22 +206,22 @@ class ManagerSide:
             applied=self._applied,
             moved=moved,
             members_changed=self._members_changed,
-            expelled=self._hear.expelled,
+            expelled=self._membership_callbacks.expelled,
             flush=self._peers.outgoing.flush,
         )
-        self._moved = moved
+        self._on_status_change = moved
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._keep_pace)
+            nursery.start_soon(self._follow_slow_motion)
             nursery.start_soon(self.disk.run)
             nursery.start_soon(self.consensus.run, wiring)
             nursery.start_soon(self.keeper.run, self._lead)
             nursery.start_soon(self.compaction.run)
             nursery.start_soon(self._watch_disk)
-            if self._is_first:
+            if self._campaigns_first:
                 self.consensus.feed(CampaignAsked())
             task_status.started()
 
-    async def _keep_pace(self) -> None:
+    async def _follow_slow_motion(self) -> None:
         """Adjust Raft's options to slow motion. Early pre-votes are turned off, so that elections can be watched."""
         core, raft = self.consensus.core, self.manifest.raft
         commit_notice_s = core.options.commit_notice_s
@@ -234,7 +234,7 @@ class ManagerSide:
                 core.options, heartbeat_s=heartbeat_s, early_pre_vote=early, commit_notice_s=notice_s
             )
             self.consensus.feed(Tick())  # recompute the next deadline in real time
-            self._moved()
+            self._on_status_change()
 
         with NODE_CLOCK.watched(follow):
             await trio.sleep_forever()
@@ -257,13 +257,13 @@ class ManagerSide:
     def peer_connected(self, node_id: str) -> None:
         for member in self.consensus.member_ids(node_id):
             self.consensus.feed(Reachable(member))
-        self._moved()
+        self._on_status_change()
         self.members.changed()
 
     def peer_disconnected(self, node_id: str) -> None:
         for member in self.consensus.member_ids(node_id):
             self.consensus.feed(Unreachable(member))
-        self._moved()  # a leader may have lost its quorum
+        self._on_status_change()  # a leader may have lost its quorum
         self._sessions.disconnected(node_id)
 
     def peer_refused(self, node_id: str) -> None:
@@ -274,7 +274,7 @@ class ManagerSide:
 
     def _members_changed(self) -> None:
         self.members.changed()
-        self._hear.members_changed()
+        self._membership_callbacks.members_changed()
 
     def gap(self) -> None:
         """Notify the manager's loops that this process was suspended, so that their timeouts start again."""
@@ -314,7 +314,7 @@ class ManagerSide:
 
     async def _installed(self, effect: InstallSnapshot) -> None:
         before = self.store.freeze()
-        state = await self.disk.patiently(_read_state, self.opened.snapshots, effect.mark, before)
+        state = await self.disk.patiently(_read_snapshot_file, self.opened.snapshots, effect.mark, before)
         self.consensus.installed(effect, state)
         self.compaction.let_go(before)
         self.compaction.installed(effect.mark)
@@ -326,7 +326,7 @@ class ManagerSide:
             data={"what": "snapshot installed"},
         )
 
-    def _tell_of_disk(self, text: str) -> None:
+    def _report_disk(self, text: str) -> None:
         self.events.tell("raft", text)
 
     # -------------------------------------------------------------------------------------------------- leadership
@@ -346,7 +346,7 @@ class ManagerSide:
             with trio.move_on_after(CLIENTS_FIRST_S):
                 await self.consensus.proposals.all_answered()
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(tell_store_events, self.store, self.events, leadership.term)
+                nursery.start_soon(report_store_changes, self.store, self.events, leadership.term)
                 nursery.start_soon(self.lost.watch)
                 nursery.start_soon(
                     partial(
@@ -355,7 +355,7 @@ class ManagerSide:
                         port,
                         gaps,
                         manifest=self.manifest,
-                        trust_refusals_from=0.0 if self._has_followed else self._started + STARTING_S,
+                        trust_refusals_from=0.0 if self._has_followed else self._started + STARTUP_GRACE_S,
                         members=self.members,
                     )
                 )
@@ -365,13 +365,13 @@ class ManagerSide:
 
     async def _watch_disk(self) -> None:
         while True:
-            closed, refuses = await self._log_worker.run(self._look_at_disk)
-            if bool(closed) != bool(self._closed):
-                self._tell_of_disk(closed or f"{self.node.name}'s disk has recovered")
-            self._closed, self.consensus.proposals.closed = closed, closed if refuses else ""
+            problem, refuses = await self._log_worker.run(self._look_at_disk)
+            if bool(problem) != bool(self._disk_problem):
+                self._report_disk(problem or f"{self.node.name}'s disk has recovered")
+            self._disk_problem, self.consensus.proposals.closed = problem, problem if refuses else ""
             self.disk.look_again()
-            await self._note_seen()
-            await trio.sleep(DISK_LOOK_S)
+            await self._record_progress()
+            await trio.sleep(DISK_CHECK_INTERVAL_S)
 
     def _look_at_disk(self) -> tuple[str, bool]:
         """Return the disk's problem, if any, and whether to refuse client writes to keep room for votes."""
@@ -384,10 +384,10 @@ class ManagerSide:
             return f"{name}'s disk has {free} bytes free, {reserve} are reserved; free some space", True
         if not storage.may_change():
             how = "restore write permission, for example with chmod -R u+w"
-            return f"{name} cannot write to {storage.path}: {how}", storage.room_share() < CLOSED_RESERVE_SHARE
+            return f"{name} cannot write to {storage.path}: {how}", storage.room_share() < READ_ONLY_RESERVE_SHARE
         return "", False
 
-    async def _note_seen(self) -> None:
+    async def _record_progress(self) -> None:
         """Record the durable term and commit index outside the Raft directory, to detect a later rollback of it."""
         core, known = self.consensus.core, self.opened.seen
         if not core.hard_state_is_durable:

@@ -21,7 +21,7 @@ from swarmtui.storage.directory import NodeDirectory
 from swarmtui.storage.worker import DiskWorker
 from swarmtui.util.threads import run_in_thread
 
-TakeUp = Callable[[ManagerSide], Callable[[], None]]
+OnPromoted = Callable[[ManagerSide], Callable[[], None]]
 """Connects a new manager to the node, and returns the callback for changes of its Raft status."""
 
 
@@ -29,15 +29,15 @@ class RoleSwitch:
     """Runs a ManagerSide while the node is a manager. `side` is None on a worker."""
 
     def __init__(
-        self, directory: NodeDirectory, events: Events, *, take_up: TakeUp, lay_down: Callable[[], None]
+        self, directory: NodeDirectory, events: Events, *, take_up: OnPromoted, lay_down: Callable[[], None]
     ) -> None:
         self._directory = directory
         self._events = events
-        self._take_up = take_up
-        self._lay_down = lay_down
+        self._on_promoted = take_up
+        self._on_demoted = lay_down
         self._expelled = ""  # the ID of this node's expelled member, which must not be restarted
-        self._look = Wakeup()
-        self._settled = trio.Event()
+        self._wakeup = Wakeup()
+        self._role_applied = trio.Event()
         self.side: ManagerSide | None = None
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
@@ -45,19 +45,19 @@ class RoleSwitch:
         async with DiskWorker("log") as log_worker, DiskWorker("snapshots") as snapshot_worker:
             # A worker starts these threads too, because starting one could fail at the time of its promotion.
             while True:
-                await self._forget()
-                if self._member_wanted():
-                    await self._hold(log_worker, snapshot_worker, task_status)
+                await self._delete_old_logs()
+                if self._wanted_member_id():
+                    await self._run_manager(log_worker, snapshot_worker, task_status)
                 else:
-                    self._settle(task_status)
-                    await self._look.heard()
+                    self._report_role_applied(task_status)
+                    await self._wakeup.heard()
                 task_status = trio.TASK_STATUS_IGNORED
 
     async def follow(self) -> None:
         """Apply the role in the reloaded directory, and wait until it has taken effect."""
-        self._settled = trio.Event()
-        self._look.ring()
-        await self._settled.wait()
+        self._role_applied = trio.Event()
+        self._wakeup.ring()
+        await self._role_applied.wait()
 
     def expel(self, reason: str) -> None:
         """Stop the manager because its member was permanently removed from Raft."""
@@ -67,20 +67,20 @@ class RoleSwitch:
                 f"{self.side.node.name} is no longer a manager: {reason}; it is now a worker and its tasks keep running"
             )
             self._events.tell("node", text, object=self.side.node.id, data={"member": self._expelled, "reason": reason})
-            self._look.ring()
+            self._wakeup.ring()
 
     # --------------------------------------------------------------------------------------------------------- inside
 
-    def _member_wanted(self) -> str:
+    def _wanted_member_id(self) -> str:
         """Return the ID of the member that this node should run, or "" if it should be a worker."""
         entry = self._directory.node
         return entry.member_id if entry.role is NodeRole.MANAGER and entry.member_id != self._expelled else ""
 
-    def _settle(self, task_status: trio.TaskStatus[None]) -> None:
-        self._settled.set()
+    def _report_role_applied(self, task_status: trio.TaskStatus[None]) -> None:
+        self._role_applied.set()
         task_status.started()
 
-    async def _hold(
+    async def _run_manager(
         self, log_worker: DiskWorker, snapshot_worker: DiskWorker, task_status: trio.TaskStatus[None]
     ) -> None:
         """Recover the log and run the manager until its membership ends."""
@@ -90,22 +90,22 @@ class RoleSwitch:
         for note in recovered.storage.notes:
             events.tell("raft", note)
         self.side = ManagerSide(entry, manifest, recovered, log_worker, snapshot_worker, events)
-        moved = self._take_up(self.side)
+        moved = self._on_promoted(self.side)
         try:
             async with trio.open_nursery() as nursery:
                 await nursery.start(self.side.run, moved)
-                self._settle(task_status)
-                while self._member_wanted() == entry.member_id:
-                    await self._look.heard()
-                    if self._member_wanted() == entry.member_id:
-                        self._settled.set()
+                self._report_role_applied(task_status)
+                while self._wanted_member_id() == entry.member_id:
+                    await self._wakeup.heard()
+                    if self._wanted_member_id() == entry.member_id:
+                        self._role_applied.set()
                 nursery.cancel_scope.cancel()
         finally:
             self.side = None
-            self._lay_down()
+            self._on_demoted()
         await log_worker.run(recovered.storage.close)  # runs after all queued writes
 
-    async def _forget(self) -> None:
+    async def _delete_old_logs(self) -> None:
         for path in self._directory.forgotten():
             await run_in_thread(partial(shutil.rmtree, path, ignore_errors=True))
             text = f"{self._directory.node.name} discarded the log of its previous membership ({path.name})"

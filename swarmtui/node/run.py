@@ -73,7 +73,7 @@ def run(directory: Path, launcher: LauncherLink) -> None:
         raise
 
 
-async def _obey_signals(node: Node) -> None:
+async def _stop_on_signals(node: Node) -> None:
     """Shut down cleanly on a termination signal, as at logout, so that the tasks get their grace period."""
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT, signal.SIGHUP) as received:
         async for _ in received:
@@ -99,7 +99,7 @@ async def _run(opened: NodeDirectory, launcher: LauncherLink, handover: Handover
             )
 
         node = Node(opened, handover, events, make_agent)
-        nursery.start_soon(_obey_signals, node)
+        nursery.start_soon(_stop_on_signals, node)
         journal_path = journal_directory(around.state_directory, entry.name)
         journal = NodeJournal(Journal(journal_path, manifest.raft.disk_reserve_bytes), events, node.answers)
         nursery.start_soon(journal.run)

@@ -28,13 +28,13 @@ def give_value(store: Store, directory: Path, node_id: str, wanted: ValueWanted)
         if reference.id == wanted.id:
             record = store.get(Secret, wanted.id) if kind == SECRET else store.get(Config, wanted.id)
             try:
-                return ValueGiven(wanted.session, wanted.id, _value_of(record, directory))
+                return ValueGiven(wanted.session, wanted.id, _plaintext(record, directory))
             except _Unavailable as error:
                 return ValueGiven(wanted.session, wanted.id, refused=f"{kind} {reference.name} {error}")
     return None
 
 
-def _value_of(record: Secret | Config | None, directory: Path) -> bytes:
+def _plaintext(record: Secret | Config | None, directory: Path) -> bytes:
     if record is None:
         raise _Unavailable("was removed")
     if isinstance(record, Config):

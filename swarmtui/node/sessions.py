@@ -32,7 +32,7 @@ INCOMING_MAX = 10_000  # agent messages queued for the dispatcher; a session tha
 _FROM_DISPATCHER = (Registered, ReportReceived, Assignment, ValueGiven)
 
 Delivered = tuple[SessionKey, DispatchMessage | SessionBroken]
-Give = Callable[[str, ValueWanted], ValueGiven | None]
+ValueProvider = Callable[[str, ValueWanted], ValueGiven | None]
 """Answers a node's request for a secret or config (`secret_delivery`), so that the dispatcher never sees a secret."""
 
 
@@ -44,7 +44,7 @@ class LeaderPort:
     _deliver: trio.MemorySendChannel[Delivered]
     _to_agent: Callable[[SessionKey, DispatchMessage], None]
     _probe: Callable[[str, str], Awaitable[bool]]
-    _give: Give
+    _provide_value: ValueProvider
     sessions: set[SessionKey] = attrs.field(factory=set)
 
     def send(self, key: SessionKey, message: DispatchMessage) -> None:
@@ -62,7 +62,7 @@ class LeaderPort:
             self.broken(key, message.reason)
             return
         if isinstance(message, ValueWanted):
-            if key in self.sessions and (given := self._give(key.node_id, message)) is not None:
+            if key in self.sessions and (given := self._provide_value(key.node_id, message)) is not None:
                 self.send(key, given)
             return
         if isinstance(message, Register):
@@ -93,13 +93,13 @@ class Sessions:
         send_to_peer: Callable[[str, AgentMessage], bool],
         to_local_agent: Callable[[DispatchMessage], None],
         probe: Callable[[str, str], Awaitable[bool]],
-        give: Give = lambda node_id, wanted: None,
+        provide_value: ValueProvider = lambda node_id, wanted: None,
     ) -> None:
         self._node_id = node_id
         self._send_to_peer = send_to_peer
         self._to_local_agent = to_local_agent
         self._probe = probe
-        self._give = give
+        self._provide_value = provide_value
         self._leader = ""
         self._port: LeaderPort | None = None
         self._relayed: dict[str, str] = {}  # on a follower: the relayed session of each node ID
@@ -150,7 +150,7 @@ class Sessions:
         else:
             self._send_to_peer(node_id, message)
 
-    def _answer(self, key: SessionKey, message: DispatchMessage) -> None:
+    def _send_to_session(self, key: SessionKey, message: DispatchMessage) -> None:
         if key.via == self._node_id:
             self._to_agent(key.node_id, message)
         else:
@@ -162,7 +162,7 @@ class Sessions:
         """Open the dispatcher's port on becoming the leader. Agent messages then arrive in its `incoming`."""
         deliver, incoming = trio.open_memory_channel[Delivered](INCOMING_MAX)
         self._end_relays("this manager is now the leader")
-        self._port = LeaderPort(incoming, deliver, self._answer, self._probe, self._give)
+        self._port = LeaderPort(incoming, deliver, self._send_to_session, self._probe, self._provide_value)
         return self._port
 
     def resign(self) -> None:
@@ -170,7 +170,7 @@ class Sessions:
         port, self._port = self._port, None
         if port is not None:
             for key in port.sessions:
-                self._answer(key, SessionEnded(key.session, "the leader changed", self._leader))
+                self._send_to_session(key, SessionEnded(key.session, "the leader changed", self._leader))
 
     def leader_changed(self, leader_id: str) -> None:
         if leader_id != self._leader:

@@ -6,14 +6,14 @@ from collections.abc import Callable
 
 import trio
 
-LOOK_S = 0.25
+CHECK_INTERVAL_S = 0.25
 
 
-async def watch_gaps(longest_s: float, tell: Callable[[float], None]) -> None:
-    """Call `tell` with the length of each gap of more than `longest_s` in which this process did not run."""
+async def watch_gaps(longest_s: float, on_gap: Callable[[float], None]) -> None:
+    """Call `on_gap` with the length of each gap of more than `longest_s` in which this process did not run."""
     while True:
-        asked = trio.current_time() + LOOK_S
-        await trio.sleep_until(asked)
-        late_s = trio.current_time() - asked
+        due = trio.current_time() + CHECK_INTERVAL_S
+        await trio.sleep_until(due)
+        late_s = trio.current_time() - due
         if late_s > longest_s:
-            tell(late_s)
+            on_gap(late_s)

@@ -18,10 +18,10 @@ from swarmtui.wire.rules import NO_QUORUM
 
 
 async def stream_state(
-    consensus: Consensus, patience_s: float, let_go: Callable[[Frozen], None], *, stale: bool = False
+    consensus: Consensus, timeout_s: float, release: Callable[[Frozen], None], *, stale: bool = False
 ) -> AsyncIterator[StatePiece]:
     """Yield the state in pieces. Raises CallRejected if no quorum confirms it, unless `stale` is set."""
-    why = "" if stale else await consensus.reads.confirm(patience_s)
+    why = "" if stale else await consensus.reads.confirm(timeout_s)
     if why:
         raise CallRejected(NO_QUORUM, f"cannot save the state without confirmation from a quorum: {why}")
     frozen = consensus.store.freeze()
@@ -31,4 +31,4 @@ async def stream_state(
             yield StatePiece(frozen.index, frozen.term, data)
         yield StatePiece(frozen.index, frozen.term, last=True)
     finally:
-        let_go(frozen)
+        release(frozen)

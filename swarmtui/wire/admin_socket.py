@@ -27,7 +27,7 @@ from swarmtui.wire.roles import PeerRole
 from swarmtui.wire.stream import SocketStream
 
 DIGEST_BYTES = 32
-ANSWER_BYTES = 128  # fixed, so that reading the greeting consumes no frame; it arrives in one piece
+GREETING_BYTES = 128  # fixed, so that reading the greeting consumes no frame; it arrives in one piece
 
 
 @contextlib.contextmanager
@@ -52,9 +52,9 @@ async def admit(transport: trio.SocketStream, own: Identity, admin_pem: Path) ->
     """Authenticate a client. Return its stream and identity, or None if it is not the admin. Has no timeout."""
     with contextlib.suppress(OSError):
         if is_own_user(transport.socket):
-            shown = await transport.socket.recv(DIGEST_BYTES)
-            if hmac.compare_digest(shown, digest_of(admin_pem.read_bytes())):  # noqa: ASYNC240  (a kilobyte)
-                await transport.socket.send(f"{own.role} {own.name}".encode().ljust(ANSWER_BYTES)[:ANSWER_BYTES])
+            presented = await transport.socket.recv(DIGEST_BYTES)
+            if hmac.compare_digest(presented, digest_of(admin_pem.read_bytes())):  # noqa: ASYNC240  (a kilobyte)
+                await transport.socket.send(f"{own.role} {own.name}".encode().ljust(GREETING_BYTES)[:GREETING_BYTES])
                 admin = Identity(own.cluster, PeerRole.ADMIN, str(PeerRole.ADMIN))
                 return SocketStream(socket.socket(fileno=transport.socket.detach())), admin
     return None
@@ -75,7 +75,7 @@ async def connect(address: str, credentials: Credentials, node_id: str) -> tuple
             return None
         sock.send(credentials.digest)
         await trio.lowlevel.wait_readable(sock)
-        role, _, name = sock.recv(ANSWER_BYTES).decode(errors="replace").rstrip().partition(" ")
+        role, _, name = sock.recv(GREETING_BYTES).decode(errors="replace").rstrip().partition(" ")
         if role:
             return SocketStream(socket.socket(fileno=sock.detach())), Identity(
                 own.cluster, PeerRole(role), node_id, name

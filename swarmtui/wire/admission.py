@@ -19,7 +19,7 @@ from swarmtui.wire.messages import Envelope, Goodbye, Hello
 
 _CHANNELS: tuple[Channel, ...] = tuple(Channel)
 _ENVELOPES: frozenset[type] = frozenset(get_args(Envelope))
-_CARRIES: tuple[frozenset[type], ...] = (
+_MESSAGE_TYPES: tuple[frozenset[type], ...] = (
     frozenset({Hello, Goodbye}),
     frozenset(get_args(AnyMessage)),
     _ENVELOPES,
@@ -52,21 +52,21 @@ class Admission:
 
     def __init__(self, local: Identity, peer: Identity) -> None:
         self._peer = peer
-        self._readable = may_speak(peer.role, local.role)
+        self._allowed_channels = may_speak(peer.role, local.role)
 
     def channel(self, number: int) -> Channel:
         """Return the channel with this number if the peer may use it. Raises BadFrame, WrongChannel."""
         if number >= len(_CHANNELS):
             raise BadFrame(f"channel {number} does not exist")
         channel = _CHANNELS[number]
-        if channel not in self._readable:
+        if channel not in self._allowed_channels:
             raise WrongChannel(f"role {self._peer.role} may not use the {channel.name.lower()} channel")
         return channel
 
     @staticmethod
     def check_kind(channel: Channel, message: Message) -> None:
         """Raise MalformedMessage if the channel may not carry this type of message."""
-        if type(message) not in _CARRIES[channel]:
+        if type(message) not in _MESSAGE_TYPES[channel]:
             raise MalformedMessage(f"{type(message).__name__} on the {channel.name.lower()} channel")
 
     def forgery(self, message: Message) -> str:

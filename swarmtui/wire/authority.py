@@ -53,7 +53,7 @@ class Authority:
             serialization.load_pem_private_key(key_pem, None)
         except ValueError as error:
             raise NotCertified(f"invalid CA certificate or key: {error}") from None
-        return cls(_only(subject, NameOID.ORGANIZATION_NAME), certificate_pem, key_pem)
+        return cls(_single_attribute(subject, NameOID.ORGANIZATION_NAME), certificate_pem, key_pem)
 
     def issue(self, role: PeerRole, node_id: str = "", name: str = "", *, now: float | None = None) -> Certificate:
         """Issue a certificate that is valid from `now`. The admin, the observer and the host need no `node_id`."""
@@ -68,7 +68,7 @@ class Authority:
             .public_key(key.public_key())
             .add_extension(x509.SubjectAlternativeName([x509.DNSName(node_id)]), critical=False)
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
-            .add_extension(_usage(signs_certificates=False), critical=True)
+            .add_extension(_key_usage(signs_certificates=False), critical=True)
             .add_extension(
                 x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH]),
                 critical=False,
@@ -87,7 +87,7 @@ def create_authority(cluster_id: str, *, now: float | None = None) -> Authority:
         _builder(subject, subject, AUTHORITY_VALIDITY_DAYS, now)
         .public_key(key.public_key())
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(_usage(signs_certificates=True), critical=True)
+        .add_extension(_key_usage(signs_certificates=True), critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .sign(key, hashes.SHA256())
     )
@@ -132,7 +132,7 @@ def _builder(
     )
 
 
-def _usage(*, signs_certificates: bool) -> x509.KeyUsage:
+def _key_usage(*, signs_certificates: bool) -> x509.KeyUsage:
     return x509.KeyUsage(
         digital_signature=not signs_certificates,
         content_commitment=False,
@@ -156,7 +156,7 @@ def _key_pem(key: ec.EllipticCurvePrivateKey) -> bytes:
     )
 
 
-def _only(subject: x509.Name, oid: x509.ObjectIdentifier) -> str:
+def _single_attribute(subject: x509.Name, oid: x509.ObjectIdentifier) -> str:
     values = [str(attribute.value) for attribute in subject.get_attributes_for_oid(oid)]
     if len(values) != 1:
         raise NotCertified(f"the certificate's subject has {len(values)} values of {oid.dotted_string}, expected one")

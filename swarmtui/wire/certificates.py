@@ -29,7 +29,7 @@ from swarmtui.wire.roles import PeerRole
 
 NO_CHECK_TIME = 0x200000  # OpenSSL's X509_V_FLAG_NO_CHECK_TIME, which the ssl module does not export
 KEY_EXCHANGE = "prime256v1"  # the certificates' curve; a system's default can cost ten times as much
-READ_AGAIN_MAX = 5  # attempts to read a certificate file that is being replaced
+READ_ATTEMPTS_MAX = 5  # attempts to read a certificate file that is being replaced
 MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 
 HOST_ID = "host"
@@ -100,7 +100,7 @@ class Credentials:
 
         A certificate with another identity is ignored: a node adopts a new role explicitly, through `become`.
         """
-        if self._files is None or (stamp := _stamp_of(self._files[0])) in (self._stamp, None):
+        if self._files is None or (stamp := _file_stamp(self._files[0])) in (self._stamp, None):
             return
         try:
             found = load_credentials(*self._files)
@@ -117,15 +117,15 @@ class Credentials:
 
 def load_credentials(certificate: Path, authority: Path) -> Credentials:
     """Load credentials from `node.pem` (certificate and key) and `ca.pem`. Raises NotCertified, OSError."""
-    for _ in range(READ_AGAIN_MAX):
-        stamp = _stamp_of(certificate)
+    for _ in range(READ_ATTEMPTS_MAX):
+        stamp = _file_stamp(certificate)
         try:
             found = _load(certificate, authority)
         except NotCertified:
-            if _stamp_of(certificate) == stamp:
+            if _file_stamp(certificate) == stamp:
                 raise
         else:
-            if _stamp_of(certificate) == stamp:  # otherwise the key may belong to another certificate
+            if _file_stamp(certificate) == stamp:  # otherwise the key may belong to another certificate
                 found._files, found._stamp = (certificate, authority), stamp
                 return found
     raise NotCertified(f"{certificate} keeps changing while it is being read")
@@ -162,7 +162,7 @@ def digest_of(pem: bytes) -> bytes:
     return hashlib.blake2s(pem).digest()
 
 
-def _stamp_of(file: Path) -> Stamp | None:
+def _file_stamp(file: Path) -> Stamp | None:
     try:
         found = os.stat(file)
     except OSError:
@@ -204,11 +204,11 @@ def needs_renewal(file: Path, now: float) -> bool:
         certificate = describe_certificate(file.read_bytes())
     except (NotCertified, OSError):
         return True
-    begin, end = _seconds(certificate["notBefore"]), _seconds(certificate["notAfter"])
+    begin, end = _parse_date(certificate["notBefore"]), _parse_date(certificate["notAfter"])
     return not begin <= now < begin + (end - begin) / 2
 
 
-def _seconds(date: str) -> float:
+def _parse_date(date: str) -> float:
     """Parse a date like `Jan  5 09:34:43 2018 GMT`. `ssl.cert_time_to_seconds` takes 8 ms on its first call."""
     month, day, time, year, _ = date.split()
     return datetime.fromisoformat(f"{year}-{MONTHS.index(month) + 1:02}-{day:0>2}T{time}Z").timestamp()
@@ -229,7 +229,7 @@ def identity_of(peer_certificate: Mapping[str, Any] | None) -> Identity:
         values.append(fields[key][0])
     cluster, role, node_id = values
     ends = peer_certificate.get("notAfter")
-    until = math.inf if ends is None else _seconds(ends)
+    until = math.inf if ends is None else _parse_date(ends)
     return _identity(cluster, role, node_id, fields.get("pseudonym", [""])[0], until)
 
 

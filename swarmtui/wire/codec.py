@@ -58,14 +58,14 @@ class MalformedMessage(Exception):
 
 
 @attrs.frozen
-class _Form:
+class _Codec:
     """The encoder and decoder of one class: `write(message) -> fields, blob` and `read(fields, blob) -> message`."""
 
     write: Callable[[Any], tuple[Any, bytes]]
     read: Callable[[Any, bytes], Any]
 
 
-def _plain(cls: type) -> _Form:
+def _plain_codec(cls: type) -> _Codec:
     """Return a codec that puts all fields in the head."""
     write = converter.get_unstructure_hook(cls)
     read = converter.get_structure_hook(cls)
@@ -75,7 +75,7 @@ def _plain(cls: type) -> _Form:
             raise MalformedMessage(f"{cls.__name__} with {len(blob)} bytes too many")
         return read(fields, cls)
 
-    return _Form(lambda message: (write(message), b""), read_fields)
+    return _Codec(lambda message: (write(message), b""), read_fields)
 
 
 def _hooks_without(cls: type, *names: str) -> tuple[Callable[[Any], Any], Callable[[Any, Any], Any]]:
@@ -87,7 +87,7 @@ def _hooks_without(cls: type, *names: str) -> tuple[Callable[[Any], Any], Callab
     return write, read
 
 
-def _with_blob(cls: type, field: str, pack: Callable[[Any], bytes], unpack: Callable[[bytes], Any]) -> _Form:
+def _blob_codec(cls: type, field: str, pack: Callable[[Any], bytes], unpack: Callable[[bytes], Any]) -> _Codec:
     """Return a codec that puts one field in the blob and the others in the head."""
     write, read = _hooks_without(cls, field)
 
@@ -95,7 +95,7 @@ def _with_blob(cls: type, field: str, pack: Callable[[Any], bytes], unpack: Call
         fields[field] = unpack(blob)
         return read(fields, cls)
 
-    return _Form(lambda message: (write(message), pack(getattr(message, field))), read_fields)
+    return _Codec(lambda message: (write(message), pack(getattr(message, field))), read_fields)
 
 
 # ------------------------------------------------------------------------------------------------------------ reasons
@@ -105,9 +105,9 @@ def _write_reason(why: Why) -> tuple[str, dict[str, Any]]:
     return why.name, dict(why.operands)
 
 
-def _read_reason(said: Any, _: Any) -> Why:
+def _read_reason(encoded: Any, _: Any) -> Why:
     """Decode a Raft reason. The peer may use any name and operands, so only their types and sizes are checked."""
-    name, operands = said
+    name, operands = encoded
     if type(operands) is not dict or len(operands) > REASON_OPERANDS_MAX:
         raise MalformedMessage(f"a reason must be a name and at most {REASON_OPERANDS_MAX} operands")
     for text in (name, *operands):
@@ -126,7 +126,7 @@ converter.register_structure_hook(Why, _read_reason)
 # ---------------------------------------------------------------------------------------------------------- proposals
 
 
-def _proposed() -> _Form:
+def _proposed_codec() -> _Codec:
     """Return the codec of Proposed, which run-length encodes successes.
 
     Under load many transactions share a log entry and so have the same outcome. A run of plain successes is encoded as
@@ -135,31 +135,31 @@ def _proposed() -> _Form:
     write, read = converter.get_unstructure_hook(Outcome), converter.get_structure_hook(Outcome)
 
     def write_fields(answer: Proposed) -> tuple[Any, bytes]:
-        said: list[Any] = []
+        encoded: list[Any] = []
         for _, run in groupby(answer.outcomes, id):  # the transactions of one entry share one Outcome object
             same = list(run)
-            index = _done_at(same[0])
-            said += [(index, len(same))] if index is not None else [write(outcome) for outcome in same]
-        return said, b""
+            index = _success_index(same[0])
+            encoded += [(index, len(same))] if index is not None else [write(outcome) for outcome in same]
+        return encoded, b""
 
-    def read_fields(said: Any, blob: bytes) -> Proposed:
-        if type(said) is not list or blob:
+    def read_fields(encoded: Any, blob: bytes) -> Proposed:
+        if type(encoded) is not list or blob:
             raise MalformedMessage("Proposed must be a list of outcomes")
         outcomes: list[Outcome] = []
-        for one in said:
+        for one in encoded:
             if type(one) is not list:
                 outcomes.append(read(one, Outcome))
                 continue
-            index, count = _number(one[0]), _number(one[1])
+            index, count = _check_int(one[0]), _check_int(one[1])
             if not 0 < count <= OUTCOMES_MAX - len(outcomes):
                 raise MalformedMessage(f"{count} outcomes, at most {OUTCOMES_MAX} in one answer")
             outcomes += [Outcome(Fate.DONE, Result(Verdict.DONE, index))] * count
         return Proposed(tuple(outcomes))
 
-    return _Form(write_fields, read_fields)
+    return _Codec(write_fields, read_fields)
 
 
-def _done_at(outcome: Outcome) -> int | None:
+def _success_index(outcome: Outcome) -> int | None:
     """Return the log index if the outcome is a plain success with no other details, otherwise None."""
     result = outcome.result
     if outcome.fate is not Fate.DONE or result is None or result.verdict is not Verdict.DONE:
@@ -174,24 +174,24 @@ def _done_at(outcome: Outcome) -> int | None:
 _unpack_rows = msgspec.msgpack.Decoder(tuple[KeyValue | None, ...]).decode
 
 
-def _key_rows() -> _Form:
+def _key_rows_codec() -> _Codec:
     """Return the codec of KeyRows. The rows go in the blob, and msgspec checks their types when decoding."""
 
     def write_fields(answer: KeyRows) -> tuple[Any, bytes]:
-        word = answer.attestation
-        return (answer.index, answer.term, answer.refused, word and _write_attestation(word)), _pack(answer.rows)
+        attestation = answer.attestation and _write_attestation(answer.attestation)
+        return (answer.index, answer.term, answer.refused, attestation), _pack(answer.rows)
 
     def read_fields(fields: Any, blob: bytes) -> KeyRows:
-        index, term, refused, word = fields
+        index, term, refused, encoded = fields
         if type(refused) is not str:
             raise MalformedMessage("KeyRows.refused must be a string")
-        attestation = None if word is None else _read_attestation(word)
-        return KeyRows(_number(index), _number(term), _unpack_rows(blob), refused, attestation)
+        attestation = None if encoded is None else _read_attestation(encoded)
+        return KeyRows(_check_int(index), _check_int(term), _unpack_rows(blob), refused, attestation)
 
-    return _Form(write_fields, read_fields)
+    return _Codec(write_fields, read_fields)
 
 
-def _attestation() -> _Form:
+def _attestation_codec() -> _Codec:
     """Return the codec of Attestation, a compact tuple because every quorum read sends some."""
 
     def read_fields(fields: Any, blob: bytes) -> Attestation:
@@ -199,45 +199,45 @@ def _attestation() -> _Form:
             raise MalformedMessage(f"Attestation with {len(blob)} bytes too many")
         return _read_attestation(fields)
 
-    return _Form(lambda word: (_write_attestation(word), b""), read_fields)
+    return _Codec(lambda attestation: (_write_attestation(attestation), b""), read_fields)
 
 
-def _write_attestation(word: Attestation) -> tuple[Any, ...]:
-    return word.member, word.term, word.leader, word.commit, word.quorum
+def _write_attestation(attestation: Attestation) -> tuple[Any, ...]:
+    return attestation.member, attestation.term, attestation.leader, attestation.commit, attestation.quorum
 
 
 def _read_attestation(fields: Any) -> Attestation:
     member, term, leader, commit, quorum = fields
     if type(quorum) is not list or not all(type(text) is str for text in (member, leader, *quorum)):
         raise MalformedMessage("an attestation must consist of IDs and numbers")
-    return Attestation(member, _number(term), leader, _number(commit), tuple(quorum))
+    return Attestation(member, _check_int(term), leader, _check_int(commit), tuple(quorum))
 
 
 # --------------------------------------------------------------------------------------------------------- the tables
 
-_SPECIAL: dict[type, Callable[[], _Form]] = {
-    Append: lambda: _with_blob(Append, "entries", encode_entries, decode_entries),
-    SnapshotChunk: lambda: _with_blob(SnapshotChunk, "data", bytes, bytes),
-    Propose: lambda: _with_blob(Propose, "bundle", attrgetter("array"), Bundle.read),
-    Proposed: _proposed,
-    KeyRows: _key_rows,
-    Attestation: _attestation,
+_SPECIAL_CODECS: dict[type, Callable[[], _Codec]] = {
+    Append: lambda: _blob_codec(Append, "entries", encode_entries, decode_entries),
+    SnapshotChunk: lambda: _blob_codec(SnapshotChunk, "data", bytes, bytes),
+    Propose: lambda: _blob_codec(Propose, "bundle", attrgetter("array"), Bundle.read),
+    Proposed: _proposed_codec,
+    KeyRows: _key_rows_codec,
+    Attestation: _attestation_codec,
 }
 
 CALLS: dict[str, type] = {cls.__name__: cls for cls in get_args(Call)}
 ANSWERS: dict[str, type] = {cls.__name__: cls for cls in get_args(Answer)}
-_BARE: dict[str, type] = {
+_BARE_MESSAGES: dict[str, type] = {
     cls.__name__: cls
     for cls in (*get_args(AnyMessage), *get_args(AgentMessage), Hello, Goodbye, Ended, Failed, Cancel, More)
 }
-_forms: dict[type, _Form] = {}
+_codecs: dict[type, _Codec] = {}
 
 
-def _form(cls: type) -> _Form:
-    form = _forms.get(cls)
-    if form is None:  # built on first use, because building all eighty codecs would slow down startup
-        form = _forms[cls] = _SPECIAL[cls]() if cls in _SPECIAL else _plain(cls)
-    return form
+def _codec_for(cls: type) -> _Codec:
+    codec = _codecs.get(cls)
+    if codec is None:  # built on first use, because building all eighty codecs would slow down startup
+        codec = _codecs[cls] = _SPECIAL_CODECS[cls]() if cls in _SPECIAL_CODECS else _plain_codec(cls)
+    return codec
 
 
 def prepare(*only: type) -> None:
@@ -247,8 +247,8 @@ def prepare(*only: type) -> None:
     forks.
     """
     objects_codec.prepare()
-    for cls in only or (*CALLS.values(), *ANSWERS.values(), *_BARE.values()):
-        _form(cls)
+    for cls in only or (*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values()):
+        _codec_for(cls)
 
 
 def encode_message(message: Message) -> bytes:
@@ -257,15 +257,15 @@ def encode_message(message: Message) -> bytes:
     try:
         if isinstance(message, Request):
             name = message.call.__class__.__name__
-            fields, blob = _form(CALLS[name]).write(message.call)
+            fields, blob = _codec_for(CALLS[name]).write(message.call)
             head = _pack(("Request", message.id, name, fields))
         elif isinstance(message, Reply):
             name = message.answer.__class__.__name__
-            fields, blob = _form(ANSWERS[name]).write(message.answer)
+            fields, blob = _codec_for(ANSWERS[name]).write(message.answer)
             head = _pack(("Reply", (message.id, message.more), name, fields))
         else:
             name = cls.__name__
-            fields, blob = _form(_BARE[name]).write(message)
+            fields, blob = _codec_for(_BARE_MESSAGES[name]).write(message)
             head = _pack((name, fields))
     except KeyError:
         raise MalformedMessage(f"{cls.__name__} is not a wire message, or does not contain one") from None
@@ -281,35 +281,35 @@ def decode_message(body: bytes) -> Message:
         if stop > len(body):
             raise MalformedMessage(f"the header extends {stop - len(body)} bytes past its frame")
         head = _unpack(body[4:stop])
-        return _read(head, body[stop:])
+        return _read_message(head, body[stop:])
     except MalformedMessage:
         raise
     except (MalformedObject, MalformedEntry) as error:
         raise MalformedMessage(str(error)) from None
     except Exception as error:  # cattrs and msgspec pass on any exception from a hook; all mean bad input
-        raise MalformedMessage(_explain(body, error)) from None
+        raise MalformedMessage(_describe_error(body, error)) from None
 
 
-def _read(head: Any, blob: bytes) -> Message:
+def _read_message(head: Any, blob: bytes) -> Message:
     name = head[0]
     if name == "Request":
         _, id, called, fields = head
-        return Request(_number(id), _form(CALLS[called]).read(fields, blob))
+        return Request(_check_int(id), _codec_for(CALLS[called]).read(fields, blob))
     if name == "Reply":
         _, (id, more), answered, fields = head
-        return Reply(_number(id), _form(ANSWERS[answered]).read(fields, blob), bool(more))
+        return Reply(_check_int(id), _codec_for(ANSWERS[answered]).read(fields, blob), bool(more))
     _, fields = head
-    message: Message = _form(_BARE[name]).read(fields, blob)
+    message: Message = _codec_for(_BARE_MESSAGES[name]).read(fields, blob)
     return message
 
 
-def _number(value: Any) -> int:
+def _check_int(value: Any) -> int:
     if type(value) is not int:
         raise MalformedMessage(f"expected a number, not {type(value).__name__}")
     return value
 
 
-def _explain(body: bytes, error: Exception) -> str:
+def _describe_error(body: bytes, error: Exception) -> str:
     try:
         head = _unpack(body[4 : 4 + _HEAD_LENGTH.unpack_from(body)[0]])
         name = head[2] if head[0] in ("Request", "Reply") else head[0]

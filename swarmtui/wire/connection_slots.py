@@ -23,16 +23,16 @@ from swarmtui.wire.certificates import Identity
 from swarmtui.wire.connection import Connection
 from swarmtui.wire.rules import TOO_MANY
 
-PLACES_MAX = 2048  # on a node; a connection takes about 50 kB
-PLACES_OF_HOST_MAX = 256  # the host needs its descriptors for published ports
+SLOTS_MAX = 2048  # on a node; a connection takes about 50 kB
+HOST_SLOTS_MAX = 256  # the host needs its descriptors for published ports
 IDLE_S = 1.0  # a connection is idle after this long without input, if it has no call in progress
 LATE_COMERS = 32  # if none is idle, the oldest of an identity's newest so many connections is closed
 
 
 def slots_for(role: PeerRole) -> int:
     """Return the number of slots for a listener of this role, within the process's descriptor limit."""
-    most = PLACES_OF_HOST_MAX if role is PeerRole.HOST else PLACES_MAX
-    return min(most, descriptors.for_connections() // (3 if role is PeerRole.HOST else 1))
+    limit = HOST_SLOTS_MAX if role is PeerRole.HOST else SLOTS_MAX
+    return min(limit, descriptors.for_connections() // (3 if role is PeerRole.HOST else 1))
 
 
 class NoSlot(Exception):
@@ -52,55 +52,55 @@ class ConnectionSlot:
 
 
 class ConnectionSlots:
-    """The slots of one listener, in order of arrival. `dismissed` is called with each evicted connection and why."""
+    """The slots of one listener, in order of arrival. `on_evicted` is called with each evicted connection and why."""
 
-    def __init__(self, most: int, dismissed: Callable[[Connection, str], None]) -> None:
-        self._most = most
-        self._dismissed = dismissed
+    def __init__(self, limit: int, on_evicted: Callable[[Connection, str], None]) -> None:
+        self._limit = limit
+        self._on_evicted = on_evicted
         self._taken: dict[ConnectionSlot, None] = {}
         self._held: Counter[Identity] = Counter()
 
     def take(self, connection: Connection) -> ConnectionSlot:
         """Allocate a slot for the connection, evicting another connection if necessary. Raises NoSlot."""
-        place = ConnectionSlot(connection, trio.CancelScope())
-        if _has_always(place.owner):
-            return place
-        if len(self._taken) >= self._most:
-            self._make_room(place.owner)
-        self._taken[place] = None
-        self._held[place.owner] += 1
-        return place
+        slot = ConnectionSlot(connection, trio.CancelScope())
+        if _is_exempt(slot.owner):
+            return slot
+        if len(self._taken) >= self._limit:
+            self._make_room(slot.owner)
+        self._taken[slot] = None
+        self._held[slot.owner] += 1
+        return slot
 
-    def give_back(self, place: ConnectionSlot) -> None:
+    def give_back(self, slot: ConnectionSlot) -> None:
         """Free the slot of a connection that is closed or closing."""
-        if place in self._taken:
-            del self._taken[place]
-            self._held[place.owner] -= 1
-            if not self._held[place.owner]:
-                del self._held[place.owner]
+        if slot in self._taken:
+            del self._taken[slot]
+            self._held[slot.owner] -= 1
+            if not self._held[slot.owner]:
+                del self._held[slot.owner]
 
     def _make_room(self, newcomer: Identity) -> None:
-        most = max(self._held, key=lambda owner: (self._held[owner], owner == newcomer))
-        whose = f"tasks on {most.name or most.node_id}" if most.role is PeerRole.TASK else str(most)
-        text = f"too many connections: {len(self._taken)} open, {self._held[most]} of them from {whose}"
-        leaving = self._who_leaves(most, newcomer)
-        if leaving is None:
+        heaviest = max(self._held, key=lambda owner: (self._held[owner], owner == newcomer))
+        whose = f"tasks on {heaviest.name or heaviest.node_id}" if heaviest.role is PeerRole.TASK else str(heaviest)
+        text = f"too many connections: {len(self._taken)} open, {self._held[heaviest]} of them from {whose}"
+        victim = self._choose_victim(heaviest, newcomer)
+        if victim is None:
             raise NoSlot(text)
-        self.give_back(leaving)
-        leaving.connection.dismiss(text, TOO_MANY)
-        leaving.scope.cancel()
-        self._dismissed(leaving.connection, text)
+        self.give_back(victim)
+        victim.connection.dismiss(text, TOO_MANY)
+        victim.scope.cancel()
+        self._on_evicted(victim.connection, text)
 
-    def _who_leaves(self, most: Identity, newcomer: Identity) -> ConnectionSlot | None:
-        slots = [place for place in self._taken if place.owner == most]
+    def _choose_victim(self, heaviest: Identity, newcomer: Identity) -> ConnectionSlot | None:
+        slots = [slot for slot in self._taken if slot.owner == heaviest]
         since = trio.current_time() - IDLE_S
-        idle = [place for place in slots if not place.connection.answering and place.connection.heard_at < since]
+        idle = [slot for slot in slots if not slot.connection.answering and slot.connection.heard_at < since]
         if idle:
-            return min(idle, key=lambda place: place.connection.heard_at)
-        if most == newcomer and newcomer.role is not PeerRole.ADMIN:
+            return min(idle, key=lambda slot: slot.connection.heard_at)
+        if heaviest == newcomer and newcomer.role is not PeerRole.ADMIN:
             return None
         return slots[-LATE_COMERS:][0]
 
 
-def _has_always(owner: Identity) -> bool:
+def _is_exempt(owner: Identity) -> bool:
     return owner.is_node or owner.role is PeerRole.HOST

@@ -36,21 +36,21 @@ class LinkFaults:
         draw: Callable[[], float] = random.random,
     ) -> None:
         self._wall = wall
-        self._passing = passing
-        self._draw = draw
+        self._monotonic = passing
+        self._random = draw
         self._faults: dict[str, LinkFault] = {}
-        self._ends: dict[str, float] = {}  # monotonic deadlines of the faults that have a time limit
+        self._deadlines: dict[str, float] = {}  # monotonic deadlines of the faults that have a time limit
         self._changed = trio.Event()
         self.set(faults)
 
     def set(self, faults: Iterable[LinkFault]) -> None:
         """Replace all faults. Raises ValueError if a value is out of range."""
-        table = {fault.peer_id: _checked(fault) for fault in faults}
+        table = {fault.peer_id: _validated(fault) for fault in faults}
         if len(table) > FAULTS_MAX:
             raise ValueError(f"{len(table)} link faults, at most {FAULTS_MAX}")
         self._faults = table
-        offset = self._passing() - self._wall()
-        self._ends = {peer_id: fault.until + offset for peer_id, fault in table.items() if fault.until is not None}
+        offset = self._monotonic() - self._wall()
+        self._deadlines = {peer_id: fault.until + offset for peer_id, fault in table.items() if fault.until is not None}
         self._changed.set()
         self._changed = trio.Event()
 
@@ -61,8 +61,8 @@ class LinkFaults:
     def fault(self, peer_id: str) -> LinkFault | None:
         """Return the fault on the link to a node, removing it if it has expired."""
         fault = self._faults.get(peer_id)
-        if fault is not None and self._passing() >= self._ends.get(peer_id, math.inf):
-            del self._faults[peer_id], self._ends[peer_id]
+        if fault is not None and self._monotonic() >= self._deadlines.get(peer_id, math.inf):
+            del self._faults[peer_id], self._deadlines[peer_id]
             return None
         return fault
 
@@ -72,11 +72,11 @@ class LinkFaults:
 
     def delay_s(self, fault: LinkFault) -> float | None:
         """Return the seconds by which to delay an outgoing frame, or None to drop it."""
-        if fault.cut_out or (fault.loss and self._draw() < fault.loss):
+        if fault.cut_out or (fault.loss and self._random() < fault.loss):
             return None
         if not (fault.delay_ms or fault.jitter_ms):
             return 0.0
-        return max(0.0, fault.delay_ms + fault.jitter_ms * (2 * self._draw() - 1)) / 1000
+        return max(0.0, fault.delay_ms + fault.jitter_ms * (2 * self._random() - 1)) / 1000
 
     def hears(self, peer_id: str) -> bool:
         """Whether frames from the node get through."""
@@ -96,12 +96,12 @@ class LinkFaults:
 
     async def _wait(self, peer_id: str, is_open: Callable[[str], bool]) -> None:
         while not is_open(peer_id):
-            left_s = self._ends.get(peer_id, math.inf) - self._passing()
+            left_s = self._deadlines.get(peer_id, math.inf) - self._monotonic()
             with trio.move_on_after(max(0.0, left_s) + 0.001):
                 await self._changed.wait()
 
 
-def _checked(fault: LinkFault) -> LinkFault:
+def _validated(fault: LinkFault) -> LinkFault:
     if not (0 <= fault.loss <= 1):
         raise ValueError(f"loss {fault.loss:g} is not between 0 and 1")
     if not (0 <= fault.delay_ms <= DELAY_MS_MAX and 0 <= fault.jitter_ms <= DELAY_MS_MAX):

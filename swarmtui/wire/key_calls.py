@@ -51,6 +51,6 @@ class KeyRows:
     refused: str = ""
     attestation: Attestation | None = None
 
-    def may_be_served(self, words: list[Attestation]) -> bool:
+    def may_be_served(self, attestations: list[Attestation]) -> bool:
         """Whether the other managers' attestations and this answer's own confirm the rows (see `raft.attestation`)."""
-        return self.attestation is not None and may_serve(self.index, [self.attestation, *words])
+        return self.attestation is not None and may_serve(self.index, [self.attestation, *attestations])

@@ -25,7 +25,7 @@ from swarmtui.wire.node_calls import ListRecords, Propose, Records, RecordsChang
 
 A = TypeVar("A", bound=Answer)
 
-_OF_TASKS = frozenset({KeyValue.TABLE, Lease.TABLE})
+_TASK_TABLES = frozenset({KeyValue.TABLE, Lease.TABLE})
 
 
 def objection(role: PeerRole, call: Call) -> str:
@@ -38,31 +38,31 @@ def objection(role: PeerRole, call: Call) -> str:
     if isinstance(call, Propose):
         if call.forwarded:
             return "only managers can forward writes"
-        return _objection_to_writes(call.bundle)
+        return _check_task_bundle(call.bundle)
     return ""
 
 
-def _objection_to_writes(bundle: Bundle) -> str:
+def _check_task_bundle(bundle: Bundle) -> str:
     """Return the reason why a task may not submit this bundle, or "". Checks the exact bytes that would be applied."""
     if bundle.puts() is not None:
         return ""
     try:
-        return next(filter(None, map(_objection_to_write, bundle.parts())), "")
+        return next(filter(None, map(_check_task_transaction, bundle.parts())), "")
     except MalformedObject as error:
         return str(error)
 
 
-def _objection_to_write(encoded: bytes) -> str:
+def _check_task_transaction(encoded: bytes) -> str:
     """Return the reason why a task may not submit this transaction, or "". Raises MalformedObject."""
     transaction = decode(encoded, Transaction)
     for operation in transaction.operations:
-        table = _written(operation)
-        if table not in _OF_TASKS:
+        table = _written_table(operation)
+        if table not in _TASK_TABLES:
             return f"a task can only write kv, not {table}"
     return ""
 
 
-def _written(operation: Operation) -> str:
+def _written_table(operation: Operation) -> str:
     match operation:
         case Put():
             return KeyValue.TABLE
@@ -81,25 +81,25 @@ def shown(role: PeerRole, answer: A) -> A:
     """Return the answer without the data that this role may not see."""
     if isinstance(answer, Records | RecordsChanged):
         if role is PeerRole.OBSERVER:
-            return attrs.evolve(answer, records=tuple(map(_without_passwords, answer.records)))
+            return attrs.evolve(answer, records=tuple(map(_redact_record, answer.records)))
         if Secret in map(type, answer.records):
-            records = (_without_passwords(one) if isinstance(one, Secret) else one for one in answer.records)
+            records = (_redact_record(one) if isinstance(one, Secret) else one for one in answer.records)
             return attrs.evolve(answer, records=tuple(records))
     return answer
 
 
-def _without_passwords(record: AnyRecord) -> AnyRecord:
+def _redact_record(record: AnyRecord) -> AnyRecord:
     match record:
         case Task():
-            return attrs.evolve(record, spec=_task_spec(record.spec))
+            return attrs.evolve(record, spec=_redact_task_spec(record.spec))
         case Service():
             previous, file = record.previous_spec, record.file_spec
             return attrs.evolve(
                 record,
-                spec=_spec(record.spec),
-                update_status=_update_status(record),
-                previous_spec=None if previous is None else _spec(previous),
-                file_spec=None if file is None else _spec(file),
+                spec=_redact_service_spec(record.spec),
+                update_status=_redact_update_status(record),
+                previous_spec=None if previous is None else _redact_service_spec(previous),
+                file_spec=None if file is None else _redact_service_spec(file),
             )
         case Secret() | Config():
             return attrs.evolve(record, data=b"")
@@ -107,18 +107,18 @@ def _without_passwords(record: AnyRecord) -> AnyRecord:
             return record
 
 
-def _update_status(service: Service) -> UpdateStatus | None:
+def _redact_update_status(service: Service) -> UpdateStatus | None:
     """Return the update status with its digest recomputed, so that it matches the redacted spec."""
     if (update := current_update(service)) is None:
         return service.update_status
-    return attrs.evolve(update, tasks=tasks_digest(_spec(service.spec)))
+    return attrs.evolve(update, tasks=tasks_digest(_redact_service_spec(service.spec)))
 
 
-def _spec(spec: ServiceSpec) -> ServiceSpec:
-    return attrs.evolve(spec, task_template=_task_spec(spec.task_template))
+def _redact_service_spec(spec: ServiceSpec) -> ServiceSpec:
+    return attrs.evolve(spec, task_template=_redact_task_spec(spec.task_template))
 
 
-def _task_spec(spec: TaskSpec) -> TaskSpec:
+def _redact_task_spec(spec: TaskSpec) -> TaskSpec:
     container = spec.container_spec
     names = tuple(entry.partition("=")[0] for entry in container.env)
     return attrs.evolve(spec, container_spec=attrs.evolve(container, env=names))

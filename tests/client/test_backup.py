@@ -54,7 +54,7 @@ async def test_no_quorum_is_reported_even_if_the_last_manager_tried_is_dead(worl
         raise Refused("no-quorum", VOUCHED)
         yield
 
-    monkeypatch.setattr("swarmtui.client.backup._pieces", pieces)
+    monkeypatch.setattr("swarmtui.client.backup._receive_pieces", pieces)
     with pytest.raises(NoQuorum):
         await cluster.save_backup(tmp_path / "b.swarm")
 
@@ -106,7 +106,7 @@ async def test_a_stalled_transfer_names_the_manager_and_leaves_no_file(
         await trio.sleep_forever()
 
     saving.state = state
-    monkeypatch.setattr("swarmtui.client.backup.PIECE_QUIET_S", 0.1)
+    monkeypatch.setattr("swarmtui.client.backup.PIECE_TIMEOUT_S", 0.1)
     monkeypatch.setattr("swarmtui.client.backup.StreamState", partial(StreamState, timeout_s=0.1))
     with (
         trio.fail_after(5),
@@ -124,6 +124,6 @@ async def test_a_slow_transfer_that_keeps_progressing_does_not_time_out(world, c
         yield StatePiece(node.applied, node.term, last=True)
 
     saving.state = state
-    monkeypatch.setattr("swarmtui.client.backup.PIECE_QUIET_S", 0.5)
+    monkeypatch.setattr("swarmtui.client.backup.PIECE_TIMEOUT_S", 0.5)
     await cluster.save_backup(tmp_path / "b.swarm", stale=True)
     assert b"".join(read_state(tmp_path / "b.swarm")) == b"x" * 8

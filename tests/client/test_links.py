@@ -84,7 +84,7 @@ async def test_status_waits_for_slow_handshakes(world, monkeypatch: pytest.Monke
 
     monkeypatch.setattr(links, "dial", slow)
     monkeypatch.setattr(status, "STATUS_TIMEOUT_S", 0.05)
-    monkeypatch.setattr(status, "PATIENCE_S", 5.0)
+    monkeypatch.setattr(status, "NO_LEADER_TIMEOUT_S", 5.0)
     await world.start()
     async with connect(world.directory) as cluster:
         found = await cluster.status()

@@ -31,7 +31,7 @@ def patient(monkeypatch, request):
     """Lengthen the timeouts for a busy machine, except in tests with "silence" in their name."""
     if "silence" not in request.node.name:
         monkeypatch.setattr("swarmtui.client.status.STATUS_TIMEOUT_S", 10.0)
-        monkeypatch.setattr("swarmtui.client.status.PATIENCE_S", 10.0)
+        monkeypatch.setattr("swarmtui.client.status.NO_LEADER_TIMEOUT_S", 10.0)
 
 
 def states(status) -> dict[str, str]:
@@ -139,7 +139,7 @@ async def test_silence_of_one_node_shows_as_unknown_after_a_short_timeout(world,
 
 async def test_silence_extends_the_timeout_until_the_leader_is_known(cluster, monkeypatch):
     monkeypatch.setattr("swarmtui.client.status.STATUS_TIMEOUT_S", 0.0)
-    monkeypatch.setattr("swarmtui.client.status.PATIENCE_S", 10.0)
+    monkeypatch.setattr("swarmtui.client.status.NO_LEADER_TIMEOUT_S", 10.0)
     status = await cluster.status()
     assert (status.leader, status.quorum.held, status.stale) == ("n1", True, False)
 
@@ -160,7 +160,7 @@ async def test_a_manager_that_the_leader_reaches_is_a_follower_despite_its_silen
 
 
 async def test_silence_of_a_majority_leaves_the_quorum_unknown(world, monkeypatch):
-    monkeypatch.setattr("swarmtui.client.status.PATIENCE_S", 0.4)
+    monkeypatch.setattr("swarmtui.client.status.NO_LEADER_TIMEOUT_S", 0.4)
     await world.start(leader="")
     for name in ("n3", "n4", "n5"):
         world.nodes[name].fall_silent()
@@ -172,8 +172,8 @@ async def test_silence_of_a_majority_leaves_the_quorum_unknown(world, monkeypatc
 
 
 async def test_total_silence_during_slow_handshakes_extends_the_timeout(world, monkeypatch):
-    monkeypatch.setattr("swarmtui.client.status.PATIENCE_S", 0.05)
-    monkeypatch.setattr("swarmtui.client.status.SILENCE_S", 20.0)
+    monkeypatch.setattr("swarmtui.client.status.NO_LEADER_TIMEOUT_S", 0.05)
+    monkeypatch.setattr("swarmtui.client.status.NO_ANSWER_TIMEOUT_S", 20.0)
 
     async def slow(*args, **options):
         await trio.sleep(0.3)
@@ -187,7 +187,7 @@ async def test_total_silence_during_slow_handshakes_extends_the_timeout(world, m
 
 
 async def test_total_silence_of_a_running_cluster_leaves_everything_unknown(world, monkeypatch):
-    monkeypatch.setattr("swarmtui.client.status.SILENCE_S", 0.4)
+    monkeypatch.setattr("swarmtui.client.status.NO_ANSWER_TIMEOUT_S", 0.4)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         be_host(world.directory, f"127.0.0.1:{silent.getsockname()[1]}")
         await world.start()

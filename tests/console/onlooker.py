@@ -35,8 +35,8 @@ from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.view import View
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.log_lines import log_lines
-from swarmtui.node.reporting.observers import MARK_INTERVAL_S, QUIET_MARK_S, Observers
-from swarmtui.node.reporting.record_steps import everything, newest
+from swarmtui.node.reporting.observers import IDLE_MARK_INTERVAL_S, MARK_INTERVAL_S, Observers
+from swarmtui.node.reporting.record_steps import all_records, latest_changes
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import majority
 from swarmtui.objects.states import NodeRole
@@ -163,7 +163,7 @@ class Connection:
             self.voters = core.members.current.voters
             self.send(NodeLinked(self.node.id, self.report()))
         self.send(MarkSeen(self.node.id, mark))
-        self.onlooker.cluster.after(QUIET_MARK_S, self._quiet, self.told_at)
+        self.onlooker.cluster.after(IDLE_MARK_INTERVAL_S, self._quiet, self.told_at)
 
     def _quiet(self, told_at: float) -> None:
         if told_at == self.told_at:
@@ -328,9 +328,9 @@ class Onlooker:
         changes = self.watch.take() if self.watch is not None and self.watch_store is store else Resync(0, "begun")
         if isinstance(changes, Resync):
             self.watch, self.watch_store = store.watch(tables=tables), store
-            answers = everything(store, tables, "")
+            answers = all_records(store, tables, "")
         else:
-            answers = list(newest(changes, store.index)) if changes else []
+            answers = list(latest_changes(changes, store.index)) if changes else []
         for answer in answers:
             here.send(RecordsSeen(here.node.id, answer))
 

@@ -6,7 +6,7 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.node.leadership import REOPEN_DELAY_S, LeadershipKeeper
+from swarmtui.node.leadership import RESTART_DELAY_S, LeadershipKeeper
 from swarmtui.node.reporting.events import Events
 from swarmtui.raft.effects import Role, RoleChanged
 from swarmtui.raft.reasons import Why
@@ -98,7 +98,7 @@ async def test_a_loop_that_fails_is_told_and_begun_anew(keeper):
     consensus.store.index = 9
     leaderships.fail_first = True
     keeper.role_changed(leads(2))
-    await trio.sleep(REOPEN_DELAY_S * 2)
+    await trio.sleep(RESTART_DELAY_S * 2)
     assert leaderships.begun == [2, 2]
     assert leaderships.open == [2]
     assert any("a loop has a bug" in event.text for event in events.after(0))

@@ -6,7 +6,7 @@ import trio.testing
 
 from swarmtui.agent.task_runner import MESSAGES
 from swarmtui.node.reporting.events import Events
-from swarmtui.node.reporting.store_events import tell_store_events
+from swarmtui.node.reporting.store_events import report_store_changes
 from swarmtui.objects import codec
 from swarmtui.objects.operations import Advance, Create, Operation, Transaction, Verdict
 from swarmtui.objects.records import Node, NodeStatus, Task, TaskStatus
@@ -39,7 +39,7 @@ async def leader(nursery) -> Chronicled:
     leader.write(Create(Node(id="id2", spec=NodeSpec("n2"), status=NodeStatus(NodeState.READY))))
     for slot in (0, 1):
         leader.write(Create(Task(id=f"t{slot}", service_id="s1", service_name="web", slot=slot, node_id="id2")))
-    nursery.start_soon(tell_store_events, leader.store, leader.events, 7)
+    nursery.start_soon(report_store_changes, leader.store, leader.events, 7)
     await trio.testing.wait_all_tasks_blocked()
     return leader
 

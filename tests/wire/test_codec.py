@@ -33,7 +33,16 @@ from swarmtui.raft.messages import (
 )
 from swarmtui.raft.reasons import Why
 from swarmtui.wire.calls import Answer, Call
-from swarmtui.wire.codec import _BARE, ANSWERS, CALLS, MalformedMessage, _form, decode_message, encode_message, prepare
+from swarmtui.wire.codec import (
+    _BARE_MESSAGES,
+    ANSWERS,
+    CALLS,
+    MalformedMessage,
+    _codec_for,
+    decode_message,
+    encode_message,
+    prepare,
+)
 from swarmtui.wire.host_calls import HostReport, NodePower, Power, PowerNode, PublishedPort
 from swarmtui.wire.key_calls import Attest, Attestation, GetKeys, KeyRows
 from swarmtui.wire.messages import Cancel, Ended, Failed, Goodbye, Hello, More, Reply, Request
@@ -121,11 +130,11 @@ def test_a_message_reads_back(message):
 
 def test_every_message_of_every_union_can_be_written_and_read():
     """A class added to a union needs no line in the codec, but its fields must be of kinds that bytes can hold."""
-    known = {*CALLS.values(), *ANSWERS.values(), *_BARE.values()}
+    known = {*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values()}
     for union in (AnyMessage, AgentMessage, Call, Answer):
         assert known >= set(get_args(union))
     for cls in known:
-        assert _form(cls)
+        assert _codec_for(cls)
     assert not set(CALLS) & set(ANSWERS)
 
 
@@ -136,7 +145,7 @@ def test_what_was_prepared_is_not_made_again_at_the_first_message(monkeypatch):
     def made(*_):
         raise AssertionError("a hook was made for a message")
 
-    monkeypatch.setattr("swarmtui.wire.codec._plain", made)
+    monkeypatch.setattr("swarmtui.wire.codec._plain_codec", made)
     monkeypatch.setattr("cattrs.converters.make_dict_unstructure_fn", made)
     monkeypatch.setattr("cattrs.converters.make_dict_structure_fn", made)
     for message in MESSAGES:
@@ -259,7 +268,7 @@ values = st.recursive(
 
 
 @given(
-    st.sampled_from(sorted({*_BARE, *CALLS, *ANSWERS, "Request", "Reply"})),
+    st.sampled_from(sorted({*_BARE_MESSAGES, *CALLS, *ANSWERS, "Request", "Reply"})),
     st.lists(values, max_size=4),
     st.binary(max_size=9),
 )

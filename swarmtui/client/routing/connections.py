@@ -86,7 +86,7 @@ class Connections:
         self.versions.check(call)
         link = self.link(node)
         if when_quiet is None and not getattr(call, "follow", False):
-            when_quiet = partial(self._check_speaks, link.name)
+            when_quiet = partial(self._check_responds, link.name)
         caller = await link.caller()
         try:
             async with caller.stream(call) as answers:
@@ -105,7 +105,7 @@ class Connections:
         except (NotSent, Broken) as error:
             raise NotReached(link.name, str(error)) from None
 
-    async def _check_speaks(self, node: str) -> None:
+    async def _check_responds(self, node: str) -> None:
         if await self.report(node, REPORT_TIMEOUT_S) is None:
             raise NotReached(node, "it stopped responding")
 
@@ -129,11 +129,11 @@ class Connections:
             except (NotReached, Unknown, Refused):
                 return None
             if isinstance(answer, NodeReport):
-                self._take_note(answer)
+                self._record_report(answer)
                 return answer
         return None
 
-    def _take_note(self, report: NodeReport) -> None:
+    def _record_report(self, report: NodeReport) -> None:
         self.index_seen = max(self.index_seen, report.store_index or report.applied)
         if report.pace != self.clock.factor:
             self.clock.set(report.pace)
@@ -171,18 +171,18 @@ class Connections:
     def managers(self) -> list[NodeEntry]:
         """Return the managers in the order to try them: the leader, connected ones, the rest, and suspects last."""
 
-        def use(node: NodeEntry) -> tuple[bool, bool, bool, str]:
+        def priority(node: NodeEntry) -> tuple[bool, bool, bool, str]:
             connected = self._roster.link(node.id).connected
             return node.name in self.suspects, node.name != self.leader, not connected, node.name
 
-        return sorted(self.manifest.managers, key=use)
+        return sorted(self.manifest.managers, key=priority)
 
     async def reach_any(self, timeout_s: float) -> bool:
         """Wait for the dials to managers that are in progress, and return whether one succeeded in time.
 
         A dial can take long when many clients connect at once, because a node handles handshakes one at a time.
         """
-        coming = [link for node in self.manifest.managers if (link := self._roster.link(node.id)).is_dialled]
+        dialling = [link for node in self.manifest.managers if (link := self._roster.link(node.id)).is_dialled]
         reached = False
 
         async def reach(link: Link) -> None:
@@ -193,7 +193,7 @@ class Connections:
                 nursery.cancel_scope.cancel()
 
         async with open_unwrapping_nursery() as nursery:
-            for link in coming:
+            for link in dialling:
                 nursery.start_soon(reach, link)
         return reached
 
@@ -234,7 +234,7 @@ class Connections:
             return NoHost(f"the cluster {self.manifest.name} is not running; start it with swarmtui up")
         links = [self._roster.link(manager.id) for manager in self.manifest.managers]
         for link in links:
-            if link.crowded:
-                return NotReached(link.name, link.crowded)
+            if link.overload:
+                return NotReached(link.name, link.overload)
         silent = sum(not link.is_refused for link in links)
         return NoQuorum(0, majority(asked), asked, known=silent < majority(asked))

@@ -58,7 +58,7 @@ class HedgedRequest(Generic[T]):
     _silent: set[str] = attrs.field(factory=set, init=False)
     _refusal: Refused | None = attrs.field(default=None, init=False)
     _scope: trio.CancelScope = attrs.field(factory=trio.CancelScope, init=False)
-    _is_wide: bool = attrs.field(default=False, init=False)
+    _is_hedged: bool = attrs.field(default=False, init=False)
 
     async def answers(self) -> list[T]:
         """Send the request and return all responses received up to the first acceptable one. Raises Refused."""
@@ -68,25 +68,25 @@ class HedgedRequest(Generic[T]):
             self._scope = nursery.cancel_scope
             if self._names:
                 first = self._names[0]
-                nursery.start_soon(self._widen_when_quiet, first, nursery)
+                nursery.start_soon(self._hedge_when_quiet, first, nursery)
                 await self._ask_one(first)
                 if not self._scope.cancel_called:
-                    self._widen(nursery)
+                    self._ask_all_others(nursery)
         if self._refusal is not None:
             raise self._refusal
         found = [answer for answer in self._answers.values() if answer is not None]
-        self._take_note(any(map(self.is_enough, found)))
+        self._mark_suspects(any(map(self.is_enough, found)))
         return found
 
-    def _widen(self, nursery: trio.Nursery) -> None:
+    def _ask_all_others(self, nursery: trio.Nursery) -> None:
         """Send the request to all other managers too."""
-        if self._is_wide:
+        if self._is_hedged:
             return
-        self._is_wide = True
+        self._is_hedged = True
         for name in self._names[1:]:
             nursery.start_soon(self._ask_one, name)
         for name in self._names:
-            nursery.start_soon(self._doubt, name)
+            nursery.start_soon(self._watch_for_silence, name)
 
     async def _ask_one(self, name: str) -> None:
         try:
@@ -95,29 +95,29 @@ class HedgedRequest(Generic[T]):
             self._refusal = error
             self._scope.cancel()
             return
-        self._judge()
+        self._finish_if_done()
 
-    def _judge(self) -> None:
+    def _finish_if_done(self) -> None:
         """End the request if a response is acceptable, or if no manager is left that is worth waiting for."""
         answers = [answer for answer in self._answers.values() if answer is not None]
         left = set(self._names) - self._answers.keys()
         if any(map(self.is_enough, answers)) or not left or (answers and left <= self._silent):
             self._scope.cancel()
 
-    async def _widen_when_quiet(self, name: str, nursery: trio.Nursery) -> None:
+    async def _hedge_when_quiet(self, name: str, nursery: trio.Nursery) -> None:
         if name not in self.cluster.suspects:
             await _until_quiet(self.cluster, name)
             self._late = name
-        self._widen(nursery)
+        self._ask_all_others(nursery)
 
-    async def _doubt(self, name: str) -> None:
+    async def _watch_for_silence(self, name: str) -> None:
         """Mark the manager as silent if it stops responding before it has answered."""
         await until_silent(self.cluster, name)
         if name not in self._answers:
             self._silent.add(name)
-            self._judge()
+            self._finish_if_done()
 
-    def _take_note(self, was_enough: bool) -> None:
+    def _mark_suspects(self, was_enough: bool) -> None:
         """Mark the managers that gave no usable answer as suspects, so that the next request tries another first."""
         for name in self._names:
             answer = self._answers.get(name)

@@ -51,7 +51,7 @@ from swarmtui.wire.node_calls import Done, Observe
 
 REPORT_TIMEOUT_S = 1.0  # the host answers from memory
 CONNECT_TIMEOUT_S = 5.0  # independent of the call's timeout, because a suspended host never accepts
-ORDER_TIMEOUT_S = 60.0  # a stop waits for the tasks' grace period
+COMMAND_TIMEOUT_S = 60.0  # a stop waits for the tasks' grace period
 DOWN_TIMEOUT_S = 600.0
 
 
@@ -60,7 +60,7 @@ class HostClient:
     the cluster is not running."""
 
     _read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, which is created after this client
-    _switch_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction], Awaitable[None]]  # set by `Cluster`
+    _apply_to_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction], Awaitable[None]]  # set by `Cluster`
 
     def __init__(
         self, directory: Path, credentials: Credentials, nursery: trio.Nursery, manifest: Callable[[], Manifest]
@@ -91,28 +91,28 @@ class HostClient:
         `leader`, `web`, `web.2`. Does not wait for new tasks. `for_s` applies only to nodes. The console shows calls
         with the same `order` as one incident."""
         if self._are_nodes([node]):
-            return await self._order(PowerNode(node, action, for_s, order))
+            return await self._run_command(PowerNode(node, action, for_s, order))
         names = await self._names()
         try:
             target = resolve(node, names)
         except NoSuchTarget as error:
             raise Refused("host", str(error)) from None
         if isinstance(target, NodeTarget):
-            return await self._order(PowerNode(target.name, action, for_s, order))
+            return await self._run_command(PowerNode(target.name, action, for_s, order))
         if for_s is not None:
             raise Refused("host", f"for_s applies only to nodes; {target.name} is a {target.kind}")
-        await self._switch_tasks(names, target, action)
+        await self._apply_to_tasks(names, target, action)
         return f"{action} {target.name}"
 
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
         """Split the network into isolated groups of nodes, or of services and tasks. Those that are not listed join
         the last group, or form a second group if only one is given. The partition heals after `for_s` seconds, if
         given. `report().faults` tells what it misses."""
-        sides = await self._sides([as_names("each group", group) for group in groups])
+        sides = await self._resolve_sides([as_names("each group", group) for group in groups])
         if any(end.kind is EndKind.SERVICE for side in sides for end in side):
             rule = TrafficRule(sides if len(sides) > 1 else (*sides, ()), has_rest=True)
-            return await self._order(SetTraffic(rule, for_s))
-        return await self._order(CutLinks(tuple(tuple(end.name for end in side) for side in sides), for_s))
+            return await self._run_command(SetTraffic(rule, for_s))
+        return await self._run_command(CutLinks(tuple(tuple(end.name for end in side) for side in sides), for_s))
 
     async def link(
         self,
@@ -128,15 +128,17 @@ class HostClient:
     ) -> str:
         """Cut the link between two nodes, or two services or tasks, or add delay. Between nodes it can also add
         loss (0 to 1). Affects both directions unless `one_way` is set."""
-        (one,), (other,) = sides = await self._sides([[source], [target]])
+        (one,), (other,) = sides = await self._resolve_sides([[source], [target]])
         if one.kind is EndKind.NODE:
-            return await self._order(SetLink(one.name, other.name, one_way, cut, delay_ms, jitter_ms, loss, for_s))
+            return await self._run_command(
+                SetLink(one.name, other.name, one_way, cut, delay_ms, jitter_ms, loss, for_s)
+            )
         if loss:
             raise Refused("host", "loss applies only to the nodes' own traffic; use a delay or a cut between services")
         rule = TrafficRule(sides, None if cut else Delay(delay_ms, jitter_ms), one_way)
-        return await self._order(SetTraffic(rule, for_s))
+        return await self._run_command(SetTraffic(rule, for_s))
 
-    async def _sides(self, sides: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
+    async def _resolve_sides(self, sides: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
         if self._are_nodes([word for side in sides for word in side]):
             return tuple(tuple(End(EndKind.NODE, word) for word in side) for side in sides)
         return resolve_sides(sides, await self._names())
@@ -168,7 +170,9 @@ class HostClient:
         if hold:
             self._nursery.start_soon(self._hold_pace, holder, answered)
         try:
-            return await self._order(SetPace(None if factor is None else float(factor), steps, for_s, holder, stop))
+            return await self._run_command(
+                SetPace(None if factor is None else float(factor), steps, for_s, holder, stop)
+            )
         finally:
             answered.set()
 
@@ -178,43 +182,43 @@ class HostClient:
             await trio.sleep(HOLD_S / 5)
             was_answered = answered.is_set()
             try:
-                await self._order(HoldPace(holder), CONNECT_TIMEOUT_S)
+                await self._run_command(HoldPace(holder), CONNECT_TIMEOUT_S)
             except ClientError:
                 if was_answered:
                     return
 
     async def make(self, entry: NodeEntry) -> str:
         """Create a local node for an existing node record, and return its address."""
-        return await self._order(MakeNode(entry))
+        return await self._run_command(MakeNode(entry))
 
     async def forget(self, node: str) -> str:
         """Stop a removed node's process and delete its directory."""
-        return await self._order(ForgetNode(node))
+        return await self._run_command(ForgetNode(node))
 
     async def move(self, node: str, address: str) -> str:
         """Change a stopped node's address and return it."""
-        return await self._order(MoveNode(node, address))
+        return await self._run_command(MoveNode(node, address))
 
     async def heal(self, nodes: Sequence[str] = ()) -> str:
         """Undo all link faults and the pauses and kills of nodes, or only the faults of the given nodes, services and
         tasks. A task that was paused by itself stays paused until `power` resumes it."""
         words = as_names("nodes", nodes)
         if self._are_nodes(words):
-            return await self._order(Heal(words))
+            return await self._run_command(Heal(words))
         names = await self._names()
         named = named_by(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
         ends = [resolve_healed(word, names, named) for word in words]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
-        return await self._order(Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services))
+        return await self._run_command(Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services))
 
     async def undo(self) -> str:
         """Undo the most recent fault."""
-        return await self._order(Undo())
+        return await self._run_command(Undo())
 
     async def shut_down(self) -> str:
         """Stop the cluster, like `swarmtui down`, and wait until the host has exited."""
         try:
-            return await self._order(ShutDown(), DOWN_TIMEOUT_S)
+            return await self._run_command(ShutDown(), DOWN_TIMEOUT_S)
         except Unknown:
             return "the cluster is down"  # the host exited before sending its answer
 
@@ -226,7 +230,7 @@ class HostClient:
             async for answer in answers:
                 yield answer
 
-    async def _order(self, call: Call, timeout_s: float = ORDER_TIMEOUT_S) -> str:
+    async def _run_command(self, call: Call, timeout_s: float = COMMAND_TIMEOUT_S) -> str:
         answer = await self.ask(call, timeout_s)
         if isinstance(answer, Done) and answer.refused:
             raise Refused("host", answer.refused)

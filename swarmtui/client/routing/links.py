@@ -35,10 +35,10 @@ READS: tuple[type, ...] = (GetStatus, ListRecords, GetKey, GetKeys, Attest, LogR
 
 
 @attrs.define(eq=False)
-class _Dial:
+class _PendingDial:
     """A dial in progress. `error` is set if it failed."""
 
-    over: trio.Event = attrs.field(factory=trio.Event)
+    done: trio.Event = attrs.field(factory=trio.Event)
     error: ClientError | None = None
 
 
@@ -54,8 +54,8 @@ class Link:
         self._credentials = credentials
         self._nursery = nursery
         self._caller: Caller | None = None
-        self._dialling: _Dial | None = None
-        self.crowded = ""
+        self._dialling: _PendingDial | None = None
+        self.overload = ""
         """The node's message if it refused the last dial for having too many connections."""
         self.is_refused = False
         """Whether nothing was listening at the last dial."""
@@ -86,21 +86,21 @@ class Link:
         timeout_s = max(0.0, timeout_s)
         with trio.move_on_after(timeout_s):
             while (caller := self.live) is None:
-                await self._dialled()
+                await self._wait_for_dial()
             return caller
         raise NotReached(self.name, f"connection timed out after {round(timeout_s, 2):g} s")
 
-    async def _dialled(self) -> None:
+    async def _wait_for_dial(self) -> None:
         """Wait for the dial in progress, or start one and raise its error, if any.
 
         The failure of an earlier dial may be out of date, so it is not raised; the caller dials again.
         """
         if self._dialling is not None:
-            await self._dialling.over.wait()
+            await self._dialling.done.wait()
             return
-        dialling = self._dialling = _Dial()
-        self._nursery.start_soon(self._dial, dialling)
-        await dialling.over.wait()
+        dialling = self._dialling = _PendingDial()
+        self._nursery.start_soon(self._dial_and_receive, dialling)
+        await dialling.done.wait()
         if dialling.error is not None:
             raise dialling.error
 
@@ -125,7 +125,7 @@ class Link:
                     raise NotReached(self.name, str(error)) from None
                 may_repeat = False
 
-    async def _dial(self, dialling: _Dial) -> None:
+    async def _dial_and_receive(self, dialling: _PendingDial) -> None:
         """Dial the node, then receive its answers until the connection closes."""
         try:
             connection = await dial(self._address(), self._credentials, self._node_id, timeout_s=DIAL_TIMEOUT_S)
@@ -133,22 +133,22 @@ class Link:
             self.is_refused = True
             dialling.error = NotReached(self.name, "it is not running", refused=True)
         except TooManyConnections as error:
-            self.crowded = str(error)
-            dialling.error = NotReached(self.name, self.crowded)
+            self.overload = str(error)
+            dialling.error = NotReached(self.name, self.overload)
         except (DialFailed, ValueError) as error:
             dialling.error = NotReached(self.name, str(error))
         except ClientError as error:
             dialling.error = error
         else:
-            self.crowded, self.is_refused = "", False
+            self.overload, self.is_refused = "", False
             async with connection:
                 self._caller = caller = Caller(connection)
-                self._end(dialling)
+                self._finish_dial(dialling)
                 await caller.run()
         finally:
-            self._end(dialling)
+            self._finish_dial(dialling)
 
-    def _end(self, dialling: _Dial) -> None:
+    def _finish_dial(self, dialling: _PendingDial) -> None:
         if self._dialling is dialling:
             self._dialling = None
-        dialling.over.set()
+        dialling.done.set()

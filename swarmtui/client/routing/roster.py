@@ -15,7 +15,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.wire.certificates import Credentials
 
-LOOK_S = 0.1  # between checks of the file
+POLL_INTERVAL_S = 0.1  # between checks of the file
 
 
 class Roster:
@@ -28,13 +28,13 @@ class Roster:
         self._nursery = nursery
         self._entries: dict[str, NodeEntry] = {}  # keyed by both name and ID, because every write looks one up
         self._links: dict[str, Link] = {}  # keyed by node ID
-        self._index()
-        self._seen = self._stamp()
-        self._looked_at = float("-inf")  # check on first use, in case the file changed while connecting
+        self._build_index()
+        self._loaded_stamp = self._stamp()
+        self._checked_at = float("-inf")  # check on first use, in case the file changed while connecting
 
     @property
     def manifest(self) -> Manifest:
-        self._look_now_and_then()
+        self._refresh_if_due()
         return self._manifest
 
     @property
@@ -49,7 +49,7 @@ class Roster:
 
     def entry(self, name_or_id: str) -> NodeEntry | None:
         """Return the current entry of the node with this name or ID."""
-        self._look_now_and_then()
+        self._refresh_if_due()
         return self._entries.get(name_or_id)
 
     def link(self, node_id: str) -> Link:
@@ -66,7 +66,7 @@ class Roster:
         entry = self._manifest.node(node_id)
         return entry.address if entry is not None else first
 
-    def _index(self) -> None:
+    def _build_index(self) -> None:
         nodes = self._manifest.nodes
         self._entries = {node.id: node for node in nodes} | {node.name: node for node in nodes}
 
@@ -78,23 +78,23 @@ class Roster:
             return (0, 0)
         return (found.st_ino, found.st_mtime_ns)
 
-    def _look_now_and_then(self) -> None:
+    def _refresh_if_due(self) -> None:
         now = trio.current_time()
-        if now >= self._looked_at + LOOK_S:
-            self._looked_at = now
-            self._look()
+        if now >= self._checked_at + POLL_INTERVAL_S:
+            self._checked_at = now
+            self._refresh()
 
-    def _look(self) -> None:
+    def _refresh(self) -> None:
         stamp = self._stamp()
-        if stamp == self._seen:
+        if stamp == self._loaded_stamp:
             return
         try:
             manifest = read_manifest(self._file.parent)
         except NoCluster:
             return  # the directory is being deleted; keep the last manifest
-        self._seen = stamp
+        self._loaded_stamp = stamp
         if manifest.id == self._manifest.id:
             self._manifest = manifest
-            self._index()
+            self._build_index()
             known = {node.id for node in manifest.nodes}
             self._links = {id: link for id, link in self._links.items() if id in known}

@@ -20,7 +20,7 @@ READER_EVENTS_MAX = 1_000
 
 
 @attrs.frozen
-class _Told:
+class _LazyEvent:
     """An event whose text is not formatted yet, because most events are never read."""
 
     time: float
@@ -43,7 +43,7 @@ class Events:
 
     def __init__(self, node: str) -> None:
         self._node = node
-        self._ring: deque[_Told] = deque(maxlen=RING_EVENTS)
+        self._ring: deque[_LazyEvent] = deque(maxlen=RING_EVENTS)
         self._listeners: set[Callable[[], None]] = set()
         self._seq = 0
 
@@ -67,25 +67,25 @@ class Events:
         `str(text)` is called only when the event is read, so `text` must not be changed afterwards.
         """
         self._seq += 1
-        self._ring.append(_Told(time.time(), self._seq, kind, text, term, index, object, data or {}))
-        for ring in self._listeners:
-            ring()
+        self._ring.append(_LazyEvent(time.time(), self._seq, kind, text, term, index, object, data or {}))
+        for callback in self._listeners:
+            callback()
 
-    def after(self, seq: int, most: int = READER_EVENTS_MAX) -> list[Event]:
-        """Return up to `most` buffered events that follow `seq`, oldest first."""
+    def after(self, seq: int, limit: int = READER_EVENTS_MAX) -> list[Event]:
+        """Return up to `limit` buffered events that follow `seq`, oldest first."""
         if seq >= self._seq or not self._ring:
             return []
         skip = max(0, seq + 1 - self._ring[0].seq)
-        return [self._ring[position].event(self._node) for position in range(skip, min(len(self._ring), skip + most))]
+        return [self._ring[position].event(self._node) for position in range(skip, min(len(self._ring), skip + limit))]
 
     def first_of(self, kinds: Collection[str], after: int) -> int:
         """Return the sequence number of the first event of these kinds that follows `after`, or 0."""
         newer = islice(reversed(self._ring), self._seq - after)
-        return min((told.seq for told in newer if told.kind in kinds), default=0)
+        return min((event.seq for event in newer if event.kind in kinds), default=0)
 
-    def listen(self, ring: Callable[[], None]) -> None:
+    def listen(self, callback: Callable[[], None]) -> None:
         """Register a callback that is called for every new event."""
-        self._listeners.add(ring)
+        self._listeners.add(callback)
 
-    def unlisten(self, ring: Callable[[], None]) -> None:
-        self._listeners.discard(ring)
+    def unlisten(self, callback: Callable[[], None]) -> None:
+        self._listeners.discard(callback)

@@ -14,7 +14,7 @@ import attrs
 import trio
 
 from swarmtui.node.reporting.events import READER_EVENTS_MAX, Events
-from swarmtui.node.reporting.record_steps import each_change, everything, newest
+from swarmtui.node.reporting.record_steps import all_records, each_change, latest_changes
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task
@@ -23,7 +23,7 @@ from swarmtui.store import Change, Resync, Store
 from swarmtui.wire.node_calls import Mark, Observe, RecordsChanged, WatchRecords
 
 MARK_INTERVAL_S = 0.05  # at most 20 marks a second, not counting those saved with events
-QUIET_MARK_S = 1.0  # between marks while nothing changes
+IDLE_MARK_INTERVAL_S = 1.0  # between marks while nothing changes
 MARKED_KINDS = ("election", "raft")  # the kinds of event for which a mark is saved
 EVENT_MARKS_MAX = 100
 RECORDS_INTERVAL_S = 0.02  # the minimum time for which record changes are batched
@@ -32,9 +32,9 @@ RECORDS_INTERVAL_MAX_S = 0.3
 PROGRESS_S = 1.0  # between index updates to an `each` watcher while only other records change
 
 
-def _interval_s(told: list[Change]) -> float:
+def _batch_interval_s(changes: list[Change]) -> float:
     """Return how long to batch the next changes. When many tasks start, a longer wait skips intermediate states."""
-    tasks = sum(change.table == Task.TABLE for change in told)
+    tasks = sum(change.table == Task.TABLE for change in changes)
     return min(max(RECORDS_INTERVAL_S, tasks * TASK_INTERVAL_S), RECORDS_INTERVAL_MAX_S)
 
 
@@ -52,10 +52,10 @@ class Observers:
         self._events = events
         self._status = status
         self._store = store
-        self._marked: set[Callable[[], None]] = set()
+        self._mark_listeners: set[Callable[[], None]] = set()
         self._watchers: set[Wakeup] = set()  # one per WatchRecords stream
         self._event_marks: dict[int, Mark] = {}  # keyed by the event's sequence number
-        self._marked_seq = 0
+        self._last_checked_seq = 0
 
     def manage(self, status: Callable[[], Status | None], store: Store | None) -> None:
         """Switch to a manager's status and store, or to None when the node becomes a worker."""
@@ -66,13 +66,13 @@ class Observers:
 
     def moved(self) -> None:
         """Wake the observers after a possible change of the Raft status, and save a mark if an event needs one."""
-        if self._marked_seq != self._events.seq:
-            if seq := self._events.first_of(MARKED_KINDS, self._marked_seq):
+        if self._last_checked_seq != self._events.seq:
+            if seq := self._events.first_of(MARKED_KINDS, self._last_checked_seq):
                 self._event_marks[seq] = self.mark()
                 if len(self._event_marks) > EVENT_MARKS_MAX:
                     del self._event_marks[next(iter(self._event_marks))]
-            self._marked_seq = self._events.seq
-        for ring in self._marked:
+            self._last_checked_seq = self._events.seq
+        for ring in self._mark_listeners:
             ring()
 
     def mark_at(self, event: Event) -> Mark | None:
@@ -109,13 +109,13 @@ class Observers:
         ring_moved = self._ring_both(wakeup, moved)
         self._events.listen(wakeup.ring)
         if call.marks:
-            self._marked.add(ring_moved)
+            self._mark_listeners.add(ring_moved)
         seq = self._events.seq if call.after_seq == 0 else max(0, call.after_seq)
         mark: Mark | None = None
         mark_due = trio.current_time() if call.marks else float("inf")
         try:
             while True:
-                batch = self.events_after(seq, tell_gap=call.after_seq >= 0)
+                batch = self.events_after(seq, report_gap=call.after_seq >= 0)
                 for event in batch:
                     if mark is not None and event.time > mark.time and (then := self.mark_at(event)) is not None:
                         yield then
@@ -128,7 +128,7 @@ class Observers:
                 if trio.current_time() >= mark_due:
                     mark = self.mark(mark)
                     yield mark
-                    mark_due = trio.current_time() + QUIET_MARK_S
+                    mark_due = trio.current_time() + IDLE_MARK_INTERVAL_S
                     moved.clear()
                     await trio.sleep(MARK_INTERVAL_S)
                 with trio.move_on_at(mark_due):
@@ -137,7 +137,7 @@ class Observers:
                     mark_due = trio.current_time()
         finally:
             self._events.unlisten(wakeup.ring)
-            self._marked.discard(ring_moved)
+            self._mark_listeners.discard(ring_moved)
 
     @staticmethod
     def _ring_both(first: Wakeup, second: Wakeup) -> Callable[[], None]:
@@ -147,10 +147,10 @@ class Observers:
 
         return ring
 
-    def events_after(self, seq: int, *, tell_gap: bool) -> list[Event]:
-        """Return the next buffered events after `seq`. With `tell_gap`, a `gap` event reports any that were missed."""
+    def events_after(self, seq: int, *, report_gap: bool) -> list[Event]:
+        """Return the next buffered events after `seq`. With `report_gap`, a `gap` event reports any that were missed."""
         events = self._events.after(seq)
-        if events and tell_gap and (missed := events[0].seq - seq - 1) > 0:
+        if events and report_gap and (missed := events[0].seq - seq - 1) > 0:
             text = f"events arrived too fast: {missed} missed"
             gap = Event(time.time(), events[0].node, events[0].seq - 1, "gap", text, data={"missed": missed})
             events.insert(0, gap)
@@ -166,26 +166,26 @@ class Observers:
         watch = store.watch(after=call.after or None, tables=tables)
         watch.wake = wakeup.ring
         self._watchers.add(wakeup)
-        told_at = trio.current_time()
+        sent_at = trio.current_time()
         try:
             if not call.after:
-                for answer in everything(store, tables, call.prefix):
+                for answer in all_records(store, tables, call.prefix):
                     yield answer
             while self._store is store:
                 changes, index = watch.take(), store.index
                 if isinstance(changes, Resync):
-                    for answer in everything(store, tables, call.prefix):
+                    for answer in all_records(store, tables, call.prefix):
                         yield answer
                 elif changes:
                     wanted = [one for one in changes if one.index > call.after and one.id.startswith(call.prefix)]
                     if wanted:
-                        for answer in each_change(wanted, index) if call.each else newest(wanted, index):
+                        for answer in each_change(wanted, index) if call.each else latest_changes(wanted, index):
                             yield answer
-                        told_at = trio.current_time()
-                    elif call.each and trio.current_time() >= told_at + PROGRESS_S:
+                        sent_at = trio.current_time()
+                    elif call.each and trio.current_time() >= sent_at + PROGRESS_S:
                         yield RecordsChanged(index, False, ())
-                        told_at = trio.current_time()
-                    await trio.sleep(RECORDS_INTERVAL_S if call.each else _interval_s(wanted))
+                        sent_at = trio.current_time()
+                    await trio.sleep(RECORDS_INTERVAL_S if call.each else _batch_interval_s(wanted))
                 else:
                     await wakeup.heard()
         finally:

@@ -29,7 +29,7 @@ class RaftEvents:
 
     def narrate(self, effect: Narrate) -> None:
         if effect.what == "dropped" and effect.why is not None:
-            what = f"{effect.operands['kind']} from {self._name_of(effect.operands['source'])}"
+            what = f"{effect.operands['kind']} from {self._node_name(effect.operands['source'])}"
             self._refusals.tell(what, effect.why, effect.term)
         elif effect.entries:  # format now, so that the event buffer does not keep the entries' data alive
             data = {
@@ -43,9 +43,9 @@ class RaftEvents:
 
     def with_target_named(self, why: Why) -> Why:
         heir = why.operands.get("heir")
-        return why if heir is None else Why(why.name, **{**why.operands, "heir": self._name_of(heir)})
+        return why if heir is None else Why(why.name, **{**why.operands, "heir": self._node_name(heir)})
 
-    def _name_of(self, id: str) -> str:
+    def _node_name(self, id: str) -> str:
         """Return a node's name from the store, which unlike the core also knows the workers."""
         node = self._store.get(Node, node_of(id))
         return self._core.name(id) if node is None else node.name

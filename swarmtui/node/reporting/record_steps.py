@@ -14,7 +14,7 @@ RECORDS_PER_ANSWER_MAX = 1_000
 VALUES_BYTES_MAX = 1024 * 1024  # bytes of `kv` values in one answer of `each_change`
 
 
-def everything(store: Store, tables: frozenset[str], prefix: str) -> list[RecordsChanged]:
+def all_records(store: Store, tables: frozenset[str], prefix: str) -> list[RecordsChanged]:
     """Return all records of these tables whose ID has the prefix, as a reset in one or more parts."""
     records = cast(
         tuple[AnyRecord, ...],
@@ -33,7 +33,7 @@ def everything(store: Store, tables: frozenset[str], prefix: str) -> list[Record
     ]
 
 
-def newest(changes: Sequence[Change], index: int) -> Iterator[RecordsChanged]:
+def latest_changes(changes: Sequence[Change], index: int) -> Iterator[RecordsChanged]:
     """Yield one answer with only the latest state of each changed record. `changes` is complete up to `index`."""
     latest = {(change.table, change.id): change.after for change in changes}
     written = tuple(record for record in latest.values() if record is not None)
@@ -51,14 +51,14 @@ def each_change(changes: Sequence[Change], index: int) -> Iterator[RecordsChange
     removed: list[tuple[str, str]] = []
     removed_at: list[int] = []
     size = 0
-    for place, change in enumerate(changes):
+    for position, change in enumerate(changes):
         if change.after is None:
             removed.append((change.table, change.id))
             removed_at.append(change.index)
         else:
             written.append(cast(AnyRecord, change.after))
             size += len(change.after.value) if isinstance(change.after, KeyValue) else 0
-        following = changes[place + 1] if place + 1 < len(changes) else None
+        following = changes[position + 1] if position + 1 < len(changes) else None
         is_full = len(written) + len(removed) >= RECORDS_PER_ANSWER_MAX or size >= VALUES_BYTES_MAX
         if following is None or is_full or (removed and following.after is not None):
             more = following is not None and following.index == change.index

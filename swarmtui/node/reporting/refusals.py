@@ -14,7 +14,7 @@ from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.admission import Refusal
 
-TOLD_PER_SECOND_MAX = 10
+EVENTS_PER_SECOND_MAX = 10
 SAME_REASON_S = 10.0  # between events for the same reason, since a refused peer keeps retrying
 
 
@@ -22,19 +22,19 @@ class Refusals:
     def __init__(self, events: Events) -> None:
         self._events = events
         self._second = 0
-        self._told = 0
-        self._untold = 0
+        self._reported = 0
+        self._suppressed = 0
 
     def tell(self, refusal: Refusal) -> None:
         second = int(trio.current_time())
         if second != self._second:
-            if self._untold:
-                self._events.tell("refused", f"{self._untold} more refused", data={"rule": "flood"})
-            self._second, self._told, self._untold = second, 0, 0
-        if self._told >= TOLD_PER_SECOND_MAX:
-            self._untold += 1
+            if self._suppressed:
+                self._events.tell("refused", f"{self._suppressed} more refused", data={"rule": "flood"})
+            self._second, self._reported, self._suppressed = second, 0, 0
+        if self._reported >= EVENTS_PER_SECOND_MAX:
+            self._suppressed += 1
             return
-        self._told += 1
+        self._reported += 1
         self._events.tell("refused", str(refusal), data={"rule": refusal.rule, "address": refusal.address})
 
 
@@ -42,32 +42,34 @@ def figures(why: Why | None) -> dict[str, Any]:
     """Return a reason as event data: its rule and operands, and the slow-motion factor `pace` that scales its times."""
     if why is None:
         return {}
-    pace = _pace_of(why)
+    pace = _slow_motion_factor(why)
     return {"rule": why.rule, "operands": dict(why.operands), **({} if pace == 1 else {"pace": pace})}
 
 
 def in_real_time(why: Why) -> Why:
     """Return the reason with its durations converted from slow motion to real time, for an event's text."""
-    pace = _pace_of(why)
+    pace = _slow_motion_factor(why)
     if pace == 1:
         return why
     times = {key: round(ms * pace) for key, ms in why.operands.items() if key.endswith("_ms")}
     return Why(why.name, **{**why.operands, **times})
 
 
-def _pace_of(why: Why) -> float:
+def _slow_motion_factor(why: Why) -> float:
     passed_ms = next((ms for key, ms in why.operands.items() if key.endswith("_ms") and key != "left_ms"), 0)
     return round(NODE_CLOCK.factor_of_last(passed_ms / 1000), 3)
 
 
 @attrs.frozen
-class _Line:
+class _RefusalText:
     what: str
     why: Why
-    untold: int
+    suppressed: int
 
     def __str__(self) -> str:
-        return f"{self.what} refused: {self.why}" + (f" ({self.untold} more since the last report)" * bool(self.untold))
+        return f"{self.what} refused: {self.why}" + (
+            f" ({self.suppressed} more since the last report)" * bool(self.suppressed)
+        )
 
 
 class ConsensusRefusals:
@@ -75,18 +77,18 @@ class ConsensusRefusals:
 
     def __init__(self, events: Events) -> None:
         self._events = events
-        self._told_at: dict[str, float] = {}
-        self._untold: dict[str, int] = {}
+        self._reported_at: dict[str, float] = {}
+        self._suppressed: dict[str, int] = {}
 
     def tell(self, what: str, why: Why, term: int) -> None:
         name, now = f"{what} {why.name}", trio.current_time()
-        if now < self._told_at.get(name, float("-inf")) + SAME_REASON_S:
-            self._untold[name] = self._untold.get(name, 0) + 1
+        if now < self._reported_at.get(name, float("-inf")) + SAME_REASON_S:
+            self._suppressed[name] = self._suppressed.get(name, 0) + 1
             return
-        self._told_at[name] = now
-        untold = self._untold.pop(name, 0)
-        data = {"what": what, "untold": untold, **figures(why)}
-        self._events.tell("refused", _Line(what, in_real_time(why), untold), term=term, data=data)
+        self._reported_at[name] = now
+        suppressed = self._suppressed.pop(name, 0)
+        data = {"what": what, "untold": suppressed, **figures(why)}
+        self._events.tell("refused", _RefusalText(what, in_real_time(why), suppressed), term=term, data=data)
 
 
 def data_of(effect: Narrate | RoleChanged) -> Mapping[str, Any]:

@@ -17,16 +17,16 @@ from swarmtui.objects.specs import replicas_of, with_tasks_anew
 from swarmtui.objects.states import TaskState
 from swarmtui.store import Change, Resync, Store
 
-TOLD_BY_AGENTS = frozenset(
+REPORTED_BY_AGENTS = frozenset(
     {TaskState.RUNNING, TaskState.COMPLETE, TaskState.SHUTDOWN, TaskState.FAILED, TaskState.REJECTED}
 )
 """The task states that the agent also reports."""
 
 
-async def tell_store_events(store: Store, events: Events, term: int) -> None:
+async def report_store_changes(store: Store, events: Events, term: int) -> None:
     """Report each change of the store as an event, until cancelled."""
     wakeup = Wakeup()
-    watch = store.watch(tables=[cls.TABLE for cls in _TELLERS])
+    watch = store.watch(tables=[cls.TABLE for cls in _DESCRIBERS])
     watch.wake = wakeup.ring
     try:
         while True:
@@ -37,30 +37,30 @@ async def tell_store_events(store: Store, events: Events, term: int) -> None:
                 await wakeup.heard()
             else:
                 for change in changes:
-                    _tell(store, events, term, change)
+                    _report_change(store, events, term, change)
     finally:
         watch.close()
 
 
-def _tell(store: Store, events: Events, term: int, change: Change) -> None:
+def _report_change(store: Store, events: Events, term: int, change: Change) -> None:
     record = change.after or change.before
-    teller = _TELLERS.get(type(record)) if record is not None else None
-    text = teller(store, change.before, change.after) if teller else ""
+    describe = _DESCRIBERS.get(type(record)) if record is not None else None
+    text = describe(store, change.before, change.after) if describe else ""
     if text and record is not None:
         name = getattr(record, "name", record.id)
-        data = {"name": name, **_availability(change.before, change.after)}
+        data = {"name": name, **_availability_change(change.before, change.after)}
         if isinstance(record, Task):
             data["recorded"] = record.status.state.name.lower()
         events.tell(record.TABLE, text, term=term, index=change.index, object=record.id, data=data)
 
 
-def _availability(before: Record | None, after: Record | None) -> dict[str, str]:
+def _availability_change(before: Record | None, after: Record | None) -> dict[str, str]:
     if isinstance(before, Node) and isinstance(after, Node) and before.spec.availability is not after.spec.availability:
         return {"availability": after.spec.availability.value}
     return {}
 
 
-def _node(_store: Store, before: Record | None, after: Record | None) -> str:
+def _describe_node(_store: Store, before: Record | None, after: Record | None) -> str:
     if not isinstance(after, Node):
         return f"node {before.name} removed" if isinstance(before, Node) else ""
     if not isinstance(before, Node):
@@ -78,7 +78,7 @@ def _replicas(service: Service) -> str:
     return "every node" if replicas is None else str(replicas)
 
 
-def _service(_store: Store, before: Record | None, after: Record | None) -> str:
+def _describe_service(_store: Store, before: Record | None, after: Record | None) -> str:
     if not isinstance(after, Service):
         return f"service {before.name} removed" if isinstance(before, Service) else ""
     if not isinstance(before, Service):
@@ -106,7 +106,7 @@ def task_name(store: Store, task: Task) -> str:
     return task.name_on(node.name if node else "")
 
 
-def _task(store: Store, before: Record | None, after: Record | None) -> str:
+def _describe_task(store: Store, before: Record | None, after: Record | None) -> str:
     if not isinstance(after, Task):
         return ""
     was = before.status.state if isinstance(before, Task) else None
@@ -118,11 +118,11 @@ def _task(store: Store, before: Record | None, after: Record | None) -> str:
     where = f" on {node.name}" if node and after.slot else ""
     why = f": {after.status.error}" if after.status.error else ""
     pid = f" pid {after.status.pid}" if after.status.state is TaskState.RUNNING and after.status.pid else ""
-    recorded = "recorded as " if after.status.state in TOLD_BY_AGENTS else ""
+    recorded = "recorded as " if after.status.state in REPORTED_BY_AGENTS else ""
     return f"task {task_name(store, after)} {recorded}{after.status.state.word.lower()}{where}{pid}{why}"
 
 
-def _value(store: Store, before: Record | None, after: Record | None) -> str:
+def _describe_value(store: Store, before: Record | None, after: Record | None) -> str:
     if isinstance(after, Secret | Config):
         return f"{after.TABLE} {after.name} {'created' if after.generation == 1 else 'updated'}"
     assert isinstance(before, Secret | Config)
@@ -131,10 +131,10 @@ def _value(store: Store, before: Record | None, after: Record | None) -> str:
     return f"{before.TABLE} {before.name} removed" + (f" (value {before.generation})" if before.generation > 1 else "")
 
 
-_TELLERS: dict[type[Record], Callable[[Store, Record | None, Record | None], str]] = {
-    Node: _node,
-    Service: _service,
-    Task: _task,
-    Secret: _value,
-    Config: _value,
+_DESCRIBERS: dict[type[Record], Callable[[Store, Record | None, Record | None], str]] = {
+    Node: _describe_node,
+    Service: _describe_service,
+    Task: _describe_task,
+    Secret: _describe_value,
+    Config: _describe_value,
 }
