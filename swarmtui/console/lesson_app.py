@@ -121,7 +121,7 @@ class LessonApp(ConsoleApp):
         if self.held is not None:  # a held view hides the lesson, so return to live first
             self.action_hold()
         elif pages < 0 or not course.is_at_newest:
-            course.leaf(pages)
+            course.browse(pages)
         elif course.page.is_off_course:
             self.restart()
         elif panel.is_busy or course.page.is_last or (self._asks and self.focused is not panel.answer):

@@ -5,34 +5,37 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.explain import rules
-from swarmtui.explain.elections import explain_term, role_of, sentence, win_of
-from swarmtui.explain.entries import explain_truncation, given_up, is_truncation
+from swarmtui.explain.elections import describe_election_event, explain_term, find_win, role_of
+from swarmtui.explain.entries import describe_truncations, explain_truncation, is_truncation
 from swarmtui.explain.event_fields import availability_of
-from swarmtui.explain.explanation import Explanation, listed
+from swarmtui.explain.explanation import Explanation, join_names
 from swarmtui.explain.facts import Facts
-from swarmtui.explain.faults import TOLD_LATE_S
-from swarmtui.explain.tasks import slot_of, why_not_moved
+from swarmtui.explain.faults import REPORT_DELAY_S
+from swarmtui.explain.tasks import tasks_in_slot, why_not_moved
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import Availability, NodeState, TaskState
 
-TASKS_TOLD = 8
+TASKS_SHOWN = 8
 TITLE = "the cluster"
 
 
 def explain_cluster(facts: Facts) -> Explanation:
     last = next((event for event in reversed(facts.events) if event.kind == "fault" or _is_drain(event)), None)
-    since = last.time - TOLD_LATE_S if last is not None else 0.0
+    since = last.time - REPORT_DELAY_S if last is not None else 0.0
     recent = [event for event in facts.events if event.time >= since]
     head = f"At {facts.clock(last.time)}: {last.text}. " if last is not None else ""
     resigned = [event for event in recent if role_of(event) and event.data.get("rule") == "contact-lost"]
-    answer = [head + _quorum(facts), *(f"{sentence(event, facts.events)}." for event in resigned[-1:])]
-    tasks = _displaced(facts, recent)
+    answer = [
+        head + _describe_quorum(facts),
+        *(f"{describe_election_event(event, facts.events)}." for event in resigned[-1:]),
+    ]
+    tasks = _describe_displaced_tasks(facts, recent)
     cited = [rules.DRAIN] if last is not None and _is_drain(last) else [rules.MAJORITY]
     if lost := list(filter(is_truncation, recent)):
         detail = explain_truncation(max(lost, key=lambda event: event.data["last"]))
-        return attrs.evolve(detail, title=TITLE, answer=[*answer, f"{given_up(lost)}.", tasks])
-    if facts.leader and (win := win_of(recent, facts.standings[facts.leader].term)):
+        return attrs.evolve(detail, title=TITLE, answer=[*answer, f"{describe_truncations(lost)}.", tasks])
+    if facts.leader and (win := find_win(recent, facts.standings[facts.leader].term)):
         detail = explain_term(win.term, facts)
         return attrs.evolve(detail, title=TITLE, answer=[*answer, detail.answer[0], tasks])
     return Explanation(TITLE, [*answer, tasks], cited)
@@ -42,21 +45,21 @@ def _is_drain(event: Event) -> bool:
     return availability_of(event) == Availability.DRAIN
 
 
-def _quorum(facts: Facts) -> str:
+def _describe_quorum(facts: Facts) -> str:
     silent = [name for name in facts.voters if name not in facts.standings]
     needs = f"{facts.needed} of {len(facts.voters)} managers"
-    missing = f" There is no response from {listed(silent)}." if silent else ""
+    missing = f" There is no response from {join_names(silent)}." if silent else ""
     if facts.leader:
         return (
             f"{facts.leader} leads term {facts.standings[facts.leader].term} and accepts writes, "
             f"which need {needs}.{missing}"
         )
     claims = [name for name, standing in facts.standings.items() if standing.role == "leader"]
-    doubted = f" {listed(claims)} has not stepped down yet, but cannot commit anything." if claims else ""
+    doubted = f" {join_names(claims)} has not stepped down yet, but cannot commit anything." if claims else ""
     return f"Nothing can be written or scheduled until {needs} reach one another and have a leader.{missing}{doubted}"
 
 
-def _displaced(facts: Facts, recent: list[Event]) -> str:
+def _describe_displaced_tasks(facts: Facts, recent: list[Event]) -> str:
     """Describe where the tasks of lost and drained nodes were replaced, or what they are waiting for."""
     left = {event.object for event in recent if event.data.get("cause") in ("lost", "drained")}
     away = {
@@ -69,14 +72,14 @@ def _displaced(facts: Facts, recent: list[Event]) -> str:
         for task in facts.tasks.values()
         if task.id in left or (task.node_id in away and task.desired_state <= TaskState.RUNNING)
     ]
-    more = f" And {len(tasks) - TASKS_TOLD} more." if len(tasks) > TASKS_TOLD else ""
-    return " ".join(_whereabouts(task, facts) for task in tasks[:TASKS_TOLD]) + more
+    more = f" And {len(tasks) - TASKS_SHOWN} more." if len(tasks) > TASKS_SHOWN else ""
+    return " ".join(_describe_replacement(task, facts) for task in tasks[:TASKS_SHOWN]) + more
 
 
-def _whereabouts(task: Task, facts: Facts) -> str:
+def _describe_replacement(task: Task, facts: Facts) -> str:
     name, source = facts.task_name(task), facts.node_name(task.node_id)
     if not task.slot:
         return f"{name} belongs to its node and is not replaced elsewhere."
     if why := why_not_moved(task, facts):
         return f"{name} on {source} has no running replacement: {why}."
-    return f"{name} ran on {source} and was replaced on {facts.node_name(slot_of(task, facts)[-1].node_id)}."
+    return f"{name} ran on {source} and was replaced on {facts.node_name(tasks_in_slot(task, facts)[-1].node_id)}."

@@ -7,15 +7,15 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 
 from swarmtui.explain import rules
-from swarmtui.explain.event_fields import reason_in
-from swarmtui.explain.explanation import Explanation, in_order, listed
+from swarmtui.explain.event_fields import reason_text
+from swarmtui.explain.explanation import Explanation, join_names, natural_order
 from swarmtui.explain.facts import Facts
-from swarmtui.explain.faults import absence
+from swarmtui.explain.faults import why_unreachable
 from swarmtui.objects.events import Event
 from swarmtui.objects.membership import majority
 from swarmtui.util.durations import measured
 
-BECAUSE: Mapping[str, str] = {
+REASON_TEXTS: Mapping[str, str] = {
     "genesis": "it is the first manager of a new cluster",
     "timer": "its {timer} timer ran out",
     "only-voter": "it is the only voter",
@@ -42,7 +42,7 @@ BECAUSE: Mapping[str, str] = {
 """Common reasons, phrased from the reporting node's point of view. Others use the event's own text."""
 
 
-def because(event: Event, other: str = "") -> str:
+def describe_reason(event: Event, other: str = "") -> str:
     """Return the reason for an event. `other` is the node whose request was answered."""
     name = str(event.data.get("rule"))
     try:
@@ -55,13 +55,13 @@ def because(event: Event, other: str = "") -> str:
             name += "/pre-vote"
         elif name == "conflict" and not operands["here"]:
             name += "/missing"
-        spans = {key[:-3]: measured(_seconds(event, key)) for key in operands if key.endswith("_ms")}
-        return BECAUSE[name].format_map({**operands, **spans, "other": other})
+        spans = {key[:-3]: measured(_operand_seconds(event, key)) for key in operands if key.endswith("_ms")}
+        return REASON_TEXTS[name].format_map({**operands, **spans, "other": other})
     except (KeyError, TypeError):  # another version may send different operands
-        return reason_in(event)
+        return reason_text(event)
 
 
-def _seconds(event: Event, operand: str) -> float:
+def _operand_seconds(event: Event, operand: str) -> float:
     """Convert a duration operand to wall-clock seconds, allowing for slow motion."""
     return float(event.data["operands"][operand] / 1000 * event.data.get("pace", 1))
 
@@ -71,7 +71,7 @@ def role_of(event: Event) -> str:
     return str(event.data.get("role", "")) if event.kind == "election" else ""
 
 
-def win_of(events: Sequence[Event], term: int) -> Event | None:
+def find_win(events: Sequence[Event], term: int) -> Event | None:
     return next((event for event in reversed(events) if event.term == term and role_of(event) == "leader"), None)
 
 
@@ -88,16 +88,16 @@ def votes_in(events: Sequence[Event], term: int) -> dict[str, str]:
     return votes
 
 
-def who_won(events: Sequence[Event], term: int) -> str:
+def describe_win(events: Sequence[Event], term: int) -> str:
     """Describe who won `term` and why, or return "" if no winner is known."""
-    win = win_of(events, term)
+    win = find_win(events, term)
     if win is None:
         return ""
-    cause = because(win)
+    cause = describe_reason(win)
     if win.data.get("rule") == "timer" and _was_first(win, events):
         cause += " first"
     voters = [name for name, vote in votes_in(events, term).items() if vote == win.node != name]
-    return f"{win.node} won: {cause}" + (f"; {listed(voters)} voted for it" if voters else "")
+    return f"{win.node} won: {cause}" + (f"; {join_names(voters)} voted for it" if voters else "")
 
 
 def _was_first(win: Event, events: Sequence[Event]) -> bool:
@@ -108,11 +108,11 @@ def _was_first(win: Event, events: Sequence[Event]) -> bool:
         if event.time <= win.time and event.data.get("rule") == "timer" and role_of(event) in ("", "pre-candidate")
     ]
     ended = max((event.time for event in timeouts if event.node == win.node), default=win.time)
-    began = ended - _seconds(win, "timer_ms")
+    began = ended - _operand_seconds(win, "timer_ms")
     return not any(began < event.time < ended for event in timeouts if event.node != win.node)
 
 
-def lost_terms(won: int, facts: Facts) -> str:
+def describe_lost_terms(won: int, facts: Facts) -> str:
     """Describe the terms without a winner just before term `won`, or return "" if there were none."""
     first = won
     while votes_in(facts.events, first - 1) and not _leader_of(first - 1, facts):
@@ -130,11 +130,11 @@ def _why_lost(term: int, facts: Facts) -> tuple[str, rules.Rule]:
     counts = Counter(_known_votes(term, facts).values())
     best, count = counts.most_common(1)[0]
     if len(counts) > 1 and count < facts.needed:
-        return f"{listed(counts)} split the votes", rules.ONE_VOTE
+        return f"{join_names(counts)} split the votes", rules.ONE_VOTE
     roles = [event for event in facts.events if role_of(event)]
     ended = min((event.time for event in roles if event.term > term), default=facts.now)
     again = next((one for one in roles if (one.node, one.term, role_of(one)) == (best, term, "pre-candidate")), None)
-    if again is None and (state := absence(best, best, ended, facts.events)):
+    if again is None and (state := why_unreachable(best, best, ended, facts.events)):
         return f"the candidate {best} was {state}", rules.ELECTION
     if again is not None and again.data.get("rule") == "dial-refused":  # only 0.5.0 and earlier do this
         return f"{best} started over before its votes arrived", rules.EARLY
@@ -146,13 +146,13 @@ def _why_lost(term: int, facts: Facts) -> tuple[str, rules.Rule]:
 
 
 def _known_votes(term: int, facts: Facts) -> dict[str, str]:
-    told = {name: one.vote for name, one in facts.standings.items() if one.term == term and one.vote}
-    return votes_in(facts.events, term) | told
+    reported = {name: one.vote for name, one in facts.standings.items() if one.term == term and one.vote}
+    return votes_in(facts.events, term) | reported
 
 
 def _leader_of(term: int, facts: Facts) -> str:
     """Return the leader of `term` as reported by itself or a follower, or "" if unknown."""
-    if win := win_of(facts.events, term):
+    if win := find_win(facts.events, term):
         return win.node
     leaders = [one.follows for one in facts.standings.values() if one.term == term]
     leaders += [
@@ -161,19 +161,19 @@ def _leader_of(term: int, facts: Facts) -> str:
     return next(filter(None, leaders), "")
 
 
-def sentence(event: Event, events: Sequence[Event]) -> str:
+def describe_election_event(event: Event, events: Sequence[Event]) -> str:
     """Describe an election event in one sentence."""
     node, term, data = event.node, event.term, event.data
     match role_of(event) or data.get("what"):
         case "leader":
-            return who_won(events, term) or who_won([event], term)
+            return describe_win(events, term) or describe_win([event], term)
         case "pre-candidate" | "pre-vote asked again":
-            return f"{node} asked whether it would win term {term + 1}: {because(event)}"
+            return f"{node} asked whether it would win term {term + 1}: {describe_reason(event)}"
         case "candidate":
-            return f"{node} became a candidate in term {term} and voted for itself: {because(event)}"
+            return f"{node} became a candidate in term {term} and voted for itself: {describe_reason(event)}"
         case "follower" | "learner" as role:
             led = _role_before(event, events) == "leader" or data.get("rule") == "contact-lost"
-            return f"{node} {'stepped down' if led else f'is a {role} in term {term}'}: {because(event)}"
+            return f"{node} {'stepped down' if led else f'is a {role} in term {term}'}: {describe_reason(event)}"
         case "vote granted":
             to = data["to"]
             return f"{node} voted for {to}: it had not voted in term {term} yet, and {to}'s log is not behind its own"
@@ -185,7 +185,7 @@ def sentence(event: Event, events: Sequence[Event]) -> str:
         case "vote refused" | "pre-vote refused" as what:
             candidate = data.get("to", node)
             refused = f"{candidate}'s pre-vote" if what == "pre-vote refused" else candidate
-            return f"{data.get('by', node)} refused {refused}: {because(event, candidate)}"
+            return f"{data.get('by', node)} refused {refused}: {describe_reason(event, candidate)}"
     return f"{node}: {event.text}"
 
 
@@ -202,9 +202,9 @@ def _role_before(event: Event, events: Sequence[Event]) -> str:
     return ""
 
 
-def rules_of(event: Event) -> list[rules.Rule]:
+def cited_rules(event: Event) -> list[rules.Rule]:
     step = role_of(event) or str(event.data.get("what"))
-    reason = rules.OF_REASON.get(str(event.data.get("rule")))
+    reason = rules.BY_REASON.get(str(event.data.get("rule")))
     found = [reason] if reason else [rules.ONE_VOTE, rules.UP_TO_DATE] if step == "vote granted" else []
     return found + [rules.PRE_VOTE] * step.startswith("pre-") or [rules.ELECTION]
 
@@ -212,7 +212,7 @@ def rules_of(event: Event) -> list[rules.Rule]:
 def explain_term(term: int, facts: Facts) -> Explanation:
     title = f"term {term}"
     events = [event for event in facts.events if event.kind == "election"]
-    votes, win = _known_votes(term, facts), win_of(events, term)
+    votes, win = _known_votes(term, facts), find_win(events, term)
     if facts.standings and term > facts.term and not votes:
         return Explanation(title, [f"Term {term} has not begun: the current term is {facts.term}."], [rules.ELECTION])
     refusals = _refusals(events, term, win)
@@ -220,21 +220,24 @@ def explain_term(term: int, facts: Facts) -> Explanation:
         (
             name,
             votes.get(name, "-"),
-            _part_of(name, votes.get(name, ""), refusals, events) or _why_no_vote(name, term, facts),
+            _describe_voter(name, votes.get(name, ""), refusals, events) or _why_no_vote(name, term, facts),
         )
-        for name in in_order([*votes, *(win.data.get("voters", facts.voters) if win else facts.voters)])
+        for name in natural_order([*votes, *(win.data.get("voters", facts.voters) if win else facts.voters)])
     ]
     if win is None:
-        text, rule = _without_win(term, votes, facts)
+        text, rule = _describe_term_without_win(term, votes, facts)
         answer, cited = [text], [rule]
     else:
         own = sum(vote == win.node for vote in votes.values())
         count = f"Including its own, that is {own} of {len(rows)} votes; it needed {majority(len(rows))}."
-        if lost := lost_terms(term, facts):
+        if lost := describe_lost_terms(term, facts):
             count += f" Before that, {lost}."
-        answer = [f"{who_won(events, term)}. {count}", f"It was elected at {facts.clock(win.time)}. {_end(win, facts)}"]
-        cited = rules_of(win)
-    cited += [rules_of(event)[0] for event in refusals]
+        answer = [
+            f"{describe_win(events, term)}. {count}",
+            f"It was elected at {facts.clock(win.time)}. {_describe_end_of_leadership(win, facts)}",
+        ]
+        cited = cited_rules(win)
+    cited += [cited_rules(event)[0] for event in refusals]
     return Explanation(title, answer, cited, ("NODE", "VOTE", "WHY"), rows if votes else ())
 
 
@@ -249,8 +252,8 @@ def _refusals(events: Sequence[Event], term: int, win: Event | None) -> list[Eve
     return list(last.values())
 
 
-def _part_of(name: str, vote: str, refusals: Sequence[Event], events: Sequence[Event]) -> str:
-    parts = [sentence(event, events) for event in refusals if event.data.get("by", event.node) == name]
+def _describe_voter(name: str, vote: str, refusals: Sequence[Event], events: Sequence[Event]) -> str:
+    parts = [describe_election_event(event, events) for event in refusals if event.data.get("by", event.node) == name]
     if vote:
         parts.insert(0, "it voted for itself" if vote == name else f"{vote} asked first with a log not behind its own")
     return "; ".join(parts)
@@ -259,9 +262,9 @@ def _part_of(name: str, vote: str, refusals: Sequence[Event], events: Sequence[E
 def _why_no_vote(name: str, term: int, facts: Facts) -> str:
     """Explain why neither a vote nor a refusal is known for a voter."""
     of_term = [event for event in facts.events if event.term == term]
-    asked = win_of(of_term, term) or next((event for event in of_term if role_of(event) == "candidate"), None)
+    asked = find_win(of_term, term) or next((event for event in of_term if role_of(event) == "candidate"), None)
     if asked is not None:
-        if state := absence(name, asked.node, asked.time, facts.events):
+        if state := why_unreachable(name, asked.node, asked.time, facts.events):
             return f"it was {state}"
         if asked.data.get("rule") == "dial-refused" and asked.data["operands"].get("leader") == name:
             return "its process was gone"
@@ -272,7 +275,7 @@ def _why_no_vote(name: str, term: int, facts: Facts) -> str:
     return "no vote is known: its events show no request"
 
 
-def _without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str, rules.Rule]:
+def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str, rules.Rule]:
     if leader := _leader_of(term, facts):
         return f"{leader} won term {term}. The events of that election are no longer kept.", rules.ELECTION
     if not votes and term == 1:
@@ -280,7 +283,7 @@ def _without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str
     if not votes:
         return f"The retained events include no election for term {term}.", rules.ELECTION
     counts = Counter(votes.values())
-    got = ", ".join(f"{name} got {counts[name]}" for name in in_order(counts))
+    got = ", ".join(f"{name} got {counts[name]}" for name in natural_order(counts))
     tally = f"{facts.needed} of {len(facts.voters)} votes are needed, and {got}"
     if term < facts.term:
         cause, rule = _why_lost(term, facts)
@@ -289,13 +292,13 @@ def _without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str
     return f"Nobody has won term {term} yet: {tally}{late}.", rules.ONE_VOTE
 
 
-def _end(win: Event, facts: Facts) -> str:
+def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
     if facts.leader == win.node and facts.standings[win.node].term == win.term:
         return "It is still the leader."
     later = [event for event in facts.events if event.time > win.time and role_of(event)]
     own = next((event for event in later if event.node == win.node), None)
     if own is not None and _role_before(own, facts.events) == "leader":
-        return f"At {facts.clock(own.time)} {sentence(own, facts.events)}."
+        return f"At {facts.clock(own.time)} {describe_election_event(own, facts.events)}."
     if (heir := next((event for event in later if role_of(event) == "leader"), None)) is not None:
         return f"At {facts.clock(heir.time)} {heir.node} took over, in term {heir.term}."
     return "It cannot reach a majority now." if win.node in facts.standings else "It is not responding."

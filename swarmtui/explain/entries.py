@@ -7,9 +7,9 @@ from collections.abc import Iterable, Mapping
 import attrs
 
 from swarmtui.explain import rules
-from swarmtui.explain.elections import win_of
+from swarmtui.explain.elections import find_win
 from swarmtui.explain.event_fields import changed_nothing
-from swarmtui.explain.explanation import Explanation, in_order, listed
+from swarmtui.explain.explanation import Explanation, join_names, natural_order
 from swarmtui.explain.facts import Facts, Standing
 from swarmtui.objects.events import Event
 
@@ -36,13 +36,13 @@ def is_truncation(event: Event) -> bool:
     return event.data.get("what") == "truncated"
 
 
-def given_up(events: Iterable[Event]) -> str:
+def describe_truncations(events: Iterable[Event]) -> str:
     """Describe truncations, as in `n1 discarded entries 41 to 43: never committed`, or return ""."""
     spans: dict[tuple[int, int], list[str]] = {}
     for event in filter(is_truncation, events):
         spans.setdefault((event.data["after"] + 1, event.data["last"]), []).append(event.node)
     parts = [
-        f"{listed(nodes)} discarded {f'entry {first}' if first == last else f'entries {first} to {last}'}"
+        f"{join_names(nodes)} discarded {f'entry {first}' if first == last else f'entries {first} to {last}'}"
         for (first, last), nodes in spans.items()
     ]
     return f"{', '.join(parts)}: never committed" if parts else ""
@@ -52,7 +52,10 @@ def explain_truncation(event: Event) -> Explanation:
     rows = [(str(index), str(term), text) for index, term, text in event.data.get("entries", ())]
     if rows and (more := event.data["last"] - event.data["after"] - len(rows)):
         rows.append(("", "", f"and {more} more"))
-    answer = f"{given_up([event])}. The leader of term {event.term} has a different log after {event.data['after']}."
+    answer = (
+        f"{describe_truncations([event])}. The leader of term {event.term} has a different log after "
+        f"{event.data['after']}."
+    )
     return Explanation("discarded entries", [answer], [rules.REPAIR], ("INDEX", "TERM", "DISCARDED"), rows)
 
 
@@ -64,29 +67,29 @@ def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Expla
     candidates = [copies[name] for name in certain or [facts.leader] if name in copies]
     if not candidates and not certain:
         candidates = list(copies.values())
-    lost = _lost_here(index, facts)
+    lost = _describe_overwrite(index, facts)
     if not candidates:
-        text, rule = _not_held(index, managers.values())
+        text, rule = _why_missing(index, managers.values())
         return Explanation(title, [text, lost], [rule])
     entry = max(candidates, key=lambda copy: copy.term)
     same = [name for name, copy in copies.items() if copy.term == entry.term]
-    win = win_of(facts.events, entry.term)
+    win = find_win(facts.events, entry.term)
     answer = [f"Entry {index}, written {f'by {win.node} ' if win else ''}in term {entry.term}: {entry.text}"]
     if certain:
-        how, cited = _committed(entry, {name: copies[name] for name in same}, facts)
-        answer += [_changes(index, entry, facts), how]
+        how, cited = _describe_commit(entry, {name: copies[name] for name in same}, facts)
+        answer += [_describe_changes(index, entry, facts), how]
     else:
-        how, cited = _uncommitted(entry, sum(name in facts.voters for name in same), facts)
+        how, cited = _describe_uncommitted(entry, sum(name in facts.voters for name in same), facts)
         answer.append(how)
     cited += {"noop": [rules.OWN_TERM], "configuration": [rules.MEMBERS]}.get(entry.kind, [])
     if lost or len(same) < len(copies):
         cited.append(rules.REPAIR)
-    names = in_order([*facts.voters, *managers])
-    rows = [(name, _holds(index, entry, copies.get(name), managers.get(name))) for name in names]
+    names = natural_order([*facts.voters, *managers])
+    rows = [(name, _describe_copy(index, entry, copies.get(name), managers.get(name))) for name in names]
     return Explanation(title, [*answer, lost], cited, ("NODE", "NOW"), rows)
 
 
-def _not_held(index: int, managers: Iterable[Standing]) -> tuple[str, rules.Rule]:
+def _why_missing(index: int, managers: Iterable[Standing]) -> tuple[str, rules.Rule]:
     spans = [(one.first, one.last) for one in managers]
     if spans and index > (last := max(last for _, last in spans)):
         return f"There is no entry {index} yet: the longest log ends at {last}.", rules.COMMIT
@@ -95,11 +98,11 @@ def _not_held(index: int, managers: Iterable[Standing]) -> tuple[str, rules.Rule
     return f"No manager has reported the contents of entry {index}.", rules.COMMIT
 
 
-def _committed(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[str, list[rules.Rule]]:
+def _describe_commit(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[str, list[rules.Rule]]:
     """Describe the earliest known commit: a new leader commits again what it did not know to be committed."""
     committers = {name: copy for name, copy in copies.items() if copy.holders}
     for name, copy in sorted(committers.items(), key=lambda item: item[1].counted_term):
-        majority = f"on disk at {listed(copy.holders)}: a majority."
+        majority = f"on disk at {join_names(copy.holders)}: a majority."
         # 0.5.0 reports no counted term, but a node that is still in the entry's term committed it in that term.
         if (copy.counted_term or facts.standings.get(name, Standing()).term) == entry.term:
             return f"It was committed when the leader knew it to be {majority}", [rules.COMMIT]
@@ -113,7 +116,7 @@ def _committed(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> tuple[s
     return "It is committed. The details are no longer known: a leader keeps them only in memory.", cited
 
 
-def _uncommitted(entry: Copy, having: int, facts: Facts) -> tuple[str, list[rules.Rule]]:
+def _describe_uncommitted(entry: Copy, having: int, facts: Facts) -> tuple[str, list[rules.Rule]]:
     text = (
         "It is not committed, so it has changed nothing yet and may still be overwritten. "
         f"It is known to be on {having} of {len(facts.voters)} managers"
@@ -126,30 +129,30 @@ def _uncommitted(entry: Copy, having: int, facts: Facts) -> tuple[str, list[rule
     ), [rules.OWN_TERM]
 
 
-def _changes(index: int, entry: Copy, facts: Facts) -> str:
+def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
     if entry.kind == "noop":
         return "It is empty and changed nothing."
     if changed_nothing(entry.text):
         return "It changed nothing: when it was applied, it was a duplicate or its condition no longer held."
-    told = [
+    texts = [
         event.text
         for event in facts.events
         if event.index == index and event.data.keys() - {"availability"} == {"name"}
     ]
-    more = f"; and {len(told) - CHANGES_SHOWN} more" if len(told) > CHANGES_SHOWN else ""
-    return f"What it changed: {'; '.join(told[:CHANGES_SHOWN])}{more}." if told else ""
+    more = f"; and {len(texts) - CHANGES_SHOWN} more" if len(texts) > CHANGES_SHOWN else ""
+    return f"What it changed: {'; '.join(texts[:CHANGES_SHOWN])}{more}." if texts else ""
 
 
-def _lost_here(index: int, facts: Facts) -> str:
+def _describe_overwrite(index: int, facts: Facts) -> str:
     events = [one for one in facts.events if is_truncation(one) and one.data["after"] < index <= one.data["last"]]
     if not events:
         return ""
     was = [f" (term {term}: {text})" for at, term, text in events[0].data.get("entries", ()) if at == index]
-    nodes = listed(event.node for event in events)
+    nodes = join_names(event.node for event in events)
     return f"{nodes} had a different entry {index}{''.join(was)} and discarded it at {facts.clock(events[0].time)}."
 
 
-def _holds(index: int, entry: Copy, copy: Copy | None, standing: Standing | None) -> str:
+def _describe_copy(index: int, entry: Copy, copy: Copy | None, standing: Standing | None) -> str:
     if standing is None:
         return "not responding"
     if index > standing.last:

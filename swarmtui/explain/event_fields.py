@@ -9,18 +9,18 @@ import re
 
 from swarmtui.objects.events import Event
 
-OLD_BEGINNINGS = {
+OLD_PREFIXES = {
     ("host", "shutting down"): "shutdown",
     ("raft", "members"): "members",
     ("raft", "snapshot"): "snapshot taken",
 }
 
 
-def what_of(event: Event) -> str:
+def event_subtype(event: Event) -> str:
     """Return the event's subtype, such as "snapshot taken", or "" if it has none."""
     if what := event.data.get("what") or event.data.get("milestone"):
         return str(what)
-    old = (what for (kind, text), what in OLD_BEGINNINGS.items() if event.kind == kind and event.text.startswith(text))
+    old = (what for (kind, text), what in OLD_PREFIXES.items() if event.kind == kind and event.text.startswith(text))
     return next(old, "")
 
 
@@ -32,18 +32,18 @@ def availability_of(event: Event) -> str:
     return str(event.data.get("availability", old))
 
 
-def sides_of(partition: Event) -> list[set[str]]:
+def partition_sides(partition: Event) -> list[set[str]]:
     if "sides" in partition.data:
         return [set(side) for side in partition.data["sides"]]
     return [set(side.split()) for side in partition.text.partition(",")[0].split("/")]
 
 
-def reason_in(event: Event) -> str:
+def reason_text(event: Event) -> str:
     """Return the reason as the event's text states it."""
     return event.text.partition(": ")[2] or event.text
 
 
-def pace_in(fault_text: str) -> float:
+def parse_pace(fault_text: str) -> float:
     return float(fault_text.removeprefix("pace "))
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.explain import elections, rules
-from swarmtui.explain.entries import explain_truncation, given_up, is_truncation
-from swarmtui.explain.event_fields import availability_of, what_of
+from swarmtui.explain.entries import describe_truncations, explain_truncation, is_truncation
+from swarmtui.explain.event_fields import availability_of, event_subtype
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
-from swarmtui.explain.faults import TOLD_LATE_S
+from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.explain.nodes import explain_node
 from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task
@@ -19,7 +19,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import measured
 
 FOLLOWS_WITHIN_S = 60.0
-OF_KIND = {
+RULES_BY_KIND = {
     "raft": rules.DURABLE,
     "node": rules.NODE_DOWN,
     "service": rules.DESIRED_STATE,
@@ -28,7 +28,7 @@ OF_KIND = {
     "refused": rules.ADMISSION,
     "gap": rules.GAP,
 }
-OF_WHAT = {
+RULES_BY_SUBTYPE = {
     **dict.fromkeys(("snapshot begun", "snapshot received", "snapshot refused"), rules.SNAPSHOT),
     **dict.fromkeys(("snapshot taken", "snapshot installed"), rules.SNAPSHOT),
     **dict.fromkeys(("transfer begun", "transfer given up"), rules.TRANSFER),
@@ -48,29 +48,34 @@ def _explain(event: Event, facts: Facts) -> Explanation:
     if elections.role_of(event) == "leader":
         return elections.explain_term(event.term, facts)
     if event.kind == "election":
-        return Explanation("", [f"{elections.sentence(event, facts.events)}."], elections.rules_of(event))
+        return Explanation(
+            "", [f"{elections.describe_election_event(event, facts.events)}."], elections.cited_rules(event)
+        )
     if is_truncation(event):
         return explain_truncation(event)
-    said = f"{_said(event)}."
+    description = f"{_describe_event(event)}."
     if event.kind == "fault":
-        answer = [said, f"Writes continue while {facts.needed} of {len(facts.voters)} managers reach one another."]
+        answer = [
+            description,
+            f"Writes continue while {facts.needed} of {len(facts.voters)} managers reach one another.",
+        ]
         return Explanation(
-            "", answer, [rules.HOST, rules.MAJORITY], ("AFTER", "WHAT FOLLOWED"), _followed(event, facts)
+            "", answer, [rules.HOST, rules.MAJORITY], ("AFTER", "WHAT FOLLOWED"), _consequence_rows(event, facts)
         )
     if event.kind == "task" and event.object in facts.tasks:
-        if delay := _not_shown_yet(event, facts.tasks[event.object], facts):
-            return Explanation("", [said, delay], [rules.TASK_REPORTS])
+        if delay := _why_not_shown_yet(event, facts.tasks[event.object], facts):
+            return Explanation("", [description, delay], [rules.TASK_REPORTS])
         now = explain_task(facts.tasks[event.object], facts)
     elif event.kind == "service" and event.object in facts.services:
         now = explain_service(facts.services[event.object], facts)
     elif event.kind == "node" and event.object in facts.nodes:
-        now = attrs.evolve(explain_node(facts.node_name(event.object), facts), rows=(), rules=[_rule(event)])
+        now = attrs.evolve(explain_node(facts.node_name(event.object), facts), rows=(), rules=[_cited_rule(event)])
     else:
-        return Explanation("", [said], [_rule(event)])
-    return attrs.evolve(now, answer=[said, f"Now: {now.answer[0]}", *now.answer[1:]])
+        return Explanation("", [description], [_cited_rule(event)])
+    return attrs.evolve(now, answer=[description, f"Now: {now.answer[0]}", *now.answer[1:]])
 
 
-def _not_shown_yet(event: Event, task: Task, facts: Facts) -> str:
+def _why_not_shown_yet(event: Event, task: Task, facts: Facts) -> str:
     """Explain why the task's record lags behind this event, or return "" if it does not."""
     shown = f"{facts.task_name(task)} is still shown as {task.status.state.word.lower()}"
     if reported := TaskState.__members__.get(str(event.data.get("state")).upper()):  # reported by the task's node
@@ -81,47 +86,47 @@ def _not_shown_yet(event: Event, task: Task, facts: Facts) -> str:
     return ""
 
 
-def _said(event: Event) -> str:
+def _describe_event(event: Event) -> str:
     node, data = event.node, event.data
     match data.get("what"):
         case "append refused":
-            return f"{node} rejected AppendEntries from {data['to']}: {elections.because(event, data['to'])}"
+            return f"{node} rejected AppendEntries from {data['to']}: {elections.describe_reason(event, data['to'])}"
         case "hears no majority":
-            return f"{node} is still the leader, but {elections.because(event)}"
+            return f"{node} is still the leader, but {elections.describe_reason(event)}"
         case "snapshot begun":
             return (
                 f"{data['to']} needs entry {data['needs']}, which {node} no longer has: "
                 f"it gets snapshot {data['index']}"
             )
         case "write" | "read" | "transfer" as what:
-            return f"{node} refused a {what}: {elections.because(event)}"
+            return f"{node} refused a {what}: {elections.describe_reason(event)}"
     return event.text if event.kind == "fault" or event.text.startswith(node) else f"{node} reported: {event.text}"
 
 
-def _rule(event: Event) -> rules.Rule:
-    if rule := rules.OF_REASON.get(str(event.data.get("rule"))):
+def _cited_rule(event: Event) -> rules.Rule:
+    if rule := rules.BY_REASON.get(str(event.data.get("rule"))):
         return rule
-    if event.kind == "raft" and (rule := OF_WHAT.get(what_of(event))):
+    if event.kind == "raft" and (rule := RULES_BY_SUBTYPE.get(event_subtype(event))):
         return rule
     if event.kind == "node" and "member" in event.data:
         return rules.MEMBERS
     if availability_of(event):
         return rules.DRAIN
-    return OF_KIND.get(event.kind, rules.HOST)
+    return RULES_BY_KIND.get(event.kind, rules.HOST)
 
 
-def _followed(fault: Event, facts: Facts) -> list[tuple[str, str]]:
+def _consequence_rows(fault: Event, facts: Facts) -> list[tuple[str, str]]:
     """List the leader changes, truncations and replaced tasks between this fault and the next."""
     rows = []
     for event in facts.events:
         after_s = event.time - fault.time
-        if after_s > FOLLOWS_WITHIN_S or (event.kind == "fault" and after_s > TOLD_LATE_S):
+        if after_s > FOLLOWS_WITHIN_S or (event.kind == "fault" and after_s > REPORT_DELAY_S):
             break
-        if after_s < -TOLD_LATE_S:
+        if after_s < -REPORT_DELAY_S:
             continue
         role = elections.role_of(event)
         if role == "leader" or (role and event.data.get("rule") == "contact-lost"):
-            rows.append((measured(after_s), elections.sentence(event, facts.events)))
+            rows.append((measured(after_s), elections.describe_election_event(event, facts.events)))
         elif is_truncation(event) or event.data.get("cause") == "lost":
-            rows.append((measured(after_s), given_up([event]) or event.text))
+            rows.append((measured(after_s), describe_truncations([event]) or event.text))
     return rows

@@ -58,12 +58,12 @@ def _wrapped(text: str, width: int) -> list[str]:
     return textwrap.wrap(text, width, break_on_hyphens=False) or [""]
 
 
-def in_order(names: Iterable[str]) -> list[str]:
+def natural_order(names: Iterable[str]) -> list[str]:
     """Return the unique names in natural order: n2 before n10."""
     return sorted(set(names), key=lambda name: (len(name), name))
 
 
-def listed(names: Iterable[str]) -> str:
+def join_names(names: Iterable[str]) -> str:
     """Join names as `n2, n3 and n4`."""
-    *others, last = in_order(names) or ["nobody"]
+    *others, last = natural_order(names) or ["nobody"]
     return f"{', '.join(others)} and {last}" if others else last

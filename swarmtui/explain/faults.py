@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarmtui.explain.event_fields import sides_of
+from swarmtui.explain.event_fields import partition_sides
 from swarmtui.objects.events import Event
 
-TOLD_LATE_S = 0.3  # nodes may notice a fault this long before the host reports it
+REPORT_DELAY_S = 0.3  # nodes may notice a fault this long before the host reports it
 POWER_STATES = {"kill": "killed", "stop": "stopped", "pause": "paused"}
 
 
@@ -18,7 +18,7 @@ def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) 
         if event.kind != "fault" or "id" not in event.data:
             continue
         action, fault_id = event.data["action"], event.data["id"]
-        if event.time > moment + (TOLD_LATE_S if action == "begin" else 0.0):
+        if event.time > moment + (REPORT_DELAY_S if action == "begin" else 0.0):
             continue
         if action == "end":
             in_force.pop(fault_id, None)
@@ -33,11 +33,11 @@ def _separates(fault: Event, node: str, peer: str) -> bool:
     if peer == node or peer not in fault.data["nodes"]:
         return False
     if fault.data["kind"] == "partition":
-        return not any({node, peer} <= side for side in sides_of(fault))
+        return not any({node, peer} <= side for side in partition_sides(fault))
     return bool(fault.data["kind"] == "cut")
 
 
-def absence(node: str, peer: str, moment: float, events: Sequence[Event]) -> str:
+def why_unreachable(node: str, peer: str, moment: float, events: Sequence[Event]) -> str:
     """Return why `node` was unreachable (`killed`, `cut off from n3`), or "" if no fault is known."""
     fault = fault_between(node, peer, moment, events)
     return "" if fault is None else POWER_STATES.get(fault.data["kind"], f"cut off from {peer}")

@@ -5,8 +5,8 @@ from __future__ import annotations
 import itertools
 
 from swarmtui.explain import elections, rules
-from swarmtui.explain.entries import given_up, is_truncation
-from swarmtui.explain.explanation import Explanation, listed
+from swarmtui.explain.entries import describe_truncations, is_truncation
+from swarmtui.explain.explanation import Explanation, join_names
 from swarmtui.explain.facts import Facts, Standing
 from swarmtui.explain.services import why_unavailable
 from swarmtui.objects.events import Event
@@ -21,18 +21,18 @@ def explain_node(name: str, facts: Facts) -> Explanation:
     standing = facts.standings.get(name)
     node = next((node for node in facts.nodes.values() if node.name == name), None)
     if standing is None:
-        said = [event for event in facts.events if node and event.kind == "host" and event.object == node.id]
-        last = f" At {facts.clock(said[-1].time)}: {said[-1].text}." if said else ""
+        host_events = [event for event in facts.events if node and event.kind == "host" and event.object == node.id]
+        last = f" At {facts.clock(host_events[-1].time)}: {host_events[-1].text}." if host_events else ""
         answer, cited = [f"{name} is not responding.{last}"], [rules.NODE_DOWN]
     elif standing.role:
-        role, rule = _role(name, standing, facts)
+        role, rule = _describe_role(name, standing, facts)
         log = f"Its log ends at {standing.last}, and its commitIndex is {standing.commit}."
-        answer, cited = [f"{role} {_vote(name, standing)} {log}"], [rule]
+        answer, cited = [f"{role} {_describe_vote(name, standing)} {log}"], [rule]
     else:
         answer, cited = [f"{name} is a worker: it runs tasks, and has no log and no vote."], [rules.PLACEMENT]
     if node is not None:
         tasks = [facts.task_name(task) for task in facts.tasks.values() if task.node_id == node.id and is_active(task)]
-        has = listed(tasks) if 0 < len(tasks) <= TASKS_NAMED else f"{len(tasks) or 'no'} tasks"
+        has = join_names(tasks) if 0 < len(tasks) <= TASKS_NAMED else f"{len(tasks) or 'no'} tasks"
         why = why_unavailable(node)
         answer.append(f"It has {has}." + (f" It gets no new ones: {why}." if why else ""))
         if node.status.state is not NodeState.READY:
@@ -40,26 +40,28 @@ def explain_node(name: str, facts: Facts) -> Explanation:
         elif node.spec.availability is Availability.DRAIN:
             cited.append(rules.DRAIN)
     steps = [one for one in facts.events if one.node == name and (one.kind == "election" or is_truncation(one))]
-    runs = [list(run) for _, run in itertools.groupby(steps, key=lambda one: one.term if _asks(one) else one)]
-    rows = [_row(run[-1], len(run), facts) for run in runs[-STEPS_SHOWN:]]
+    runs = [
+        list(run) for _, run in itertools.groupby(steps, key=lambda one: one.term if _starts_pre_vote(one) else one)
+    ]
+    rows = [_step_row(run[-1], len(run), facts) for run in runs[-STEPS_SHOWN:]]
     return Explanation(f"node {name}", answer, cited, ("TIME", "RECENT STEPS"), rows)
 
 
-def _asks(event: Event) -> bool:
+def _starts_pre_vote(event: Event) -> bool:
     """Return whether the event starts a pre-vote, which an isolated node does on every timeout."""
     return elections.role_of(event) == "pre-candidate" or event.data.get("what") == "pre-vote asked again"
 
 
-def _row(event: Event, times: int, facts: Facts) -> tuple[str, str]:
-    told = given_up([event]) or elections.sentence(event, facts.events)
-    return facts.clock(event.time), told if times == 1 else f"{told} ({times} times in a row)"
+def _step_row(event: Event, times: int, facts: Facts) -> tuple[str, str]:
+    text = describe_truncations([event]) or elections.describe_election_event(event, facts.events)
+    return facts.clock(event.time), text if times == 1 else f"{text} ({times} times in a row)"
 
 
-def _role(name: str, standing: Standing, facts: Facts) -> tuple[str, rules.Rule]:
+def _describe_role(name: str, standing: Standing, facts: Facts) -> tuple[str, rules.Rule]:
     term, needs = standing.term, f"{facts.needed} of {len(facts.voters)}"
     match standing.role:
         case "leader" if name == facts.leader:
-            won = elections.who_won(facts.events, term)
+            won = elections.describe_win(facts.events, term)
             return f"{name} leads term {term}." + (f" {won}." if won else ""), rules.HEARTBEAT
         case "leader":
             return f"{name} believes that it leads term {term}, but cannot reach {needs} managers.", rules.STEP_DOWN
@@ -83,7 +85,7 @@ def _role(name: str, standing: Standing, facts: Facts) -> tuple[str, rules.Rule]
     return f"{name} follows {standing.follows} in term {term}.", rules.HEARTBEAT
 
 
-def _vote(name: str, standing: Standing) -> str:
+def _describe_vote(name: str, standing: Standing) -> str:
     if not standing.vote:
         return f"It has not voted in term {standing.term}."
     return f"In term {standing.term} it voted for {'itself' if standing.vote == name else standing.vote}."

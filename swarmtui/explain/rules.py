@@ -192,5 +192,5 @@ _REASONS = {
     LIMITS: "overload too-many-reads flood",
     DROPPED: "malformed another-cluster another-addressee impossible-match damaged-piece",
 }
-OF_REASON: Mapping[str, Rule] = {name: rule for rule, names in _REASONS.items() for name in names.split()}
+BY_REASON: Mapping[str, Rule] = {name: rule for rule, names in _REASONS.items() for name in names.split()}
 """Maps the `rule` field of an event to the rule to cite."""

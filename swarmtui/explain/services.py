@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from swarmtui.explain import rules
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
-from swarmtui.explain.updates import bad_update
+from swarmtui.explain.updates import describe_failing_update
 from swarmtui.objects.constraints import parse_constraint, satisfies, value_of
 from swarmtui.objects.counting import down_nodes, replica_counts
 from swarmtui.objects.crashing import crash_loop, ends_of, reason_of
@@ -25,10 +25,10 @@ HEADINGS = ("NODE", "OWN", "ALL", "WHY")
 TASKS_NAMED = 2  # most tasks named in one node's row
 MIB = 1024 * 1024
 
-Choices = Mapping[str, tuple[int, int]]
+PlacementCounts = Mapping[str, tuple[int, int]]
 
 
-def choices(facts: Facts, service_id: str) -> Choices:
+def placement_counts(facts: Facts, service_id: str) -> PlacementCounts:
     """Map each task ID to its node's task counts (this service, total) at the time the scheduler chose the node."""
     found: dict[str, tuple[int, int]] = {}
     for event in facts.events:
@@ -45,7 +45,7 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     if service.is_job and not service.stopped:
         answer = [f"{name} is a job, whose tasks run until they are done; running now: {running}."]
     if not service.stopped:
-        answer += _outcome(service, own, running < wanted, facts.now)
+        answer += _describe_outcome(service, own, running < wanted, facts.now)
     pending = Counter(task.status.error for task in own if is_active(task) and task.status.state is TaskState.PENDING)
     answer += [f"{count} cannot be placed: {error}." for error, count in pending.items() if error]
     behind = [task for task in own if is_active(task) and TaskState.PENDING < task.status.state < TaskState.RUNNING]
@@ -53,7 +53,7 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
         answer.append(f"{facts.task_name(behind[0])} has a node but is not running yet.")
     if not facts.leader:
         answer.append("There is no leader, so nothing is placed or replaced now.")
-    update = bad_update(service, own, running < wanted)
+    update = describe_failing_update(service, own, running < wanted)
     if update and not any(pending):
         return Explanation(f"service {name}", [" ".join(answer), *update], [rules.UPDATE])
     answer += update
@@ -73,48 +73,51 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     )
 
 
-def _outcome(service: Service, own: Sequence[Task], is_short: bool, now: float) -> list[str]:
+def _describe_outcome(service: Service, own: Sequence[Task], is_short: bool, now: float) -> list[str]:
     """Describe the last run or update, and any failures that explain missing tasks."""
-    said = []
+    sentences = []
     update, ends = service.update_status, ends_of(service, own)
     if service.is_job:
         run = run_of(service, own)
-        said.append(f"Its run: {job_words(service, run)}{f' ({run.error})' if run.error else ''}.")
+        sentences.append(f"Its run: {job_words(service, run)}{f' ({run.error})' if run.error else ''}.")
     elif update is not None and (update.state.is_paused or update.state.is_rollback):
-        said.append(f"Its last change: {update.message}.")
+        sentences.append(f"Its last change: {update.message}.")
     if loop := crash_loop(ends, now):
-        said.append(f"It {'is ' if loop.failed else ''}{loop.text(now)}.")
-    elif is_short and not said and (failed := [end for end in ends if end.failed]):
-        said.append(f"Its last failure: {reason_of(max(failed, key=lambda end: end.at).why)}.")
-    return said
+        sentences.append(f"It {'is ' if loop.failed else ''}{loop.text(now)}.")
+    elif is_short and not sentences and (failed := [end for end in ends if end.failed]):
+        sentences.append(f"Its last failure: {reason_of(max(failed, key=lambda end: end.at).why)}.")
+    return sentences
 
 
 def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
     """Return a row per node: why it was chosen, and whether it would get another task."""
-    sample, had = sample_of(service), choices(facts, service.id)
+    sample, had = sample_of(service), placement_counts(facts, service.id)
     pages = list(ledger_of(facts.nodes.values(), facts.tasks.values()).pages.values())
     best = best_node(sample, pages, facts.now)
     is_global = any(task.service_id == service.id and not task.slot for task in facts.tasks.values())
     rows: list[tuple[str, ...]] = []
-    for page in pages:
-        own = [task for task in page.tasks.values() if task.service_id == service.id and is_active(task)]
+    for usage in pages:
+        own = [task for task in usage.tasks.values() if task.service_id == service.id and is_active(task)]
         placed = sorted((task for task in own if task.status.state > TaskState.PENDING), key=lambda task: task.slot)
-        counts = (str(len(own)), str(page.active))
+        counts = (str(len(own)), str(usage.active))
         if is_global:
             for task in own:  # do not count the task's own reservation against it
-                page.drop(task.id)
-        refused = _why_refused(page, sample)
+                usage.drop(task.id)
+        refused = _why_refused(usage, sample)
         if is_global:
             why = "chosen: eligible" if placed else f"not eligible: {refused}" if refused else "eligible"
         elif refused or best is None:
-            why = f"{_taken(placed, had)}; no more: {refused}" if placed else f"not eligible: {refused}"
+            why = f"{_describe_placed(placed, had)}; no more: {refused}" if placed else f"not eligible: {refused}"
         else:
-            why = f"{_taken(placed, had) if placed else 'eligible'}; {_rank(page, best, sample, pages, facts.now)}"
-        rows.append((page.node.name, *counts, why))
+            why = (
+                f"{_describe_placed(placed, had) if placed else 'eligible'}; "
+                f"{_describe_rank(usage, best, sample, pages, facts.now)}"
+            )
+        rows.append((usage.node.name, *counts, why))
     return rows
 
 
-def _taken(tasks: Sequence[Task], had: Choices) -> str:
+def _describe_placed(tasks: Sequence[Task], had: PlacementCounts) -> str:
     def one(task: Task) -> str:
         if task.id in had:
             return f"{task.name} (it had {had[task.id][0]} own, {had[task.id][1]} in total)"
@@ -124,39 +127,39 @@ def _taken(tasks: Sequence[Task], had: Choices) -> str:
     return f"chosen for {', '.join(map(one, tasks[:TASKS_NAMED]))}{more}"
 
 
-def _rank(page: NodeUsage, best: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: float) -> str:
+def _describe_rank(usage: NodeUsage, best: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: float) -> str:
     """Describe the first scheduling criterion on which this node ranks below the best one."""
-    mine, theirs = _numbers(page, sample, pages, now), _numbers(best, sample, pages, now)
+    mine, theirs = _ranking_criteria(usage, sample, pages, now), _ranking_criteria(best, sample, pages, now)
     for (count, what), (fewer, _) in zip(mine, theirs, strict=True):
         if count > fewer:
             return f"after {best.node.name}: {count} {what} versus {fewer}"
     return "first choice for the next task"
 
 
-def _numbers(page: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: float) -> list[tuple[int, str]]:
+def _ranking_criteria(usage: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: float) -> list[tuple[int, str]]:
     numbers = []
     for key in spread_keys(sample):
-        value = value_of(page.node, key)
+        value = value_of(usage.node, key)
         pages = [other for other in pages if value_of(other.node, key) == value]
         group = f"in {key.rpartition('.')[2]} {value or '(not set)'}"
         numbers.append((sum(other.active_of(sample.service_id) for other in pages), group))
     return [
         *numbers,
-        (page.penalty(version_of(sample), now), "recent failures"),
-        (page.active_of(sample.service_id), "own"),
-        (page.active, "in total"),
+        (usage.penalty(version_of(sample), now), "recent failures"),
+        (usage.active_of(sample.service_id), "own"),
+        (usage.active, "in total"),
     ]
 
 
-def _why_refused(page: NodeUsage, task: Task) -> str:
-    refused, node = refusal(page, task), page.node
+def _why_refused(usage: NodeUsage, task: Task) -> str:
+    refused, node = refusal(usage, task), usage.node
     if refused is None:
         return ""
     match refused.name:
         case "ready":
             return why_unavailable(node)
         case "resources":
-            wanted, free, total = task.spec.resources.reservations, page.free, node.description.resources
+            wanted, free, total = task.spec.resources.reservations, usage.free, node.description.resources
             if wanted.nano_cpus > max(free.nano_cpus, 0):
                 needs, left, has = (f"{max(one.nano_cpus, 0) / 1e9:g}" for one in (wanted, free, total))
                 return f"a task reserves {needs} CPUs, and {left} of {has} are free"
@@ -164,7 +167,7 @@ def _why_refused(page: NodeUsage, task: Task) -> str:
             return f"a task reserves {needs} MiB, and {left} of {has} MiB are free"
         case "constraints":
             unmet = [text for text in task.spec.placement.constraints if not satisfies(node, Placement((text,)))]
-            return "; ".join(f"needs {text}, {_has(node, text)}" for text in unmet)
+            return "; ".join(f"needs {text}, {_describe_actual_value(node, text)}" for text in unmet)
         case "max replicas":
             return f"at most {task.spec.placement.max_replicas} per node"
     return refused.one
@@ -178,7 +181,7 @@ def why_unavailable(node: Node) -> str:
     return words.get(node.spec.availability, "")
 
 
-def _has(node: Node, text: str) -> str:
+def _describe_actual_value(node: Node, text: str) -> str:
     constraint = parse_constraint(text)
     key = constraint.key if constraint is not None else text
     value = node.status.address.rpartition(":")[0] if key.lower() == "node.ip" else value_of(node, key)

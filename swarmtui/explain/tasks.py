@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.explain import rules
-from swarmtui.explain.elections import win_of
+from swarmtui.explain.elections import find_win
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import fault_between
-from swarmtui.explain.services import HEADINGS, choices, node_rows
+from swarmtui.explain.services import HEADINGS, node_rows, placement_counts
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.dispatch import NEW_LEADER_PATIENCE
 from swarmtui.objects.records import Task
@@ -17,7 +17,7 @@ from swarmtui.objects.states import Availability, NodeState, RestartCondition, T
 from swarmtui.placement.node_usage import has_failed
 
 
-def slot_of(task: Task, facts: Facts) -> list[Task]:
+def tasks_in_slot(task: Task, facts: Facts) -> list[Task]:
     """Return the tasks in this task's slot, oldest first, with those that should still run last."""
     tasks = [
         other
@@ -30,10 +30,10 @@ def slot_of(task: Task, facts: Facts) -> list[Task]:
 
 def why_not_moved(old: Task, facts: Facts) -> str:
     """Return why a task on a lost or drained node has no running replacement, or "" if it has one."""
-    slot, node = slot_of(old, facts), facts.nodes.get(old.node_id)
+    slot, node = tasks_in_slot(old, facts), facts.nodes.get(old.node_id)
     failed = [task for task in slot if task.spec_version > old.spec_version and has_failed(task)]
     if slot[-1].id != old.id:
-        why = _waits_for(slot[-1], slot, facts)
+        why = _why_waiting(slot[-1], slot, facts)
         if not why or not failed or slot[-1].status.state.is_terminal:
             return why
         count = "1 replacement has" if len(failed) == 1 else f"{len(failed)} replacements have"
@@ -48,16 +48,16 @@ def why_not_moved(old: Task, facts: Facts) -> str:
         and node.status.state is not NodeState.DOWN
         and node.spec.availability is not Availability.DRAIN
     ):
-        return _patience(node.name, facts)
+        return _describe_node_timeout(node.name, facts)
     if failed:
-        return _waits_for(failed[-1], slot, facts)
+        return _why_waiting(failed[-1], slot, facts)
     return "the leader has not replaced it yet"
 
 
-def _patience(name: str, facts: Facts) -> str:
+def _describe_node_timeout(name: str, facts: Facts) -> str:
     """Describe the timeout in `manager/dispatcher/node_health.py` that applies to this node."""
     timeout_s = facts.settings.node_timeout_s * facts.pace
-    win = win_of(facts.events, facts.standings[facts.leader].term)
+    win = find_win(facts.events, facts.standings[facts.leader].term)
     fault = fault_between(name, facts.leader, facts.now, facts.events)
     if fault is not None and fault.data["kind"] in ("kill", "stop") and facts.settings.death_is_down:
         return f"{name} is marked down once the leader finds its port closed"
@@ -69,7 +69,7 @@ def _patience(name: str, facts: Facts) -> str:
     return f"{name} is marked down after {timeout_s:g} s of silence"
 
 
-def _waits_for(task: Task, slot: Sequence[Task], facts: Facts) -> str:
+def _why_waiting(task: Task, slot: Sequence[Task], facts: Facts) -> str:
     """Return why the newest task in a slot is not running, or "" if it is."""
     state = task.status.state
     if state is TaskState.RUNNING:
@@ -94,16 +94,21 @@ def _waits_for(task: Task, slot: Sequence[Task], facts: Facts) -> str:
 
 
 def explain_task(task: Task, facts: Facts) -> Explanation:
-    slot, title = slot_of(task, facts), f"task {facts.task_name(task)}"
-    standing, rule = _standing(task, slot, facts)
-    answer = [standing, _origin(task, slot, facts), _place(task, facts), _fate(task, slot, facts)]
+    slot, title = tasks_in_slot(task, facts), f"task {facts.task_name(task)}"
+    standing, rule = _describe_status(task, slot, facts)
+    answer = [
+        standing,
+        _describe_origin(task, slot, facts),
+        _describe_placement(task, facts),
+        _describe_successor(task, slot, facts),
+    ]
     service = facts.services.get(task.service_id)
     if service is not None and task.status.state is TaskState.PENDING and task.desired_state <= TaskState.RUNNING:
         return Explanation(title, answer, [rules.PLACEMENT], HEADINGS, node_rows(service, facts))
     return Explanation(title, answer, [rule])
 
 
-def _standing(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rules.Rule]:
+def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rules.Rule]:
     name, where, status = facts.task_name(task), facts.node_name(task.node_id), task.status
     node, at = facts.nodes.get(task.node_id), facts.clock(status.timestamp)
     error = f": {status.error}" if status.error else ""
@@ -124,16 +129,16 @@ def _standing(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rule
     if status.state is TaskState.RUNNING:
         return f"{name} has been running on {where} since {at}{error}.", rules.PLACEMENT
     rule = rules.DESIRED_STATE if facts.leader else rules.MAJORITY
-    return f"{name} is not running yet: {_waits_for(task, slot, facts)}.", rule
+    return f"{name} is not running yet: {_why_waiting(task, slot, facts)}.", rule
 
 
-def _decision(task: Task, facts: Facts) -> str:
+def _quote_decision(task: Task, facts: Facts) -> str:
     """Quote the leader's decision on whether to replace this task."""
-    said = [event for event in facts.events if event.object == task.id and "cause" in event.data]
-    return f' The leader reported: "{said[-1].text}".' if said else ""
+    decisions = [event for event in facts.events if event.object == task.id and "cause" in event.data]
+    return f' The leader reported: "{decisions[-1].text}".' if decisions else ""
 
 
-def _origin(task: Task, slot: Sequence[Task], facts: Facts) -> str:
+def _describe_origin(task: Task, slot: Sequence[Task], facts: Facts) -> str:
     made = f"It was created by entry {task.spec_version}"
     before = [other for other in slot if other.spec_version < task.spec_version and other.node_id]
     if task.by_update:
@@ -142,14 +147,14 @@ def _origin(task: Task, slot: Sequence[Task], facts: Facts) -> str:
         return f"{made}, for {f'slot {task.slot} of' if task.slot else 'the global service'} {task.service_name}."
     old = before[-1]
     ended = f" ({old.status.error})" if old.status.error else ""
-    return f"{made}, to replace a task on {facts.node_name(old.node_id)}{ended}.{_decision(old, facts)}"
+    return f"{made}, to replace a task on {facts.node_name(old.node_id)}{ended}.{_quote_decision(old, facts)}"
 
 
-def _place(task: Task, facts: Facts) -> str:
+def _describe_placement(task: Task, facts: Facts) -> str:
     where = facts.node_name(task.node_id)
     if not task.node_id or not task.slot:
         return ""
-    if had := choices(facts, task.service_id).get(task.id):
+    if had := placement_counts(facts, task.service_id).get(task.id):
         return (
             f"{where} was the best eligible node: it had {had[0]} of {task.service_name}'s tasks and {had[1]} in total."
         )
@@ -158,11 +163,11 @@ def _place(task: Task, facts: Facts) -> str:
     return f"{where} was the best eligible node; the task counts from that time are no longer kept."
 
 
-def _fate(task: Task, slot: Sequence[Task], facts: Facts) -> str:
+def _describe_successor(task: Task, slot: Sequence[Task], facts: Facts) -> str:
     newest = slot[-1]
     if newest.id != task.id:
         where = f" on {facts.node_name(newest.node_id)}" if newest.node_id else ""
-        return f"Another task has its slot, {newest.status.state.word.lower()}{where}.{_decision(task, facts)}"
+        return f"Another task has its slot, {newest.status.state.word.lower()}{where}.{_quote_decision(task, facts)}"
     if not task.status.state.is_terminal:
         return ""
     service = facts.services.get(task.service_id)
@@ -172,4 +177,6 @@ def _fate(task: Task, slot: Sequence[Task], facts: Facts) -> str:
         return "Its part of the job is done, so no task takes its place."
     policy = task.spec.restart_policy
     attempts = f", at most {policy.max_attempts} attempts" if policy.max_attempts else ""
-    return f"No task has taken its place (restart condition {policy.condition}{attempts}).{_decision(task, facts)}"
+    return (
+        f"No task has taken its place (restart condition {policy.condition}{attempts}).{_quote_decision(task, facts)}"
+    )

@@ -11,7 +11,7 @@ from swarmtui.objects.spec_merging import differences
 from swarmtui.objects.specs import ServiceSpec
 
 
-def bad_update(service: Service, own: Sequence[Task], is_short: bool) -> list[str]:
+def describe_failing_update(service: Service, own: Sequence[Task], is_short: bool) -> list[str]:
     """Return paragraphs about the last update if it is paused or its tasks fail. `is_short` means tasks are missing."""
     before, status = service.previous_spec, service.update_status
     if before is None or service.stopped or service.is_job or service.restarted:
@@ -22,7 +22,7 @@ def bad_update(service: Service, own: Sequence[Task], is_short: bool) -> list[st
     has_new_tasks = before.task_template != service.spec.task_template
     if not is_paused and not (is_short and has_new_tasks and any(end.failed for end in ends_of(service, own))):
         return []
-    changes = [_change(key, before, service.spec) for key in differences(before, service.spec)]
+    changes = [_describe_change(key, before, service.spec) for key in differences(before, service.spec)]
     if not changes and service.previous_image_id not in ("", service.image_id):
         changes = ["image (a newer one of the same name)"]
     if not changes:
@@ -33,7 +33,7 @@ def bad_update(service: Service, own: Sequence[Task], is_short: bool) -> list[st
     ]
 
 
-def _change(key: str, before: ServiceSpec, after: ServiceSpec) -> str:
+def _describe_change(key: str, before: ServiceSpec, after: ServiceSpec) -> str:
     """Describe one changed key. Only a command or an image is shown, since other values may be secret."""
     old, new = (
         {"image": container.image, "command": shlex.join((*container.command, *container.args))}.get(key)

@@ -41,21 +41,21 @@ def perform(cluster: Cluster, move: str) -> str:
 def natural_move(cluster: Cluster) -> str:
     """Return the move that would happen next without interference, or "" if it would change nothing."""
     if cluster.in_flight:
-        return f"deliver {message_word(cluster, next(iter(cluster.in_flight)))}"
+        return f"deliver {message_name(cluster, next(iter(cluster.in_flight)))}"
     working = [node for node in cluster.nodes.values() if node.core and not node.is_stalled]
     for node in sorted(working, key=lambda node: (-node.running.log.last_term, -node.running.log.last)):
         peers = [peer for peer in working if not cluster.obstacle(node.id, peer.id)]
         has_majority = node.running.members.quorum.reached({peer.id for peer in peers})
         if node.is_leader:
             has_reads = any(not request.is_write for request in cluster.client.waiting_for(node.id))
-            if (has_reads and has_majority) or any(_lags(peer, node) for peer in peers if peer is not node):
+            if (has_reads and has_majority) or any(_lags_behind(peer, node) for peer in peers if peer is not node):
                 return f"timeout {node.id}"
         elif has_majority and not any(peer.is_leader for peer in peers):
             return f"timeout {node.id}"
     return ""
 
 
-def _lags(peer: Node, leader: Node) -> bool:
+def _lags_behind(peer: Node, leader: Node) -> bool:
     log, core = leader.running.log, peer.running
     return (
         core.role.leader != leader.id
@@ -64,20 +64,20 @@ def _lags(peer: Node, leader: Node) -> bool:
     )
 
 
-def _node(cluster: Cluster, id: str) -> Node:
+def _find_node(cluster: Cluster, id: str) -> Node:
     if id not in cluster.nodes:
         raise InvalidMove(f"unknown node {id!r}; the nodes are {', '.join(cluster.nodes)}")
     return cluster.nodes[id]
 
 
 def _running_node(cluster: Cluster, id: str) -> Node:
-    node = _node(cluster, id)
+    node = _find_node(cluster, id)
     if node.core is None:
         raise InvalidMove(f"{id} is down")
     return node
 
 
-def _message(cluster: Cluster, word: str) -> int:
+def _find_message(cluster: Cluster, word: str) -> int:
     """Find a message by its number, or the oldest one on a path such as n1>n2."""
     for number, message in cluster.in_flight.items():
         if word in (str(number), f"{message.source}>{message.target}"):
@@ -85,20 +85,20 @@ def _message(cluster: Cluster, word: str) -> int:
     raise InvalidMove(f"no message {word!r} is in flight")
 
 
-def message_word(cluster: Cluster, number: int) -> str:
+def message_name(cluster: Cluster, number: int) -> str:
     """Name a message by its path if that identifies it, because a path is easier to read in a script."""
     message = cluster.in_flight[number]
     path = f"{message.source}>{message.target}"
-    return path if _message(cluster, path) == number else str(number)
+    return path if _find_message(cluster, path) == number else str(number)
 
 
 def _deliver(cluster: Cluster, word: str) -> str:
-    return cluster.deliver(_message(cluster, word))
+    return cluster.deliver(_find_message(cluster, word))
 
 
 def _drop(cluster: Cluster, word: str) -> str:
     if word != "all":
-        return cluster.lose(cluster.in_flight.pop(_message(cluster, word)), "dropped")
+        return cluster.lose(cluster.in_flight.pop(_find_message(cluster, word)), "dropped")
     messages, cluster.in_flight = cluster.in_flight, {}
     for message in messages.values():
         cluster.lose(message, "dropped")
@@ -106,7 +106,7 @@ def _drop(cluster: Cluster, word: str) -> str:
 
 
 def _duplicate(cluster: Cluster, word: str) -> str:
-    number = _message(cluster, word)
+    number = _find_message(cluster, word)
     return f"Message {cluster.enqueue(cluster.in_flight[number])} is a copy of message {number}."
 
 
@@ -170,7 +170,7 @@ def _crash(cluster: Cluster, id: str) -> str:
 
 
 def _restart(cluster: Cluster, id: str) -> str:
-    node = _node(cluster, id)
+    node = _find_node(cluster, id)
     if node.core is not None:
         raise InvalidMove(f"{id} is already running")
     node.start()
@@ -184,7 +184,7 @@ def _restart(cluster: Cluster, id: str) -> str:
 
 
 def _partition(cluster: Cluster, *ids: str) -> str:
-    side = {_node(cluster, id).id for id in ids}
+    side = {_find_node(cluster, id).id for id in ids}
     if len(side) == len(cluster.nodes):
         raise InvalidMove("a partition needs a node on each side")
     cluster.separated = side

@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.lessons.course import Page
 
-LETTERS_PER_S = 22
+CHARACTERS_PER_S = 22
 PAGE_MIN_S = 2.0
 IDLE_S = 120.0  # without input for this long, a looping tour assumes that its visitor has left
 
@@ -41,6 +41,6 @@ class Autoplay:
             return Cue.WAIT
         if page.is_last and not page.is_off_course:
             return Cue.REWIND
-        if now - self._since < max(PAGE_MIN_S, len(page.text) / LETTERS_PER_S):
+        if now - self._since < max(PAGE_MIN_S, len(page.text) / CHARACTERS_PER_S):
             return Cue.WAIT
         return Cue.RESTART if page.is_off_course else Cue.TURN

@@ -7,7 +7,7 @@ from itertools import zip_longest
 
 import attrs
 
-from swarmtui.lessons.figures import NONE, Figures, filled
+from swarmtui.lessons.figures import NONE, Figures, fill_placeholders
 from swarmtui.lessons.lesson import Lesson, Step
 
 
@@ -62,8 +62,8 @@ class Course:
 
     def rewind(self) -> None:
         """Start from the first page, forgetting those already seen."""
-        self._coming = self._pages()
-        self._seen = [self._filled(next(self._coming))]
+        self._upcoming = self._generate_pages()
+        self._seen = [self._fill_page(next(self._upcoming))]
         self._at = 0
 
     @property
@@ -74,7 +74,7 @@ class Course:
     def is_at_newest(self) -> bool:
         return self._at == len(self._seen) - 1
 
-    def leaf(self, pages: int) -> None:
+    def browse(self, pages: int) -> None:
         """Move forwards or backwards among the pages already seen."""
         self._at = max(0, min(len(self._seen) - 1, self._at + pages))
 
@@ -82,22 +82,22 @@ class Course:
         """Advance past the newest page. A failure ends the lesson, since later pages would not match the cluster."""
         self._figures = turn.figures
         if turn.failure:
-            self._seen.append(_off_course(self._seen[-1].place, turn.failure))
+            self._seen.append(_off_course_page(self._seen[-1].place, turn.failure))
         else:
-            self._seen.append(self._filled(self._coming.send(turn)))
+            self._seen.append(self._fill_page(self._upcoming.send(turn)))
         self._at = len(self._seen) - 1
 
-    def _filled(self, page: Page) -> Page:
-        text, notes, words = (filled(text, self._figures) for text in (page.text, page.notes, page.filter))
+    def _fill_page(self, page: Page) -> Page:
+        text, notes, words = (fill_placeholders(text, self._figures) for text in (page.text, page.notes, page.filter))
         step = page.plays or Step()
         remembered = {name: self._figures.get(figure, NONE) for name, figure in step.remember}
-        commands = filled("; ".join(step.run), {**self._figures, **remembered})
+        commands = fill_placeholders("; ".join(step.run), {**self._figures, **remembered})
         return attrs.evolve(page, text=text, notes=notes, filter=words, commands=commands)
 
-    def _pages(self) -> Generator[Page, Turn, None]:
+    def _generate_pages(self) -> Generator[Page, Turn, None]:
         lesson, prediction = self.lesson, self.lesson.prediction
         yield Page("start", lesson.goal, lesson.notes, lesson.steps[0].pane)
-        said = (yield Page("predict", prediction.question, asks="your prediction", leads_to=lesson.steps[0])).typed
+        predicted = (yield Page("predict", prediction.question, asks="your prediction", leads_to=lesson.steps[0])).typed
         for number, (step, following) in enumerate(zip_longest(lesson.steps, lesson.steps[1:]), 1):
             place, asks = f"step {number}/{len(lesson.steps)}", "the number" if step.read else ""
             turn = yield Page(
@@ -106,11 +106,11 @@ class Course:
             result = Page(place, step.then, step.notes, leads_to=following, filter=step.filter)
             if step.read:
                 found = turn.figures.get(step.read, NONE)
-                yield _judged(result, turn.typed, found, turn.typed == found)
+                yield _with_verdict(result, turn.typed, found, turn.typed == found)
             elif step.then:
                 yield result
         answer = Page("your prediction", prediction.because, plays=lesson.reset)
-        yield _judged(answer, said, prediction.answers[0], prediction.is_right(said))
+        yield _with_verdict(answer, predicted, prediction.answers[0], prediction.is_right(predicted))
         free = (
             f"That was the {lesson.noun}. Now experiment: ← and → select a node, K kills it, X partitions the "
             "network and H heals. - slows everything down. q quits and deletes this cluster."
@@ -118,12 +118,12 @@ class Course:
         yield Page("end", free, is_last=True)
 
 
-def _off_course(place: str, failure: str) -> Page:
+def _off_course_page(place: str, failure: str) -> Page:
     text = f"The rest would not match the screen. Restart it on a new cluster, or explore this one. Cause: {failure}"
     return Page(place, text, verdict="The lesson has gone off course.", is_good=False, is_last=True)
 
 
-def _judged(page: Page, typed: str, answer: str, is_right: bool) -> Page:
+def _with_verdict(page: Page, typed: str, answer: str, is_right: bool) -> Page:
     if is_right:
         return attrs.evolve(page, verdict=f"Right: {answer}.")
     verdict = f'You said "{typed}"; the answer is {answer}.' if typed else f"The answer is {answer}."

@@ -19,12 +19,12 @@ from swarmtui.wire.node_calls import NodeReport
 NONE = "none"  # the value is missing, or its node is not responding
 KEYS = "kv."
 OUTCOME = "client.outcome"
-OF_CLUSTER = ("leader", "leaders", "term", "commit", "faults", "raft.voters", "raft.quorum", OUTCOME)
-OF_LOG = ("term", "first", "last", "commit", "snapshot")
-OF_NODE = ("role", *OF_LOG, "status", "tasks")
-OF_SERVICE = ("running", "failed", "update", "version")
+CLUSTER_FIGURES = ("leader", "leaders", "term", "commit", "faults", "raft.voters", "raft.quorum", OUTCOME)
+LOG_FIGURES = ("term", "first", "last", "commit", "snapshot")
+NODE_FIGURES = ("role", *LOG_FIGURES, "status", "tasks")
+SERVICE_FIGURES = ("running", "failed", "update", "version")
 PLACEHOLDER = re.compile(r"(?<![${])\{([A-Za-z][\w./-]*)\}")  # excludes ${VARIABLE} and {{.Template}}
-_ORDERS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
+_COMPARISONS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 _SIGN_WORDS = {"==": "", "!=": "other than ", "<": "below ", "<=": "at most ", ">": "above ", ">=": "at least "}
 
 Figures = Mapping[str, str]
@@ -33,17 +33,19 @@ Figures = Mapping[str, str]
 def figure_names(cluster: ClusterFile) -> list[str]:
     """Return the names of all figures except those under `kv.`."""
     return [
-        *OF_CLUSTER,
-        *(f"{node.name}.{what}" for node in cluster.nodes for what in OF_NODE),
-        *(f"{service}.{what}" for service in cluster.services for what in OF_SERVICE),
+        *CLUSTER_FIGURES,
+        *(f"{node.name}.{what}" for node in cluster.nodes for what in NODE_FIGURES),
+        *(f"{service}.{what}" for service in cluster.services for what in SERVICE_FIGURES),
     ]
 
 
-def figures_of(reports: Sequence[NodeReport], records: Sequence[AnyRecord], faults: Sequence[FaultReport]) -> Figures:
+def collect_figures(
+    reports: Sequence[NodeReport], records: Sequence[AnyRecord], faults: Sequence[FaultReport]
+) -> Figures:
     found: dict[str, object] = {"leaders": sum(report.raft_role == "leader" for report in reports)}
     found["faults"] = sum(fault.kind != "pace" for fault in faults)
     for report in sorted(reports, key=lambda report: report.term):
-        found |= {f"{report.name}.{what}": getattr(report, what) for what in OF_LOG}
+        found |= {f"{report.name}.{what}": getattr(report, what) for what in LOG_FIGURES}
         found |= {f"{report.name}.role": report.raft_role, "term": report.term}
         if report.holds_quorum:
             found |= {"leader": report.name, "commit": report.commit}
@@ -54,21 +56,21 @@ def figures_of(reports: Sequence[NodeReport], records: Sequence[AnyRecord], faul
             found[KEYS + record.id] = record.value.decode(errors="replace")
         elif isinstance(record, Node):
             found[f"{record.name}.status"] = record.status.state
-            found[f"{record.name}.tasks"] = _running(task for task in tasks if task.node_id == record.id)
+            found[f"{record.name}.tasks"] = _count_running(task for task in tasks if task.node_id == record.id)
         elif isinstance(record, Service):
             own = [task for task in tasks if task.service_id == record.id]
-            found[f"{record.name}.running"] = _running(own)
+            found[f"{record.name}.running"] = _count_running(own)
             found[f"{record.name}.failed"] = sum(task.status.state is TaskState.FAILED for task in own)
             found[f"{record.name}.version"] = version_of(record.spec.task_template)
             found[f"{record.name}.update"] = record.update_status.state if record.update_status else NONE
     return {name: str(value) for name, value in found.items()}
 
 
-def _running(tasks: Iterable[Task]) -> int:
+def _count_running(tasks: Iterable[Task]) -> int:
     return sum(task.status.state is task.desired_state is TaskState.RUNNING for task in tasks)
 
 
-def filled(text: str, figures: Figures) -> str:
+def fill_placeholders(text: str, figures: Figures) -> str:
     return PLACEHOLDER.sub(lambda found: figures.get(found[1], NONE), text)
 
 
@@ -82,26 +84,26 @@ class Condition:
     def parse(cls, text: str) -> Condition:
         """Parse a condition such as `term > 2`. Raises ValueError."""
         words = text.split(maxsplit=2)
-        if len(words) != 3 or words[1] not in ("==", "!=", *_ORDERS):
+        if len(words) != 3 or words[1] not in ("==", "!=", *_COMPARISONS):
             raise ValueError(
                 f'invalid condition {text!r}: expected a figure, one of == != < <= > >=, and a value: "term > 2"'
             )
-        if words[1] in _ORDERS and not PLACEHOLDER.sub("0", words[2]).isdecimal():
+        if words[1] in _COMPARISONS and not PLACEHOLDER.sub("0", words[2]).isdecimal():
             raise ValueError(f"{words[1]} compares numbers; for a figure write {{{words[2]}}}")
         return cls(*words)
 
     def holds(self, figures: Figures) -> bool:
         """Evaluate the condition. A missing value matches only `none`, so `leader != n1` requires a leader."""
-        found, wanted = figures.get(self.figure, NONE), filled(self.value, figures)
+        found, wanted = figures.get(self.figure, NONE), fill_placeholders(self.value, figures)
         if NONE in (found, wanted) and self.value != NONE:
             return False
-        if self.sign in _ORDERS:
-            return found.isdecimal() and wanted.isdecimal() and _ORDERS[self.sign](float(found), float(wanted))
+        if self.sign in _COMPARISONS:
+            return found.isdecimal() and wanted.isdecimal() and _COMPARISONS[self.sign](float(found), float(wanted))
         return (found == wanted) == (self.sign == "==")
 
-    def told(self, figures: Figures) -> str:
+    def describe(self, figures: Figures) -> str:
         """Describe the condition, to follow "waiting for" or "expected"."""
-        found, wanted = figures.get(self.figure, NONE), filled(self.value, figures)
+        found, wanted = figures.get(self.figure, NONE), fill_placeholders(self.value, figures)
         if (self.figure, self.sign) == ("leader", "!="):
             return "a leader" if wanted == NONE else f"a leader other than {wanted}"
         if (self.figure, self.sign) == ("faults", "=="):

@@ -31,7 +31,7 @@ CheckCommand = Callable[[Sequence[str]], None]
 """Raises ValueError if the arguments are not a command that a lesson may run."""
 
 STEPS_MAX = 50
-TEXT_LETTERS_MAX = 400  # more leaves no room for the cluster at 80x24
+TEXT_LENGTH_MAX = 400  # more leaves no room for the cluster at 80x24
 WITHIN_MAX_S = 600
 CLUSTER_KEYS = ("cluster", "raft", "nodes", "services")
 LESSON_KEYS = ("title", "goal", "notes", "alarms", "setup", "reset", "prediction", "step", *CLUSTER_KEYS)
@@ -61,12 +61,12 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
     lesson = None
     with problems.collecting():
         top = Table(values, "", LESSON_KEYS, problems)
-        lesson = _Reader(_cluster(top), numbered, check_command).lesson(top, name)
+        lesson = _Reader(_read_cluster(top), numbered, check_command).lesson(top, name)
     if lesson is not None and not problems.found:
         return lesson
     placed = [
         InvalidClusterFile(one.key, one.message, one.valid, line=line_of(numbered, one.key))
-        for problem in problems.once_each()
+        for problem in problems.first_per_key()
         for one in (problem, *problem.others)
     ]
     first, *others = sorted(placed, key=lambda problem: problem.line)[:ERRORS_MAX]
@@ -74,7 +74,7 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
     raise first
 
 
-def _cluster(top: Table) -> ClusterFile:
+def _read_cluster(top: Table) -> ClusterFile:
     """Parse the lesson's cluster tables. The profile defaults to `classroom`."""
     tables = {key: top.raw(key) for key in CLUSTER_KEYS if key in top}
     if isinstance(own := tables.get("cluster", {}), dict):
@@ -86,7 +86,7 @@ class _Reader:
     """Reads a lesson, tracking which names are defined at each step."""
 
     def __init__(self, cluster: ClusterFile, numbered: str, check_command: CheckCommand) -> None:
-        self._cluster, self._numbered, self._check_command = cluster, numbered, check_command
+        self._read_cluster, self._numbered, self._check_command = cluster, numbered, check_command
         self._names = figure_names(cluster)
         self._has_grown = False  # after `swarm join`, there are nodes that the file does not list
 
@@ -96,50 +96,52 @@ class _Reader:
         _require(asked, "question", "answer", "because")
         return Lesson(  # read in playing order, because steps define names for later ones
             name=name,
-            title=top.read("title", self._text, ""),
-            goal=top.read("goal", self._text, ""),
-            notes=top.read("notes", self._text, ""),
+            title=top.read("title", self._check_text, ""),
+            goal=top.read("goal", self._check_text, ""),
+            notes=top.read("notes", self._check_text, ""),
             alarms=top.read("alarms", as_flag, True),
-            cluster=self._cluster,
-            setup=self._commands_of(top, "setup", ()),
+            cluster=self._read_cluster,
+            setup=self._read_commands(top, "setup", ()),
             prediction=Prediction(
-                asked.read("question", self._text, ""),
-                asked.read("answer", _each(one_line), ()),
-                asked.read("because", self._text, ""),
+                asked.read("question", self._check_text, ""),
+                asked.read("answer", _one_or_many(one_line), ()),
+                asked.read("because", self._check_text, ""),
             ),
-            steps=self._steps(top),
-            reset=self._commands_of(top, "reset", ("heal",)),
+            steps=self._read_steps(top),
+            reset=self._read_commands(top, "reset", ("heal",)),
         )
 
-    def _commands_of(self, top: Table, key: str, default: tuple[str, ...]) -> Step:
-        return Step(run=top.read(key, _each(self._command), default), line=line_of(self._numbered, key))
+    def _read_commands(self, top: Table, key: str, default: tuple[str, ...]) -> Step:
+        return Step(run=top.read(key, _one_or_many(self._read_command), default), line=line_of(self._numbered, key))
 
-    def _steps(self, top: Table) -> tuple[Step, ...]:
+    def _read_steps(self, top: Table) -> tuple[Step, ...]:
         steps = top.raw("step")
         if not isinstance(steps, list) or not 1 <= len(steps) <= STEPS_MAX:
             raise InvalidClusterFile("step", f"expected 1 to {STEPS_MAX} steps, each under [[step]]")
-        return tuple(self._step(Table(one, f"step.{at}", STEP_KEYS, top.problems)) for at, one in enumerate(steps, 1))
+        return tuple(
+            self._read_step(Table(one, f"step.{at}", STEP_KEYS, top.problems)) for at, one in enumerate(steps, 1)
+        )
 
-    def _step(self, table: Table) -> Step:
+    def _read_step(self, table: Table) -> Step:
         _require(table, "text")
         if "read" in table and ("run" in table or "until" in table):
             table.refuse("read", "a step that asks for a number cannot have run or until; use a separate step")
         return Step(
-            text=table.read("text", self._text, ""),
-            notes=table.read("notes", self._text, ""),
-            requires=table.read("requires", _each(self._condition), ()),
-            remember=table.read("remember", self._remembered, ()),
-            run=table.read("run", _each(self._command), ()),
-            until=table.read("until", _each(self._condition), ()),
-            within_s=table.read("within", _limit_s, WITHIN_S),
-            then=table.read("then", self._text, ""),
-            read=table.read("read", self._figure, ""),
-            filter=table.read("filter", self._text, ""),
-            pane=table.read("pane", _pane, ""),
+            text=table.read("text", self._check_text, ""),
+            notes=table.read("notes", self._check_text, ""),
+            requires=table.read("requires", _one_or_many(self._read_condition), ()),
+            remember=table.read("remember", self._read_remember, ()),
+            run=table.read("run", _one_or_many(self._read_command), ()),
+            until=table.read("until", _one_or_many(self._read_condition), ()),
+            within_s=table.read("within", _parse_timeout_s, WITHIN_S),
+            then=table.read("then", self._check_text, ""),
+            read=table.read("read", self._check_figure, ""),
+            filter=table.read("filter", self._check_text, ""),
+            pane=table.read("pane", _parse_pane, ""),
             line=line_of(self._numbered, table.path),
         )
 
-    def _figure(self, value: Any) -> str:
+    def _check_figure(self, value: Any) -> str:
         name = as_text(value)
         if name not in self._names and not name.startswith(KEYS):
             kin = [known for known in self._names if known.rpartition(".")[0] == name.rpartition(".")[0]]
@@ -148,29 +150,29 @@ class _Reader:
             )
         return name
 
-    def _text(self, value: Any) -> str:
+    def _check_text(self, value: Any) -> str:
         text = one_line(" ".join(as_text(value).split()))
-        if len(text) > TEXT_LETTERS_MAX:
-            raise ValueError(f"too long: {len(text)} characters, at most {TEXT_LETTERS_MAX}; split the step")
+        if len(text) > TEXT_LENGTH_MAX:
+            raise ValueError(f"too long: {len(text)} characters, at most {TEXT_LENGTH_MAX}; split the step")
         for name in PLACEHOLDER.findall(text):
-            self._figure(name)
+            self._check_figure(name)
         return text
 
-    def _remembered(self, value: Any) -> tuple[tuple[str, str], ...]:
-        pairs = tuple((name, self._figure(figure)) for name, figure in as_pairs(value).items())
+    def _read_remember(self, value: Any) -> tuple[tuple[str, str], ...]:
+        pairs = tuple((name, self._check_figure(figure)) for name, figure in as_pairs(value).items())
         for name, _ in pairs:
             if name in self._names:
                 raise ValueError(f"{name!r} is already defined; choose another name")
             self._names.append(name)
         return pairs
 
-    def _condition(self, text: str) -> Condition:
-        condition = Condition.parse(self._text(text))
-        self._figure(condition.figure)
+    def _read_condition(self, text: str) -> Condition:
+        condition = Condition.parse(self._check_text(text))
+        self._check_figure(condition.figure)
         return condition
 
-    def _command(self, text: str) -> str:
-        words = shlex.split(PLACEHOLDER.sub("1", self._text(text)))
+    def _read_command(self, text: str) -> str:
+        words = shlex.split(PLACEHOLDER.sub("1", self._check_text(text)))
         self._check_command(words)
         self._has_grown |= words[:2] == ["swarm", "join"]
         if words[:1] in (["offer"], ["ask"]):
@@ -182,9 +184,9 @@ class _Reader:
     def _check_nodes(self, words: Sequence[str]) -> None:
         if self._has_grown:
             return
-        nodes = [node.name for node in self._cluster.nodes]
+        nodes = [node.name for node in self._read_cluster.nodes]
         for word in words:
-            if re.fullmatch(r"n\d+", word) and word not in (*nodes, *self._cluster.services):
+            if re.fullmatch(r"n\d+", word) and word not in (*nodes, *self._read_cluster.services):
                 raise ValueError(f"the lesson has no node {word}; {nearest(word, nodes)}")
 
 
@@ -194,19 +196,19 @@ def _require(table: Table, *keys: str) -> None:
             table.refuse(key, "is missing")
 
 
-def _each(reader: Callable[[str], T]) -> Callable[[Any], tuple[T, ...]]:
+def _one_or_many(reader: Callable[[str], T]) -> Callable[[Any], tuple[T, ...]]:
     """Return a reader for a string or a list of strings."""
     return lambda value: tuple(reader(as_scalar_text(one)) for one in (value if isinstance(value, list) else [value]))
 
 
-def _limit_s(value: Any) -> float:
+def _parse_timeout_s(value: Any) -> float:
     seconds = parse_duration_s(value)
     if not 0 < seconds <= WITHIN_MAX_S:
         raise ValueError(f"must be greater than 0 and at most {WITHIN_MAX_S}s")
     return seconds
 
 
-def _pane(value: Any) -> str:
+def _parse_pane(value: Any) -> str:
     if (name := as_text(value).lower()) not in PANES:
         raise ValueError(f"unknown pane {value!r}; {nearest(name, PANES)}")
     return name

@@ -10,12 +10,12 @@ import re
 import shlex
 from typing import Any
 
-from swarmtui.parsing.tables import as_scalar_text, shown
+from swarmtui.parsing.tables import as_scalar_text, describe_value
 
 TASK_PORT = "{{.Task.Port}}"
 """The template that replaces `$PORT` in the command of a service with a port."""
 
-_FOR_A_SHELL = frozenset(("&&", "||", "|", ";", "&", ">", ">>", "<", "2>", "2>>", "2>&1"))
+_SHELL_OPERATORS = frozenset(("&&", "||", "|", ";", "&", ">", ">>", "<", "2>", "2>>", "2>&1"))
 _ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=")
 _QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*["]""", re.DOTALL)
 _TEMPLATE = re.compile(r'\{\{[\w -]*\.(?:Volume|Service|Task|Node)\b[\w ."/-]*\}\}')
@@ -27,11 +27,11 @@ _RESTORE = str.maketrans("\ud800\ud801", ' "')
 def read_argv(value: Any) -> tuple[str, ...]:
     """Parse a process's non-empty argument list, rejecting shell operators in a string. Raises ValueError."""
     if isinstance(value, str):
-        words = _split(value)
+        words = _split_rejecting_operators(value)
     elif isinstance(value, list):
         words = tuple(as_scalar_text(word) for word in value)
     else:
-        raise ValueError(f"must be a string or a list of strings, not {shown(value)}")
+        raise ValueError(f"must be a string or a list of strings, not {describe_value(value)}")
     if not words or not words[0]:
         raise ValueError('must name a program, such as ["python", "app.py"]')
     if any("\0" in word for word in words):
@@ -43,11 +43,11 @@ def read_program(value: Any) -> tuple[str, ...]:
     """Parse a command like `read_argv`, and also reject a leading `NAME=value`, which needs a shell."""
     words = read_argv(value)
     if isinstance(value, str) and len(words) > 1 and _ASSIGNMENT.match(words[0]):
-        raise ValueError(_needs_shell(words[0], value))
+        raise ValueError(_needs_shell_message(words[0], value))
     return words
 
 
-def split_words(text: str) -> tuple[str, ...]:
+def shell_split(text: str) -> tuple[str, ...]:
     """Split text by shell quoting rules, including line continuations, which shlex lacks. Raises ValueError."""
     try:
         return tuple(shlex.split(_QUOTED.sub(lambda part: "" if part[0] == "\\\n" else part[0], text)))
@@ -55,26 +55,26 @@ def split_words(text: str) -> tuple[str, ...]:
         raise ValueError(f"cannot be split into arguments: {error}; use a list") from None
 
 
-def _split(text: str) -> tuple[str, ...]:
+def _split_rejecting_operators(text: str) -> tuple[str, ...]:
     hidden = _TEMPLATE.sub(lambda template: template[0].translate(_HIDE), text)
-    words = tuple(word.translate(_RESTORE) for word in split_words(hidden))
-    found = next((word for word in _QUOTED.sub("_", hidden).split() if word in _FOR_A_SHELL), None)
+    words = tuple(word.translate(_RESTORE) for word in shell_split(hidden))
+    found = next((word for word in _QUOTED.sub("_", hidden).split() if word in _SHELL_OPERATORS), None)
     if found is not None:
-        raise ValueError(_needs_shell(found, text))
+        raise ValueError(_needs_shell_message(found, text))
     return words
 
 
-def _needs_shell(word: str, text: str) -> str:
+def _needs_shell_message(word: str, text: str) -> str:
     written = json.dumps(text.replace(TASK_PORT, "$PORT"), ensure_ascii=False)
     return f'{word!r} needs a shell, but commands run without one; use ["sh", "-c", {written}]'
 
 
-def read_words(value: Any) -> tuple[str, ...]:
+def read_container_argv(value: Any) -> tuple[str, ...]:
     """Parse a container's argument list, which may be empty or contain shell operators. Raises ValueError."""
     if isinstance(value, str):
-        return split_words(value)
+        return shell_split(value)
     if not isinstance(value, list):
-        raise ValueError(f"must be a string or a list of strings, not {shown(value)}")
+        raise ValueError(f"must be a string or a list of strings, not {describe_value(value)}")
     words = tuple(as_scalar_text(word) for word in value)
     if any("\0" in word for word in words):
         raise ValueError("must not contain a NUL character")

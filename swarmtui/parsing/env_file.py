@@ -21,7 +21,7 @@ import attrs
 from swarmtui.parsing.interpolation import interpolate
 
 FAULTS_MAX = 20  # errors reported per file; in a file of another format every line is one
-SHOWN_MAX = 30  # characters of an invalid name shown in an error
+NAME_SHOWN_MAX = 30  # characters of an invalid name shown in an error
 CHARACTERS_MAX = 6 * 1024 * 1024  # total size of all values; no OS starts a program with more
 
 _BLANK = r"[^\S\n]"
@@ -42,7 +42,7 @@ class EnvFile:
     notes: tuple[str, ...] = ()
 
 
-class _Fault(ValueError):
+class _InvalidStatement(ValueError):
     """An invalid statement."""
 
 
@@ -67,12 +67,12 @@ def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Ma
     faults: list[str] = []
     notes: list[str] = []
     room = CHARACTERS_MAX
-    position = _next(text, 0)
+    position = _skip_to_statement(text, 0)
     line, counted = 1, 0  # `line` is the line number at offset `counted`
     while position < len(text):
         missing: set[str] = set()
         try:
-            key, value, end = _statement(text, position, known, missing)
+            key, value, end = _parse_statement(text, position, known, missing)
             if value is not None:
                 room -= len(value)
                 if room < 0:
@@ -86,27 +86,29 @@ def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Ma
                     "use $$ for a dollar sign"
                 )
             position = end
-        except _Fault as fault:
+        except _InvalidStatement as fault:
             line, counted = line + text.count("\n", counted, position), position
             faults.append(f"line {line}: {fault}")
             end = text.find("\n", position)
             position = len(text) if end < 0 else end
-        position = _next(text, position)
-    return EnvFile(variables, _first_of(faults), _first_of(notes))
+        position = _skip_to_statement(text, position)
+    return EnvFile(variables, _limit_messages(faults), _limit_messages(notes))
 
 
-def _first_of(lines: list[str]) -> tuple[str, ...]:
+def _limit_messages(lines: list[str]) -> tuple[str, ...]:
     more = len(lines) - FAULTS_MAX
     return (*lines[:FAULTS_MAX], f"and {more} more line{'' if more == 1 else 's'}") if more > 0 else tuple(lines)
 
 
-def _next(text: str, position: int) -> int:
+def _skip_to_statement(text: str, position: int) -> int:
     """Return the offset of the next statement."""
     match = _COMMENT_OR_SPACE.match(text, position)
     return match.end() if match else position
 
 
-def _statement(text: str, position: int, known: ChainMap[str, str], missing: set[str]) -> tuple[str, str | None, int]:
+def _parse_statement(
+    text: str, position: int, known: ChainMap[str, str], missing: set[str]
+) -> tuple[str, str | None, int]:
     """Parse one statement into its name, its value (or None) and its end offset.
 
     The first map of `known` is the shell's. Unset variables that the value refers to are added to `missing`.
@@ -115,20 +117,20 @@ def _statement(text: str, position: int, known: ChainMap[str, str], missing: set
     assert match is not None  # the pattern matches any text
     key = match[1].rstrip()
     if not _NAME.fullmatch(key):
-        name = repr(f"{key[:SHOWN_MAX]} {match[2][0]}") if match[2][:1] in ("=", ":") else "this"
-        raise _Fault(f"{name} is not a valid variable; expected KEY=value")
+        name = repr(f"{key[:NAME_SHOWN_MAX]} {match[2][0]}") if match[2][:1] in ("=", ":") else "this"
+        raise _InvalidStatement(f"{name} is not a valid variable; expected KEY=value")
     if match[2][:1] not in ("=", ":"):
         return key, known.maps[0].get(key), match.end()
     try:
-        value, end = _value(text, match.end(), known, missing)
+        value, end = _parse_value(text, match.end(), known, missing)
     except ValueError as error:
-        raise _Fault(f"{key}: {error}") from None
+        raise _InvalidStatement(f"{key}: {error}") from None
     if "\0" in value:
-        raise _Fault(f"{key} contains a NUL character")
+        raise _InvalidStatement(f"{key} contains a NUL character")
     return key, value, end
 
 
-def _value(text: str, position: int, known: Mapping[str, str], missing: set[str]) -> tuple[str, int]:
+def _parse_value(text: str, position: int, known: Mapping[str, str], missing: set[str]) -> tuple[str, int]:
     """Parse a value and return it with its end offset. Raises ValueError, without showing the value."""
     quote = text[position : position + 1]
     if quote not in _QUOTED:
@@ -140,9 +142,9 @@ def _value(text: str, position: int, known: Mapping[str, str], missing: set[str]
         raise ValueError(f"the value is missing its closing {quote}")
     if quote == "'":
         return match[1].replace("\\'", "'"), match.end()
-    return interpolate(_ESCAPE.sub(_unescaped, match[1]), known, missing), match.end()
+    return interpolate(_ESCAPE.sub(_unescape, match[1]), known, missing), match.end()
 
 
-def _unescaped(escape: re.Match[str]) -> str:
+def _unescape(escape: re.Match[str]) -> str:
     name = escape[1]
     return chr(int(name, 8) & 0xFF) if len(name) > 1 else _ESCAPED.get(name, name)

@@ -48,11 +48,11 @@ def interpolate(text: str, environment: Mapping[str, str], missing: set[str], de
         if match[1] == "$":
             value = "$"
         elif match[1] != "{":
-            value = _plain(match[1], environment, missing)
+            value = _variable_value(match[1], environment, missing)
         elif (end := closing.get(position)) is None:
             raise InvalidInterpolation(_NOT_CLOSED if _NAME.match(text, position) else _NO_NAME)
         else:
-            value, position = _braced(text[position:end], environment, missing, depth), end + 1
+            value, position = _expand_braced(text[position:end], environment, missing, depth), end + 1
         parts.append(value)
         expanded += len(value)
         if expanded > VALUE_CHARACTERS_MAX:
@@ -72,14 +72,14 @@ def _closing_braces(text: str, braces: re.Pattern[str]) -> dict[int, int]:
     return closing
 
 
-def _braced(body: str, environment: Mapping[str, str], missing: set[str], depth: int) -> str:
+def _expand_braced(body: str, environment: Mapping[str, str], missing: set[str], depth: int) -> str:
     """Evaluate the text between `${` and `}`."""
     match = _BODY.fullmatch(body)
     if match is None:
         raise InvalidInterpolation(_NO_OPERATOR if _NAME.match(body) else _NO_NAME)
     name, colon, operator, alternative = match.groups()
     if operator is None:
-        return _plain(name, environment, missing)
+        return _variable_value(name, environment, missing)
     is_set = bool(environment.get(name)) if colon else name in environment
     is_used = is_set if operator == "+" else not is_set
     if not is_used:
@@ -90,7 +90,7 @@ def _braced(body: str, environment: Mapping[str, str], missing: set[str], depth:
     return value
 
 
-def _plain(name: str, environment: Mapping[str, str], missing: set[str]) -> str:
+def _variable_value(name: str, environment: Mapping[str, str], missing: set[str]) -> str:
     if name not in environment:
         missing.add(name)
     return environment.get(name, "")

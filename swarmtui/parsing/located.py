@@ -1,6 +1,6 @@
 """Pairs each parsed value with its file and line.
 
-Every format is parsed into a tree of `Written`, so that an error still names the right file and line after files have
+Every format is parsed into a tree of `Located`, so that an error still names the right file and line after files have
 been merged, extended and included.
 """
 
@@ -44,34 +44,34 @@ class Merge(enum.Enum):
 
 
 @attrs.frozen(eq=False)
-class Written:
-    """A value with its location. The items of a dict or list are `Written` too."""
+class Located:
+    """A value with its location. The items of a dict or list are `Located` too."""
 
     value: Any
     source: Source
     line: int = 0
     merge: Merge = Merge.JOIN
 
-    def table(self) -> dict[str, Written]:
+    def table(self) -> dict[str, Located]:
         """Return the value if it is a dict, and an empty dict otherwise."""
         return self.value if isinstance(self.value, dict) else {}
 
-    def get(self, key: str) -> Written | None:
+    def get(self, key: str) -> Located | None:
         return self.table().get(key)
 
-    def with_value(self, value: Any) -> Written:
-        return Written(value, self.source, self.line, self.merge)
+    def with_value(self, value: Any) -> Located:
+        return Located(value, self.source, self.line, self.merge)
 
-    def with_keys(self, **keys: Any) -> Written:
+    def with_keys(self, **keys: Any) -> Located:
         """Return the table with these keys set, skipping None. Plain values get the table's own location."""
-        added = {key: self._here(value) for key, value in keys.items() if value is not None}
+        added = {key: self._locate_here(value) for key, value in keys.items() if value is not None}
         return self.with_value({**self.table(), **added})
 
-    def without(self, *keys: str) -> Written:
+    def without(self, *keys: str) -> Located:
         return self.with_value({key: value for key, value in self.table().items() if key not in keys})
 
-    def _here(self, value: Any) -> Written:
-        return value if isinstance(value, Written) else written(value, self.source, self.line)
+    def _locate_here(self, value: Any) -> Located:
+        return value if isinstance(value, Located) else locate(value, self.source, self.line)
 
     def plain(self) -> Any:
         """Return the value without locations, dropping keys whose value is null."""
@@ -81,25 +81,25 @@ class Written:
             return [item.plain() for item in self.value]
         return self.value
 
-    def place_of(self, key: str) -> Written:
+    def lookup(self, key: str) -> Located:
         """Return the value at a case-insensitive path like `services.web.ports[1]`, or its nearest existing parent."""
         if isinstance(self.value, list):
             index = _INDEX.match(key)
             if index is not None and int(index[1]) < len(self.value):
-                found: Written = self.value[int(index[1])]
-                return found.place_of(key[index.end() :].removeprefix("."))
+                found: Located = self.value[int(index[1])]
+                return found.lookup(key[index.end() :].removeprefix("."))
             return self
         for name, item in sorted(self.table().items(), key=lambda one: -len(one[0])):  # try the key `a.b` before `a`
             rest = key[len(name) :]
             if key.lower().startswith(name.lower()) and (not rest or rest[0] in ".["):
-                return item.place_of(rest.removeprefix(".")) if rest else item
+                return item.lookup(rest.removeprefix(".")) if rest else item
         return self
 
 
-def written(value: Any, source: Source, line: int = 0) -> Written:
+def locate(value: Any, source: Source, line: int = 0) -> Located:
     """Wrap a plain value and all its items with the same location."""
     if isinstance(value, dict):
-        value = {key: written(item, source, line) for key, item in value.items()}
+        value = {key: locate(item, source, line) for key, item in value.items()}
     elif isinstance(value, list):
-        value = [written(item, source, line) for item in value]
-    return Written(value, source, line)
+        value = [locate(item, source, line) for item in value]
+    return Located(value, source, line)

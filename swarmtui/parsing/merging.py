@@ -15,12 +15,12 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TypeVar
 
-from swarmtui.parsing.located import Merge, Written, written
+from swarmtui.parsing.located import Located, Merge, locate
 from swarmtui.parsing.tables import is_false
 
 T = TypeVar("T")
 KeyPath = tuple[str, ...]
-Rule = Callable[[Written, Written, KeyPath], Written]
+Rule = Callable[[Located, Located, KeyPath], Located]
 
 OWN_KEY = "x-swarmtui"
 SERVICE: KeyPath = ("services", "*")
@@ -31,12 +31,12 @@ _DEFAULTS_BY_NAME: Mapping[str, dict[str, object]] = {
 }
 
 
-def merged(base: Written, later: Written, path: KeyPath = ()) -> Written:
+def merged(base: Located, later: Located, path: KeyPath = ()) -> Located:
     """Return `later` merged over `base`. `path` is the position of both in the project."""
     return _merge(without_overridden(base, later), without_tags(later), path)
 
 
-def without_overridden(base: Written, later: Written) -> Written:
+def without_overridden(base: Located, later: Located) -> Located:
     """Remove from `base` the values that `later` tags with `!reset` or `!override`."""
     kept = dict(base.table())
     for key, item in later.table().items():
@@ -53,51 +53,51 @@ def without_overridden(base: Written, later: Written) -> Written:
     return base.with_value(kept) if base.table() else base
 
 
-def without_tags(one: Written) -> Written:
+def without_tags(one: Located) -> Located:
     """Drop all tags, and the values tagged `!reset`. Tags in `x-swarmtui` stay until it is merged into its service."""
     value = one.value
     if isinstance(value, dict):
         value = {
-            key: Written(item.value, item.source, item.line) if key == OWN_KEY else without_tags(item)
+            key: Located(item.value, item.source, item.line) if key == OWN_KEY else without_tags(item)
             for key, item in value.items()
             if item.merge is not Merge.REMOVE
         }
     elif isinstance(value, list):
         value = [without_tags(item) for item in value if item.merge is not Merge.REMOVE]
-    return Written(value, one.source, one.line)
+    return Located(value, one.source, one.line)
 
 
-def without_repeats(one: Written, path: KeyPath = ()) -> Written:
+def without_duplicates(one: Located, path: KeyPath = ()) -> Located:
     """Keep only the last of equivalent list entries, as a merge does."""
     if isinstance(one.value, dict):
-        return one.with_value({key: without_repeats(item, (*path, key)) for key, item in one.value.items()})
-    if isinstance(one.value, list) and (identity := _find(_IDENTITIES, path)):
+        return one.with_value({key: without_duplicates(item, (*path, key)) for key, item in one.value.items()})
+    if isinstance(one.value, list) and (identity := _find_by_path(_IDENTITIES, path)):
         return one.with_value(list({identity(item): item for item in one.value}.values()))
     return one
 
 
-def as_table(one: Written, key: str) -> Written:
+def as_table(one: Located, key: str) -> Located:
     """Convert a list of `KEY=value`, or of names under `depends_on` or `networks`, to the equivalent table."""
     if not isinstance(one.value, list) or not all(isinstance(item.value, str) for item in one.value):
         return one
-    table: dict[str, Written] = {}
+    table: dict[str, Located] = {}
     for item in one.value:
         if key in _DEFAULTS_BY_NAME:
-            table[item.value] = written(_DEFAULTS_BY_NAME[key], item.source, item.line)
+            table[item.value] = locate(_DEFAULTS_BY_NAME[key], item.source, item.line)
         else:
             name, equals, text = item.value.partition("=")
             table[name] = item.with_value(text if equals else None)
     return one.with_value(table)
 
 
-def _merge(base: Written, later: Written, path: KeyPath) -> Written:
-    rule = _find(_RULES, path) or _by_type
+def _merge(base: Located, later: Located, path: KeyPath) -> Located:
+    rule = _find_by_path(_RULES, path) or _merge_by_type
     if base.value is None or rule is _replace:
         return later
     return base if later.value is None else rule(base, later, path)
 
 
-def _find(table: Mapping[str, T], path: KeyPath) -> T | None:
+def _find_by_path(table: Mapping[str, T], path: KeyPath) -> T | None:
     """Return the table's entry whose pattern matches `path`. A `*` matches any one key."""
     for pattern, found in table.items():
         if pattern.count(".") + 1 == len(path) and all(map(_matches, pattern.split("."), path)):
@@ -109,48 +109,48 @@ def _matches(pattern: str, key: str) -> bool:
     return pattern in ("*", key)
 
 
-def _by_type(base: Written, later: Written, path: KeyPath) -> Written:
+def _merge_by_type(base: Located, later: Located, path: KeyPath) -> Located:
     if isinstance(base.value, dict) and isinstance(later.value, dict):
         table = dict(base.value)
         for key, item in later.value.items():
             table[key] = _merge(table[key], item, (*path, key)) if key in table else item
         return base.with_value(table)
     if isinstance(base.value, list) and isinstance(later.value, list):
-        return without_repeats(base.with_value(base.value + later.value), path)
+        return without_duplicates(base.with_value(base.value + later.value), path)
     return later
 
 
-def _replace(base: Written, later: Written, path: KeyPath) -> Written:
+def _replace(base: Located, later: Located, path: KeyPath) -> Located:
     """Take the later value, even if it is null."""
     return later
 
 
-def _pairs(base: Written, later: Written, path: KeyPath) -> Written:
+def _merge_pairs(base: Located, later: Located, path: KeyPath) -> Located:
     """Merge key-value pairs. A name without a value also replaces the earlier value."""
     base, later = as_table(base, path[-1]), as_table(later, path[-1])
     if isinstance(base.value, dict) and isinstance(later.value, dict):
         return base.with_value(base.value | later.value)
-    return _by_type(base, later, path)
+    return _merge_by_type(base, later, path)
 
 
-def _after(convert: Callable[[Written], Written]) -> Rule:
+def _long_syntax_rule(convert: Callable[[Located], Located]) -> Rule:
     """Return a rule that converts both values from the short to the long syntax before the default merge."""
-    return lambda base, later, path: _by_type(convert(base), convert(later), path)
+    return lambda base, later, path: _merge_by_type(convert(base), convert(later), path)
 
 
-def _as_list(one: Written) -> Written:
+def _as_list(one: Located) -> Located:
     return one if isinstance(one.value, list) else one.with_value([one])
 
 
-def _as_build(one: Written) -> Written:
+def _as_build(one: Located) -> Located:
     return one if isinstance(one.value, dict) else one.with_value({"context": one})
 
 
-def _as_gpu_list(one: Written) -> Written:
-    return written([{"count": "all"}], one.source, one.line) if one.value == "all" else one
+def _as_gpu_list(one: Located) -> Located:
+    return locate([{"count": "all"}], one.source, one.line) if one.value == "all" else one
 
 
-def _as_host_list(hosts: Written) -> Written:
+def _as_host_list(hosts: Located) -> Located:
     """Convert a table of hosts to a list, so that a later file adds addresses instead of replacing them."""
     if not isinstance(hosts.value, dict):
         return hosts
@@ -158,80 +158,84 @@ def _as_host_list(hosts: Written) -> Written:
     return hosts.with_value([one.with_value(f"{name}={one.plain()}") for name, one in pairs if one.value is not None])
 
 
-def _logging(base: Written, later: Written, path: KeyPath) -> Written:
+def _merge_logging(base: Located, later: Located, path: KeyPath) -> Located:
     """Merge `logging`, dropping the earlier options if the driver changes."""
     before, after = _plain_at(base, "driver"), _plain_at(later, "driver")
-    return later if before and after and before != after else _by_type(base, later, path)
+    return later if before and after and before != after else _merge_by_type(base, later, path)
 
 
-def _address_pools(base: Written, later: Written, path: KeyPath) -> Written:
+def _merge_address_pools(base: Located, later: Located, path: KeyPath) -> Located:
     """Keep only the later subnets, each merged over its earlier settings."""
     if not isinstance(later.value, list):
         return later
     before = {repr(_plain_at(pool, "subnet")): pool for pool in _as_list(base).value}
     pairs = ((before.get(repr(_plain_at(pool, "subnet"))), pool) for pool in later.value)
-    return later.with_value([_by_type(old, new, (*path, "*")) if old else new for old, new in pairs])
+    return later.with_value([_merge_by_type(old, new, (*path, "*")) if old else new for old, new in pairs])
 
 
-def _one_of(*keys: str) -> Rule:
+def _exclusive_keys_rule(*keys: str) -> Rule:
     """Return the rule for a table that may set only one of `keys`: the later choice wins."""
 
-    def rule(base: Written, later: Written, path: KeyPath) -> Written:
+    def rule(base: Located, later: Located, path: KeyPath) -> Located:
         chosen = {key for key in keys if (value := _plain_at(later, key)) and not is_false(value)}
-        return _by_type(base.without(*set(keys) - chosen) if chosen else base, later, path)
+        return _merge_by_type(base.without(*set(keys) - chosen) if chosen else base, later, path)
 
     return rule
 
 
-def _plain_at(one: Written, key: str) -> object:
+def _plain_at(one: Located, key: str) -> object:
     return item.plain() if (item := one.get(key)) else None
 
 
-def _of_service(rule: T, *keys: str) -> dict[str, T]:
+def _for_service_keys(rule: T, *keys: str) -> dict[str, T]:
     return {f"services.*.{key}": rule for key in keys}
 
 
 _RULES: Mapping[str, Rule] = {
-    **_of_service(_replace, "command", "entrypoint", "healthcheck.test"),
-    **_of_service(_pairs, "environment", "labels", "annotations", "sysctls", "deploy.labels"),
-    **_of_service(_pairs, "build.args", "build.labels", "build.additional_contexts", "build.ssh"),
-    **_of_service(_after(_as_list), "env_file", "label_file", "dns", "dns_opt", "dns_search", "tmpfs", "profiles"),
-    **_of_service(_after(_as_host_list), "extra_hosts", "build.extra_hosts"),
-    "services.*.depends_on": _after(partial(as_table, key="depends_on")),
-    "services.*.networks": _after(partial(as_table, key="networks")),
-    "services.*.build": _after(_as_build),
-    "services.*.gpus": _after(_as_gpu_list),
-    "services.*.logging": _logging,
+    **_for_service_keys(_replace, "command", "entrypoint", "healthcheck.test"),
+    **_for_service_keys(_merge_pairs, "environment", "labels", "annotations", "sysctls", "deploy.labels"),
+    **_for_service_keys(_merge_pairs, "build.args", "build.labels", "build.additional_contexts", "build.ssh"),
+    **_for_service_keys(
+        _long_syntax_rule(_as_list), "env_file", "label_file", "dns", "dns_opt", "dns_search", "tmpfs", "profiles"
+    ),
+    **_for_service_keys(_long_syntax_rule(_as_host_list), "extra_hosts", "build.extra_hosts"),
+    "services.*.depends_on": _long_syntax_rule(partial(as_table, key="depends_on")),
+    "services.*.networks": _long_syntax_rule(partial(as_table, key="networks")),
+    "services.*.build": _long_syntax_rule(_as_build),
+    "services.*.gpus": _long_syntax_rule(_as_gpu_list),
+    "services.*.logging": _merge_logging,
     f"services.*.{OWN_KEY}": lambda base, later, _: merged(base, later, SERVICE),
-    "*.*.labels": _pairs,  # of networks, volumes, secrets, configs and nodes
-    "networks": _after(partial(as_table, key="networks")),
-    "networks.*.ipam.config": _address_pools,
-    "volumes.*": _one_of("external", "driver_opts"),
-    "secrets.*": _one_of("external", "file", "environment"),
-    "configs.*": _one_of("external", "file", "environment", "content"),
+    "*.*.labels": _merge_pairs,  # of networks, volumes, secrets, configs and nodes
+    "networks": _long_syntax_rule(partial(as_table, key="networks")),
+    "networks.*.ipam.config": _merge_address_pools,
+    "volumes.*": _exclusive_keys_rule("external", "driver_opts"),
+    "secrets.*": _exclusive_keys_rule("external", "file", "environment"),
+    "configs.*": _exclusive_keys_rule("external", "file", "environment", "content"),
 }
 
 
-def _whole(item: Written) -> str:
+def _whole_value(item: Located) -> str:
     return repr(item.plain())
 
 
-def _volume_target(item: Written) -> str:
+def _volume_target(item: Located) -> str:
     target = item.value.split(":")[:2][-1] if isinstance(item.value, str) else _plain_at(item, "target")
-    return posixpath.normpath(str(target or _whole(item)))
+    return posixpath.normpath(str(target or _whole_value(item)))
 
 
-def _file_target(directory: str, item: Written) -> str:
+def _file_target(directory: str, item: Located) -> str:
     target = _plain_at(item, "target") or _plain_at(item, "source") or item.plain()
     return posixpath.normpath(posixpath.join(directory, str(target)))
 
 
-def _file_path(item: Written) -> str:
+def _file_path(item: Located) -> str:
     return posixpath.normpath(item.source.path(str(_plain_at(item, "path") or item.plain())))
 
 
-_IDENTITIES: Mapping[str, Callable[[Written], str]] = {
-    **_of_service(_whole, "ports", "expose", "profiles", "cap_add", "cap_drop", "networks.*.link_local_ips"),
+_IDENTITIES: Mapping[str, Callable[[Located], str]] = {
+    **_for_service_keys(
+        _whole_value, "ports", "expose", "profiles", "cap_add", "cap_drop", "networks.*.link_local_ips"
+    ),
     "services.*.volumes": _volume_target,
     "services.*.tmpfs": lambda item: posixpath.normpath(str(item.plain()).partition(":")[0]),
     "services.*.secrets": partial(_file_target, "/run/secrets"),

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from datetime import date, time
 from typing import Any, TypeVar
 
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.located import Located
 from swarmtui.parsing.suggestions import did_you_mean
 
 T = TypeVar("T")
@@ -61,7 +61,7 @@ class InvalidClusterFile(Exception):
         return "\n".join([text, *map(str, self.others)])
 
 
-def refusal_at(one: Written, key: str, message: str, valid: str = "") -> InvalidClusterFile:
+def error_at(one: Located, key: str, message: str, valid: str = "") -> InvalidClusterFile:
     return InvalidClusterFile(key, message, valid, line=one.line, file=one.source.name)
 
 
@@ -75,7 +75,7 @@ class Problems:
     def add(self, key: str, message: str, valid: str = "") -> None:
         self.found.append(InvalidClusterFile(key, message, valid))
 
-    def once_each(self) -> list[InvalidClusterFile]:
+    def first_per_key(self) -> list[InvalidClusterFile]:
         """Return only the first error of each key, since later ones are its consequences."""
         return list({problem.key or problem.message: problem for problem in reversed(self.found)}.values())[::-1]
 
@@ -92,7 +92,7 @@ class Table:
     """A validated table at `path`, with case-insensitive keys.
 
     Keys outside `known` are errors, except that `x-` extensions are ignored and `skipped` keys are ignored with a
-    warning. `later` maps rejected keys to a specific hint.
+    warning. `rejected` maps rejected keys to a specific hint.
     """
 
     def __init__(
@@ -101,11 +101,11 @@ class Table:
         path: str,
         known: Iterable[str],
         problems: Problems,
-        later: Mapping[str, str] | None = None,
+        rejected: Mapping[str, str] | None = None,
         skipped: Collection[str] = (),
     ) -> None:
         if not isinstance(value, dict):
-            raise InvalidClusterFile(path, f"must be a table, not {shown(value)}")
+            raise InvalidClusterFile(path, f"must be a table, not {describe_value(value)}")
         self.path = path
         self.problems = problems
         self._values: dict[str, Any] = {}
@@ -120,8 +120,8 @@ class Table:
                 continue
             elif key in skipped:
                 problems.skipped.add(self.at(key))
-            elif later and key in later:
-                self.refuse(written, "is not supported here", later[key])
+            elif rejected and key in rejected:
+                self.refuse(written, "is not supported here", rejected[key])
             else:
                 self.refuse(written, "unknown key", nearest(written, names))
 
@@ -175,7 +175,7 @@ class Table:
         """Return the table under `key`, which is empty if the key is absent."""
         value = self._values.get(key, {})
         if not isinstance(value, dict):
-            self.refuse(key, f"must be a table, not {shown(value)}")
+            self.refuse(key, f"must be a table, not {describe_value(value)}")
             value = {}
         return Table(value, self.at(key), known, self.problems, skipped=skipped)
 
@@ -186,12 +186,12 @@ def nearest(word: str, valid: Iterable[str]) -> str:
     return f"{did_you_mean(word, names)} valid: {', '.join(names)}".lstrip()
 
 
-def listed(names: Sequence[str]) -> str:
+def join_names(names: Sequence[str]) -> str:
     """Join names in prose: `a, b and c`."""
     return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
 
 
-def shown(value: object) -> str:
+def describe_value(value: object) -> str:
     """Format a value for an error message. The content of a table or list is never shown, since it may be secret."""
     text = "a table" if isinstance(value, dict) else "a list" if isinstance(value, list) else repr(value)
     return text if len(text) <= SHOWN_LENGTH_MAX else f"{text[:SHOWN_LENGTH_MAX]}…"
@@ -199,7 +199,7 @@ def shown(value: object) -> str:
 
 def as_text(value: Any) -> str:
     if not isinstance(value, str):
-        raise ValueError(f"must be a quoted string, not {shown(value)}")
+        raise ValueError(f"must be a quoted string, not {describe_value(value)}")
     return value
 
 
@@ -212,7 +212,7 @@ def as_integer(value: Any, low: int, high: int) -> int:
         number = int(value)
     if isinstance(number, bool) or not isinstance(number, int) or not low <= number <= high:
         bounds = f"from {low} to {high}" if high < 2**31 - 1 else f"of at least {low}"
-        raise ValueError(f"must be a whole number {bounds}, not {shown(value)}")
+        raise ValueError(f"must be a whole number {bounds}, not {describe_value(value)}")
     return number
 
 
@@ -222,7 +222,7 @@ def as_choice(value: Any, choices: type[E]) -> E:
         return choices(value.strip().lower() if isinstance(value, str) else value)
     except ValueError:
         valid = ", ".join(str(choice.value) for choice in choices)
-        raise ValueError(f"must be one of {valid}, not {shown(value)}") from None
+        raise ValueError(f"must be one of {valid}, not {describe_value(value)}") from None
 
 
 def as_pairs(value: Any) -> dict[str, str]:
@@ -271,7 +271,7 @@ def as_scalar_text(value: Any) -> str:
         return value.written if isinstance(value, WrittenFloat) else str(value)
     if isinstance(value, (date, time)):
         raise ValueError("contains a date or time; put it in quotes")
-    raise ValueError(f"must contain only strings and numbers, not {shown(value)}")
+    raise ValueError(f"must contain only strings and numbers, not {describe_value(value)}")
 
 
 _FLAGS = dict.fromkeys(("true", "yes", "y", "on"), True) | dict.fromkeys(("false", "no", "n", "off"), False)
@@ -285,5 +285,5 @@ def is_false(value: object) -> bool:
 def as_flag(value: Any) -> bool:
     found = _FLAGS.get(value.strip().lower()) if isinstance(value, str) else value
     if not isinstance(found, bool):
-        raise ValueError(f"must be true or false, not {shown(value)}")
+        raise ValueError(f"must be true or false, not {describe_value(value)}")
     return found

@@ -8,25 +8,25 @@ from __future__ import annotations
 import codecs
 import re
 
-_MARKS = (  # UTF-32 comes first, because one of its marks begins with UTF-16's
+_BYTE_ORDER_MARKS = (  # UTF-32 comes first, because one of its marks begins with UTF-16's
     (codecs.BOM_UTF32_LE, "utf-32"),
     (codecs.BOM_UTF32_BE, "utf-32"),
     (codecs.BOM_UTF8, "utf-8-sig"),
     (codecs.BOM_UTF16_LE, "utf-16"),
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
-_FOREIGN = re.compile("[\ud800-\udfff]")
+_SURROGATE = re.compile("[\ud800-\udfff]")
 _PROBE_BYTES = 64  # bytes examined to detect UTF-16 without a mark, assuming some ASCII
 
 
 def decode_text(data: bytes) -> str:
     """Decode a file and normalize its line endings to line feeds. Never raises."""
-    encoding = next((name for mark, name in _MARKS if data.startswith(mark)), "") or _without_mark(data)
+    encoding = next((name for mark, name in _BYTE_ORDER_MARKS if data.startswith(mark)), "") or _guess_encoding(data)
     text = data.decode(encoding, errors="surrogateescape" if encoding.startswith("utf-8") else "replace")
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
-def _without_mark(data: bytes) -> str:
+def _guess_encoding(data: bytes) -> str:
     probe = data[:_PROBE_BYTES]
     if 0 in probe[1::2] and 0 not in probe[::2]:
         return "utf-16-le"
@@ -37,7 +37,7 @@ def _without_mark(data: bytes) -> str:
 
 def foreign_byte(text: str) -> str:
     """Return an error message for the first invalid UTF-8 byte, or "" if there is none."""
-    found = _FOREIGN.search(text)
+    found = _SURROGATE.search(text)
     if found is None:
         return ""
     line = text.count("\n", 0, found.start()) + 1

@@ -9,13 +9,13 @@ import re
 import tomllib
 from typing import Any
 
-from swarmtui.parsing.located import Source, Written, written
+from swarmtui.parsing.located import Located, Source, locate
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat, WrittenInteger
 
 FILE_BYTES_MAX = 1024 * 1024
 KEY_DOTS_MAX = 50  # per key; each dot costs the parser time and a level of recursion
 
-_PLACE = re.compile(r" \(at line (\d+), column \d+\)$")
+_POSITION = re.compile(r" \(at line (\d+), column \d+\)$")
 # A closing quote is optional, so that a file with an unclosed string is still scanned only once.
 _STRING_OR_COMMENT = re.compile(
     r'"""(?:[^"\\]|\\[\s\S]|"{1,2}(?!"))*+"{0,5}'
@@ -41,9 +41,9 @@ def read_toml(text: str) -> dict[str, Any]:
         _check_limits(parsed)
         # `tomllib` loses an integer's base, so the file is parsed again with such integers in quotes.
         quoted = _PREFIXED_INTEGER.sub(lambda match: f'"{match[1]}"' if match[1] else match[0], text)
-        return parsed if quoted == text else _as_written(parsed, tomllib.loads(quoted))
+        return parsed if quoted == text else _mark_prefixed_integers(parsed, tomllib.loads(quoted))
     except tomllib.TOMLDecodeError as error:
-        raise _no_toml(str(error), text) from None
+        raise _syntax_error(str(error), text) from None
     except ValueError:
         line = code.count("\n", 0, found.end()) + 1 if (found := _LONG_NUMBER.search(code)) else 0
         raise InvalidClusterFile("", "a number is too large; put it in quotes if it is text", line=line) from None
@@ -62,17 +62,17 @@ def _check_limits(value: Any, depth: int = 0) -> None:
         raise ValueError("number too large")
 
 
-def read_written_toml(text: str, source: Source) -> Written:
+def read_located_toml(text: str, source: Source) -> Located:
     """Parse TOML into values with their lines. The items of an inline table get the table's line."""
-    lines = lines_of(text)
+    lines = key_lines(text)
 
-    def place(value: Any, path: tuple[str, ...], line: int) -> Written:
+    def place(value: Any, path: tuple[str, ...], line: int) -> Located:
         line = lines.get(path, line)
         if isinstance(value, dict):
             value = {key: place(item, (*path, *key.lower().split(".")), line) for key, item in value.items()}
         elif isinstance(value, list):
-            value = [written(item, source, line) for item in value]
-        return Written(value, source, line)
+            value = [locate(item, source, line) for item in value]
+        return Located(value, source, line)
 
     try:
         return place(read_toml(text), (), 0)
@@ -81,12 +81,12 @@ def read_written_toml(text: str, source: Source) -> Written:
         raise
 
 
-def _no_toml(why: str, text: str) -> InvalidClusterFile:
+def _syntax_error(why: str, text: str) -> InvalidClusterFile:
     """Convert a `tomllib` error to ours, naming the likely cause of common mistakes."""
-    place = _PLACE.search(why)
+    place = _POSITION.search(why)
     number = int(place[1]) if place else text.rstrip().count("\n") + 1
     line = text.split("\n")[number - 1 :][:1]
-    why = _PLACE.sub("", why).removesuffix(" (at end of document)")
+    why = _POSITION.sub("", why).removesuffix(" (at end of document)")
     if "overwrite a value" in why or "twice" in why:
         why = f"{line[0].partition('=')[0].strip()[:80]!r} is defined twice; keep one"
     elif "".join(line).startswith("```"):
@@ -98,12 +98,12 @@ def _no_toml(why: str, text: str) -> InvalidClusterFile:
     return InvalidClusterFile("", f"invalid TOML: {why}", line=number)
 
 
-def _as_written(value: Any, quoted: Any) -> Any:
+def _mark_prefixed_integers(value: Any, quoted: Any) -> Any:
     """Mark the integers that are strings in `quoted`, unless their digits are the same in decimal, as in `0x1`."""
     if isinstance(value, dict):
-        return {key: _as_written(item, quoted[key]) for key, item in value.items()}
+        return {key: _mark_prefixed_integers(item, quoted[key]) for key, item in value.items()}
     if isinstance(value, list):
-        return list(map(_as_written, value, quoted))
+        return list(map(_mark_prefixed_integers, value, quoted))
     if isinstance(value, int) and isinstance(quoted, str) and quoted[2:].lstrip("0") != str(value).lstrip("0"):
         return WrittenInteger(value)
     return value
@@ -118,21 +118,21 @@ _INDEX = re.compile(r"\[\d+\]")
 
 def line_of(text: str, key: str) -> int:
     """Return the line of a key such as `services.web.ports`, or of its nearest parent table, or else 0."""
-    lines = lines_of(text)
+    lines = key_lines(text)
     wanted = tuple(_INDEX.sub("", key).lower().split("."))
     return next((lines[wanted[:depth]] for depth in range(len(wanted), 0, -1) if wanted[:depth] in lines), 0)
 
 
-def lines_of(text: str) -> dict[tuple[str, ...], int]:
+def key_lines(text: str) -> dict[tuple[str, ...], int]:
     """Return the first line of every key and table, by its path in lower case."""
     lines: dict[tuple[str, ...], int] = {}
     table: tuple[str, ...] = ()
     text = _STRING_OR_COMMENT.sub(lambda match: "\n" * match[0].count("\n") or match[0], text)
     for number, line in enumerate(text.split("\n"), 1):
         if header := _HEADER.match(line):
-            path = table = _parts(header[1])
+            path = table = _split_key(header[1])
         elif entry := _KEY.match(line):
-            path = (*table, *_parts(entry[1]))
+            path = (*table, *_split_key(entry[1]))
         else:
             continue
         for depth in range(1, min(len(path), KEY_DOTS_MAX) + 1):
@@ -140,6 +140,6 @@ def lines_of(text: str) -> dict[tuple[str, ...], int]:
     return lines
 
 
-def _parts(path: str) -> tuple[str, ...]:
+def _split_key(path: str) -> tuple[str, ...]:
     """Split a key at every dot, even a quoted one, because the keys passed to `line_of` have no quotes."""
     return tuple(".".join(word.strip("\"'") for word in re.findall(_WORD, path)).lower().split("."))

@@ -12,9 +12,9 @@ import time
 from pathlib import Path
 
 BYTES_MAX = 16 * 1024 * 1024
-WRITER_LIMIT_S = 1.0  # time to wait for a writer to open a pipe
-PIPE_LIMIT_S = 5.0  # time to wait for the writer to close it
-LOOK_S = 0.01
+WRITER_TIMEOUT_S = 1.0  # time to wait for a writer to open a pipe
+PIPE_TIMEOUT_S = 5.0  # time to wait for the writer to close it
+POLL_INTERVAL_S = 0.01
 _CHUNK = 64 * 1024
 
 
@@ -54,11 +54,11 @@ def _read_pipe(descriptor: int, path: Path) -> bytes:
         if chunk is not None and data:
             return data
         waited_s = time.monotonic() - began
-        if chunk is not None and waited_s > WRITER_LIMIT_S:
+        if chunk is not None and waited_s > WRITER_TIMEOUT_S:
             raise OSError(errno.ETIMEDOUT, "it is a pipe with no writer", str(path))
-        if waited_s > PIPE_LIMIT_S:
-            raise OSError(errno.ETIMEDOUT, f"it is a pipe that was not closed within {PIPE_LIMIT_S:g} s", str(path))
-        time.sleep(LOOK_S)
+        if waited_s > PIPE_TIMEOUT_S:
+            raise OSError(errno.ETIMEDOUT, f"it is a pipe that was not closed within {PIPE_TIMEOUT_S:g} s", str(path))
+        time.sleep(POLL_INTERVAL_S)
 
 
 def _check_length(data: bytes, path: Path) -> None:

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from swarmtui.parsing.located import Merge, Source, Written
+from swarmtui.parsing.located import Located, Merge, Source
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
 from swarmtui.parsing.text_files import foreign_byte
 
@@ -23,7 +23,7 @@ _NUMBER_LIKE = re.compile(r"[-+.\d][-+.\w]*", re.ASCII)  # parsers disagree on s
 _MERGES = {"!reset": Merge.REMOVE, "!override": Merge.REPLACE}
 
 
-def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None = None) -> list[Written]:
+def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None = None) -> list[Located]:
     """Return a file's non-empty documents, or else one empty table. Raises InvalidClusterFile.
 
     `unquoted`, if given, converts the text of each date and of each number-like scalar that is not a plain integer.
@@ -41,7 +41,7 @@ def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None =
         roots = list(yaml.compose_all(_without_separating_tabs(text)))
     except MarkedYAMLError as error:
         line = error.problem_mark.line + 1 if error.problem_mark is not None else 0
-        why = _why(error, text.split("\n")[max(0, line - 2) : line])
+        why = _describe_syntax_error(error, text.split("\n")[max(0, line - 2) : line])
         raise InvalidClusterFile("", f"invalid YAML: {why}", line=line, file=source.name) from None
     except YAMLError:
         raise InvalidClusterFile("", "invalid YAML: found unprintable characters", file=source.name) from None
@@ -52,7 +52,7 @@ def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None =
         raise InvalidClusterFile("", "is nested too deeply", file=source.name) from None
     reader = _Reader(source, unquoted)
     documents = (reader.read(root, 1, 0) for root in roots)
-    return [one for one in documents if one.value is not None] or [Written({}, source, 1)]
+    return [one for one in documents if one.value is not None] or [Located({}, source, 1)]
 
 
 def _without_separating_tabs(text: str) -> str:
@@ -73,7 +73,7 @@ def _without_separating_tabs(text: str) -> str:
     return "".join(characters)
 
 
-def _why(error: Any, lines: list[str]) -> str:
+def _describe_syntax_error(error: Any, lines: list[str]) -> str:
     """Return the likely cause of a syntax error, since the library only names the unexpected character."""
     problem = str(error.problem or error.context or "syntax error")
     if "\N{NO-BREAK SPACE}" in "".join(lines):
@@ -102,52 +102,52 @@ class _Reader:
         self._unquoted = unquoted
         self._count = 0
 
-    def read(self, node: Any, line: int, depth: int) -> Written:
+    def read(self, node: Any, line: int, depth: int) -> Located:
         """Convert a node whose key is on `line`."""
         self._count += 1
         if depth > NESTING_MAX or self._count > VALUES_MAX:
-            raise self._refusal(
+            raise self._error(
                 line, "is nested too deeply" if depth > NESTING_MAX else f"contains more than {VALUES_MAX} values"
             )
         merge = _MERGES.get(str(node.tag), Merge.JOIN)
         if node.id == "mapping":
-            return Written(self._table(node, depth), self._source, line, merge)
+            return Located(self._read_mapping(node, depth), self._source, line, merge)
         if node.id == "sequence":
             items = [self.read(item, item.start_mark.line + 1, depth + 1) for item in node.value]
-            return Written(items, self._source, line, merge)
-        return Written(_scalar(node, self._unquoted), self._source, line, merge)
+            return Located(items, self._source, line, merge)
+        return Located(_read_scalar(node, self._unquoted), self._source, line, merge)
 
-    def _table(self, node: Any, depth: int) -> dict[str, Written]:
-        own: dict[str, Written] = {}
-        inherited: dict[str, Written] = {}
+    def _read_mapping(self, node: Any, depth: int) -> dict[str, Located]:
+        own: dict[str, Located] = {}
+        inherited: dict[str, Located] = {}
         for key, item in node.value:
             line = key.start_mark.line + 1
             if key.id != "scalar":
-                raise self._refusal(line, "a key must be a string, not a list or a table")
+                raise self._error(line, "a key must be a string, not a list or a table")
             if key.tag == f"{_TAG}merge":
-                for name, value in self._merged(item, line, depth).items():
+                for name, value in self._read_merge_key(item, line, depth).items():
                     inherited.setdefault(name, value)
             elif key.value in own:
-                raise self._refusal(line, f"{key.value[:80]!r} is defined twice; keep one")
+                raise self._error(line, f"{key.value[:80]!r} is defined twice; keep one")
             else:
                 own[key.value] = self.read(item, line, depth + 1)
         return {**inherited, **own}
 
-    def _merged(self, node: Any, line: int, depth: int) -> dict[str, Written]:
+    def _read_merge_key(self, node: Any, line: int, depth: int) -> dict[str, Located]:
         """Return the keys inherited through `<<: *one` or `<<: [*one, *two]`. The first table with a key wins."""
-        found: dict[str, Written] = {}
+        found: dict[str, Located] = {}
         for item in node.value if node.id == "sequence" else [node]:
             if item.id != "mapping":
-                raise self._refusal(line, "<< takes a table, or a list of them")
+                raise self._error(line, "<< takes a table, or a list of them")
             for name, value in self.read(item, line, depth + 1).table().items():
                 found.setdefault(name, value)
         return found
 
-    def _refusal(self, line: int, why: str) -> InvalidClusterFile:
+    def _error(self, line: int, why: str) -> InvalidClusterFile:
         return InvalidClusterFile("", why, line=line, file=self._source.name)
 
 
-def _scalar(node: Any, unquoted: Callable[[str], str] | None) -> str | int | float | bool | None:
+def _read_scalar(node: Any, unquoted: Callable[[str], str] | None) -> str | int | float | bool | None:
     """Convert a scalar without losing its spelling: `010` and `1_000` stay strings, and `3.10` keeps its zero."""
     text: str = node.value
     kind = str(node.tag).removeprefix(_TAG)

@@ -25,26 +25,26 @@ from swarmtui.objects.notations import check_name, parse_port_range
 from swarmtui.objects.quantities import format_duration_ns, parse_duration_s, parse_size_bytes
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
-from swarmtui.parsing.located import Source, Written
+from swarmtui.parsing.located import Located, Source
 from swarmtui.parsing.tables import (
     InvalidClusterFile,
     Problems,
     Table,
     as_text,
-    listed,
+    describe_value,
+    join_names,
     nearest,
-    shown,
 )
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
-from swarmtui.project.compose.depends_on import check_dependencies, with_jobs
+from swarmtui.project.compose.depends_on import check_dependencies, with_awaited_as_jobs
 from swarmtui.project.compose.ignored import ignored_notes
 from swarmtui.project.compose.networks import with_networks
-from swarmtui.project.compose.ports import sharing_notes, start_first_notes
+from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, Surroundings, read_service
 from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
-from swarmtui.project.normalize.services import ProjectServices, project_services, with_source_paths
+from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_source_paths
 from swarmtui.project.timing_profiles import PROFILES, Profile
 
 __all__ = ["PROFILES", "ClusterFile", "InvalidClusterFile", "NodeDefinition", "bare_cluster_file", "parse_cluster_file"]
@@ -66,7 +66,7 @@ CLUSTER_KEYS = (
 )
 RAFT_KEYS = ("heartbeat", "election_timeout", "snapshot_every", "keep_entries", "disk_reserve", "hurry")
 
-_MEANINGLESS = ("version", "volumes", "models")
+_IGNORED_KEYS = ("version", "volumes", "models")
 
 
 @attrs.frozen(kw_only=True)
@@ -145,26 +145,26 @@ def parse_project(
     problems = Problems()
     reader = ProjectReader(environment, read_file, problems)
     surroundings = Surroundings(environment, read_file, for_all or {})
-    root, services, read = Written({}, Source("")), ProjectServices(), None
+    root, services, read = Located({}, Source("")), ProjectServices(), None
     with problems.collecting():
         root = reader.read(files)
         if name_override:
             root = root.with_keys(cluster=(root.get("cluster") or root.with_value({})).with_keys(name=name_override))
-        own_name = root.place_of("cluster.name").value
-        services = project_services(
+        own_name = root.lookup("cluster.name").value
+        services = normalize_services(
             root, own_name if isinstance(own_name, str) else image_prefix or name, profiles, named, reader, is_stack
         )
         root = with_source_paths(root).without("volumes").with_keys(services=services.table)
         if not services.names and not is_cluster_file(root.source.name):
-            raise InvalidClusterFile("", _no_services(services.inactive))
-        read = _read(root.plain(), name, managers, workers, surroundings, problems, _managers_default(root))
+            raise InvalidClusterFile("", _no_services_message(services.inactive))
+        read = _read_cluster(root.plain(), name, managers, workers, surroundings, problems, _managers_default(root))
     if read is None or problems.found:
-        raise all_of(problems.once_each(), root, len(reader.names) > 1)
-    notes = [*reader.notes, *surroundings.notes, *sharing_notes(read.services), *start_first_notes(read.services)]
+        raise combine_errors(problems.first_per_key(), root, len(reader.names) > 1)
+    notes = [*reader.notes, *surroundings.notes, *shared_port_notes(read.services), *start_first_notes(read.services)]
     notes += ignored_notes(problems.skipped, read.services)
     return attrs.evolve(
         read,
-        sources=tuple(_with_own_variable(source, root) for source in read.sources),
+        sources=tuple(_with_variable_value(source, root) for source in read.sources),
         others=services.inactive,
         builds=services.builds,
         service_profiles=services.profiles,
@@ -173,29 +173,31 @@ def parse_project(
     )
 
 
-def _with_own_variable(source: ValueSource, root: Written) -> ValueSource:
+def _with_variable_value(source: ValueSource, root: Located) -> ValueSource:
     """Read a source's variable from the environment of the file that declares it, which differs for includes."""
     if not source.variable:
         return source
-    known = root.place_of(f"{source.kind}s.{source.key}.environment").source.environment
+    known = root.lookup(f"{source.kind}s.{source.key}.environment").source.environment
     return attrs.evolve(source, content=known.get(source.variable))
 
 
-def _no_services(inactive: Sequence[str]) -> str:
+def _no_services_message(inactive: Sequence[str]) -> str:
     if not inactive:
         return "it has no services"
-    return f"all its services have profiles; start one of {listed(inactive)} with: swarmtui up NAME"
+    return f"all its services have profiles; start one of {join_names(inactive)} with: swarmtui up NAME"
 
 
-def _managers_default(root: Written) -> int:
+def _managers_default(root: Located) -> int:
     """Return the default number of managers: one for a Compose file or Procfile, whose users only want services."""
     return MANAGERS_DEFAULT if is_cluster_file(root.source.name) else 1
 
 
-def all_of(found: list[InvalidClusterFile], root: Written, several: bool) -> InvalidClusterFile:
+def combine_errors(found: list[InvalidClusterFile], root: Located, several: bool) -> InvalidClusterFile:
     """Combine errors into one, sorted by file and line. File names are shown only if there are `several` files."""
     every = [one for error in found for one in (error, *error.others)]
-    placed = sorted((_placed(error, root, several) for error in every), key=lambda error: (error.file, error.line))
+    placed = sorted(
+        (_with_location(error, root, several) for error in every), key=lambda error: (error.file, error.line)
+    )
     first, *others = placed[:ERRORS_MAX]
     if len(placed) > ERRORS_MAX:
         others.append(
@@ -208,15 +210,15 @@ def all_of(found: list[InvalidClusterFile], root: Written, several: bool) -> Inv
     )
 
 
-def _placed(error: InvalidClusterFile, root: Written, several: bool) -> InvalidClusterFile:
+def _with_location(error: InvalidClusterFile, root: Located, several: bool) -> InvalidClusterFile:
     line, file = error.line, error.file
     if not file and error.key and not error.key.startswith("--"):
-        place = root.place_of(error.key)
+        place = root.lookup(error.key)
         line, file = line or place.line, place.source.name
     return InvalidClusterFile(error.key, error.message, error.valid, line=line, file=file if several else "")
 
 
-def _read(
+def _read_cluster(
     values: dict[str, Any],
     name: str,
     managers: int | None,
@@ -230,22 +232,22 @@ def _read(
         "",
         ("cluster", "raft", "nodes", "services", "networks", "secrets", "configs"),
         problems,
-        skipped=_MEANINGLESS,
+        skipped=_IGNORED_KEYS,
     )
     cluster = top.table("cluster", CLUSTER_KEYS)
-    profile_name = cluster.read("profile", _profile_name, "fast")
+    profile_name = cluster.read("profile", _parse_profile_name, "fast")
     profile = PROFILES[profile_name]
     sources = read_sources(top, surroundings.environment)
-    services = _services(top, attrs.evolve(surroundings, sources=sources))
+    services = _read_services(top, attrs.evolve(surroundings, sources=sources))
     counted = managers is not None or workers is not None or "managers" in cluster or "workers" in cluster
     nodes: tuple[NodeDefinition, ...] = ()
     with problems.collecting():
         nodes = read_nodes(cluster, top, managers, workers, counted, managers_default)
-    heartbeat_s, timeout_s = _agent_times(cluster, profile)
+    heartbeat_s, timeout_s = _read_agent_timers(cluster, profile)
     return ClusterFile(
-        name=cluster.read("name", _cluster_name, _cluster_name(name)),
+        name=cluster.read("name", _parse_cluster_name, _parse_cluster_name(name)),
         profile=profile_name,
-        raft=_raft(top.table("raft", RAFT_KEYS), profile),
+        raft=_read_raft(top.table("raft", RAFT_KEYS), profile),
         agent_heartbeat_s=heartbeat_s,
         node_timeout_s=timeout_s,
         restart_delay_s=cluster.read("restart_delay", parse_duration_s, profile.restart_delay_s),
@@ -262,14 +264,14 @@ def _read(
     )
 
 
-def _services(top: Table, surroundings: Surroundings) -> dict[str, ServiceSpec]:
+def _read_services(top: Table, surroundings: Surroundings) -> dict[str, ServiceSpec]:
     services: dict[str, ServiceSpec] = {}
     for key, value in named_tables(top, "services"):
         with top.problems.collecting():
             services[key] = read_service(key, value, f"services.{key}", surroundings, top.problems)
     services = with_networks(services, top, surroundings.notes)
     check_dependencies(services, top.problems)
-    return with_jobs(services)
+    return with_awaited_as_jobs(services)
 
 
 def bare_cluster_file(name: str, managers: int | None, workers: int | None) -> ClusterFile:
@@ -280,24 +282,24 @@ def bare_cluster_file(name: str, managers: int | None, workers: int | None) -> C
 # ------------------------------------------------------------------------------------------------------- reading values
 
 
-def _profile_name(value: Any) -> str:
+def _parse_profile_name(value: Any) -> str:
     name = as_text(value).strip().lower()
     if name not in PROFILES:
         raise ValueError(f"unknown timing profile {value!r}; {nearest(name, list(PROFILES))}")
     return name
 
 
-def _cluster_name(value: Any) -> str:
+def _parse_cluster_name(value: Any) -> str:
     if not isinstance(value, str):
-        raise ValueError(f"must be a quoted string, not {shown(value)}")
+        raise ValueError(f"must be a quoted string, not {describe_value(value)}")
     return check_name(value, "cluster name")
 
 
-def _raft(table: Table, profile: Profile) -> RaftSettings:
+def _read_raft(table: Table, profile: Profile) -> RaftSettings:
     default = profile.raft
     raft = RaftSettings(
-        heartbeat_s=table.read("heartbeat", _positive_s, default.heartbeat_s),
-        election_timeout_s=table.read("election_timeout", _positive_s, default.election_timeout_s),
+        heartbeat_s=table.read("heartbeat", _parse_timer_s, default.heartbeat_s),
+        election_timeout_s=table.read("election_timeout", _parse_timer_s, default.election_timeout_s),
         snapshot_every=table.integer("snapshot_every", default.snapshot_every, low=1),
         snapshot_every_set="snapshot_every" in table,
         keep_entries=table.integer("keep_entries", default.keep_entries),
@@ -310,16 +312,16 @@ def _raft(table: Table, profile: Profile) -> RaftSettings:
     return raft
 
 
-def _positive_s(value: Any) -> float:
+def _parse_timer_s(value: Any) -> float:
     seconds = parse_duration_s(value)
     if not 0.001 <= seconds <= 3600:
         raise ValueError(f"{value!r} must be from 1ms to 1h")
     return seconds
 
 
-def _agent_times(cluster: Table, profile: Profile) -> tuple[float, float]:
-    heartbeat_s = cluster.read("agent_heartbeat", _positive_s, profile.agent_heartbeat_s)
-    timeout_s = cluster.read("node_timeout", _positive_s, profile.node_timeout_s)
+def _read_agent_timers(cluster: Table, profile: Profile) -> tuple[float, float]:
+    heartbeat_s = cluster.read("agent_heartbeat", _parse_timer_s, profile.agent_heartbeat_s)
+    timeout_s = cluster.read("node_timeout", _parse_timer_s, profile.node_timeout_s)
     if timeout_s < heartbeat_s * 2 and not cluster.problems.found:
         heartbeat = format_duration_ns(round(heartbeat_s * 1e9))
         cluster.refuse("node_timeout", f"must be at least twice cluster.agent_heartbeat, which is {heartbeat}")

@@ -9,7 +9,7 @@ import attrs
 
 from swarmtui.objects.notations import check_address, check_name
 from swarmtui.objects.states import Availability, NodeRole
-from swarmtui.parsing.tables import InvalidClusterFile, Table, as_integer, shown
+from swarmtui.parsing.tables import InvalidClusterFile, Table, as_integer, describe_value
 
 MANAGERS_MAX = 15
 NODES_MAX = 100
@@ -39,7 +39,7 @@ def named_tables(top: Table, key: str) -> list[tuple[str, Any]]:
     """Return the name and value of each `[key.NAME]` table."""
     value = top.raw(key, {})
     if not isinstance(value, dict):
-        top.refuse(key, f"must contain tables such as [{key}.NAME], not {shown(value)}")
+        top.refuse(key, f"must contain tables such as [{key}.NAME], not {describe_value(value)}")
         return []
     return list(value.items())
 
@@ -49,9 +49,9 @@ def read_nodes(
 ) -> tuple[NodeDefinition, ...]:
     tables = {key: Table(value, f"nodes.{key}", NODE_KEYS, top.problems) for key, value in named_tables(top, "nodes")}
     if tables and not counted:
-        nodes = [_node(key, table, NodeRole.WORKER, {}) for key, table in tables.items()]
+        nodes = [_read_node(key, table, NodeRole.WORKER, {}) for key, table in tables.items()]
     else:
-        nodes = _counted_nodes(cluster, tables, managers, workers, managers_default)
+        nodes = _generate_nodes(cluster, tables, managers, workers, managers_default)
     if top.problems.found:
         return tuple(nodes)  # further errors would only be consequences of the first
     count = sum(node.role is NodeRole.MANAGER for node in nodes)
@@ -68,12 +68,14 @@ def read_nodes(
     return tuple(nodes)
 
 
-def _counted_nodes(
+def _generate_nodes(
     cluster: Table, tables: Mapping[str, Table], managers: int | None, workers: int | None, managers_default: int
 ) -> list[NodeDefinition]:
     """Generate the nodes n1, n2 and so on, managers first, assigning the zones a, b and c in rotation."""
-    managers = _count("--managers", managers, cluster.integer("managers", managers_default, low=1, high=MANAGERS_MAX))
-    workers = _count("--workers", workers, cluster.integer("workers", 0, high=NODES_MAX))
+    managers = _count_with_override(
+        "--managers", managers, cluster.integer("managers", managers_default, low=1, high=MANAGERS_MAX)
+    )
+    workers = _count_with_override("--workers", workers, cluster.integer("workers", 0, high=NODES_MAX))
     roles = [NodeRole.MANAGER] * managers + [NodeRole.WORKER] * workers
     generated = {f"n{number}": role for number, role in enumerate(roles, 1)}
     for name, table in tables.items():
@@ -87,14 +89,14 @@ def _counted_nodes(
     for position, (name, role) in enumerate(generated.items()):
         zone = {"zone": ZONES[position % len(ZONES)]}
         table = tables.get(name, Table({}, f"nodes.{name}", NODE_KEYS, cluster.problems))
-        node = _node(name, table, role, zone)
+        node = _read_node(name, table, role, zone)
         if node.role is not role:
             table.refuse("role", f"{node.role} contradicts the counts, which make {name} a {role}")
         nodes.append(node)
     return nodes
 
 
-def _count(option: str, given: int | None, of_file: int) -> int:
+def _count_with_override(option: str, given: int | None, of_file: int) -> int:
     if given is None:
         return of_file
     try:
@@ -105,7 +107,7 @@ def _count(option: str, given: int | None, of_file: int) -> int:
         raise InvalidClusterFile(option, str(error)) from None
 
 
-def _node(name: str, table: Table, role: NodeRole, labels: Mapping[str, str]) -> NodeDefinition:
+def _read_node(name: str, table: Table, role: NodeRole, labels: Mapping[str, str]) -> NodeDefinition:
     try:
         check_name(name, "node name")
     except ValueError as error:

@@ -6,9 +6,9 @@ from collections.abc import Callable, Mapping
 
 import attrs
 
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import SERVICE, merged, without_overridden
-from swarmtui.parsing.tables import nearest, refusal_at
+from swarmtui.parsing.tables import error_at, nearest
 
 EXTENDS_MAX = 100  # longest chain of services
 CHAIN_TOO_LONG = f"forms a chain of more than {EXTENDS_MAX} services"
@@ -18,15 +18,15 @@ CHAIN_TOO_LONG = f"forms a chain of more than {EXTENDS_MAX} services"
 class Scope:
     """The services that a file can extend by name. `tagged` holds the file's own, with `!reset` and `!override`."""
 
-    services: Mapping[str, Written]
-    tagged: Mapping[str, Written]
+    services: Mapping[str, Located]
+    tagged: Mapping[str, Located]
 
 
-OpenScope = Callable[[Written, str], Scope]
+OpenScope = Callable[[Located, str], Scope]
 """Loads the scope of the file named by a value, given the key for errors. Raises InvalidClusterFile."""
 
 
-def with_base(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[str, str], ...] = ()) -> Written:
+def with_base(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[str, str], ...] = ()) -> Located:
     """Return the service merged over all its bases. Raises InvalidClusterFile."""
     service = scope.services[name]
     reference = service.get("extends")
@@ -35,18 +35,18 @@ def with_base(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[
     key, place = f"services.{name}.extends", (reference.source.name, name)
     fields = {"service": reference.value} if isinstance(reference.value, str) else reference.plain()
     if len(seen) >= EXTENDS_MAX:
-        raise refusal_at(reference, key, CHAIN_TOO_LONG)
+        raise error_at(reference, key, CHAIN_TOO_LONG)
     if place in seen:
-        raise refusal_at(reference, key, "circular reference")
+        raise error_at(reference, key, "circular reference")
     if not isinstance(fields, dict) or not isinstance(fields.get("service"), str) or set(fields) - {"service", "file"}:
-        raise refusal_at(reference, key, "must be {service: NAME}, plus file: FILE if the service is in another file")
+        raise error_at(reference, key, "must be {service: NAME}, plus file: FILE if the service is in another file")
     base_name = fields["service"]
     base_scope = open_scope(reference.table()["file"], key) if fields.get("file") else scope
     base = base_scope.services.get(base_name)
     if base is None:
-        raise refusal_at(reference, key, f"no such service: {base_name}", nearest(base_name, base_scope.services))
+        raise error_at(reference, key, f"no such service: {base_name}", nearest(base_name, base_scope.services))
     if not isinstance(base.value, dict | None):
-        raise refusal_at(reference, key, f"{base_name} must be a table")
+        raise error_at(reference, key, f"{base_name} must be a table")
     base = with_base(base_name, base_scope, open_scope, (*seen, place))
     if (build := base.get("build")) and build.table():  # the default context is the extending project's directory
         base = base.with_keys(build=reference.with_value(build.value))

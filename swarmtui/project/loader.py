@@ -18,11 +18,11 @@ import attrs
 
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
-from swarmtui.parsing.located import Merge, Source, Written, written
-from swarmtui.parsing.merging import OWN_KEY, merged, without_overridden, without_repeats, without_tags
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, nearest, refusal_at, shown
+from swarmtui.parsing.located import Located, Merge, Source, locate
+from swarmtui.parsing.merging import OWN_KEY, merged, without_duplicates, without_overridden, without_tags
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, describe_value, error_at, nearest
 from swarmtui.parsing.text_files import foreign_byte
-from swarmtui.parsing.toml import read_written_toml
+from swarmtui.parsing.toml import read_located_toml
 from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.extends import CHAIN_TOO_LONG, Scope, with_base
 from swarmtui.project.procfile import is_procfile, read_procfile
@@ -35,7 +35,7 @@ _COMPOSE_KEYS = ("name", "version", "services", "include", "networks", "volumes"
 _SECTIONS = ("services", "networks", "volumes", "secrets", "configs")  # the sections taken from an included file
 _REMOTE_PREFIXES = ("https://", "http://", "git://", "ssh://", "oci://", "git@")
 _COMMANDS = ("command", "entrypoint", "healthcheck.test")
-_OF_COMMANDS = {*_COMMANDS, *(f"{OWN_KEY}.{key}" for key in _COMMANDS)}
+_COMMAND_PATHS = {*_COMMANDS, *(f"{OWN_KEY}.{key}" for key in _COMMANDS)}
 """Service keys that are interpolated later, because the meaning of `$PORT` depends on the service's ports."""
 
 ReadFile = Callable[[str], str]
@@ -69,7 +69,7 @@ class ProjectReader:
     _unquoted: Callable[[str], str] | None = None  # see `read_yaml`
     missing: set[str] = attrs.field(factory=set, init=False)
     names: list[str] = attrs.field(factory=list, init=False)
-    documents: list[Written] = attrs.field(factory=list, init=False)  # each document before merging
+    documents: list[Located] = attrs.field(factory=list, init=False)  # each document before merging
     # Cache of the files named in `extends`.
     _scopes: dict[tuple[Source, str], Scope] = attrs.field(factory=dict, init=False)
     _unresolved: Problems = attrs.field(factory=Problems, init=False)  # errors in `include` and `extends`
@@ -78,7 +78,7 @@ class ProjectReader:
     def notes(self) -> list[str]:
         return [f"variable {variable} is not set and defaults to an empty string" for variable in sorted(self.missing)]
 
-    def read(self, files: Sequence[FileText]) -> Written:
+    def read(self, files: Sequence[FileText]) -> Located:
         """Merge the files in order.
 
         Raises InvalidClusterFile if part of the project is missing, since validating the rest would only add noise.
@@ -93,43 +93,43 @@ class ProjectReader:
 
     def _merge_files(
         self, files: Sequence[FileText], directory: str, environment: Mapping[str, str], including: tuple[str, ...]
-    ) -> Written:
+    ) -> Located:
         """Merge files with their includes and bases. `including` is the chain of files that included them."""
-        root: Written | None = None
+        root: Located | None = None
         for file in files:
-            for document in self._documents(file, directory, environment):
+            for document in self._parse_documents(file, directory, environment):
                 self.documents.append(document)
-                included = self._included(document, (*including, file.name))
+                included = self._included_definitions(document, (*including, file.name))
                 own = self._with_bases(merged(included, document.without("include")), document, root)
                 root = own if root is None else merged(without_overridden(root, document), own)
         assert root is not None
         return root
 
-    def _documents(
+    def _parse_documents(
         self, file: FileText, directory: str, environment: Mapping[str, str], *, only_services: bool = False
-    ) -> list[Written]:
+    ) -> list[Located]:
         """Parse a file into documents, and interpolate their variables except in commands."""
         source = Source(file.name, directory, environment)
         self.names.append(file.name)
         if is_procfile(file.name):
             return [read_procfile(file.text, source)]
         if not is_yaml(file.name):
-            return [_with_own_profiles(self._filled(read_written_toml(file.text, source), ()))]
+            return [_with_replacing_profiles(self._interpolate_tree(read_located_toml(file.text, source), ()))]
         roots = read_yaml(file.text, source, self._unquoted)
         if only_services:
             roots = [root.with_value({}).with_keys(services=root.get("services")) for root in roots]
-        return [without_repeats(self._in_words_of_cluster_file(self._filled(root, ()))) for root in roots]
+        return [without_duplicates(self._to_cluster_file_layout(self._interpolate_tree(root, ()))) for root in roots]
 
-    def _in_words_of_cluster_file(self, root: Written) -> Written:
+    def _to_cluster_file_layout(self, root: Located) -> Located:
         """Convert a Compose document to the layout of `cluster.toml`: `name` and `x-swarmtui` become `[cluster]`."""
         if not isinstance(root.value, dict):
-            raise refusal_at(root, "", f"must be a table with keys such as services, not {shown(root.plain())}")
+            raise error_at(root, "", f"must be a table with keys such as services, not {describe_value(root.plain())}")
         for key, item in root.table().items():
             if key not in _COMPOSE_KEYS and not key.startswith("x-"):
                 self.refuse(item, key, "unknown key", nearest(key, sorted(_COMPOSE_KEYS)))
-        own = root.get(OWN_KEY) or written({}, root.source)
+        own = root.get(OWN_KEY) or locate({}, root.source)
         if not isinstance(own.value, dict):
-            self.refuse(own, OWN_KEY, f"must be a table such as {{managers: 3}}, not {shown(own.plain())}")
+            self.refuse(own, OWN_KEY, f"must be a table such as {{managers: 3}}, not {describe_value(own.plain())}")
         cluster = own.without("raft", "nodes")
         if name := root.get("name"):
             cluster = cluster.with_value({"name": name, **cluster.table()})
@@ -139,16 +139,16 @@ class ProjectReader:
 
     # ---- variables ----
 
-    def _filled(self, one: Written, path: tuple[str, ...]) -> Written:
-        if one.merge is Merge.REMOVE or (path[:1] == ("services",) and ".".join(path[2:]) in _OF_COMMANDS):
+    def _interpolate_tree(self, one: Located, path: tuple[str, ...]) -> Located:
+        if one.merge is Merge.REMOVE or (path[:1] == ("services",) and ".".join(path[2:]) in _COMMAND_PATHS):
             return one
         if isinstance(one.value, dict):
-            return one.with_value({key: self._filled(item, (*path, key)) for key, item in one.value.items()})
+            return one.with_value({key: self._interpolate_tree(item, (*path, key)) for key, item in one.value.items()})
         if isinstance(one.value, list):
-            return one.with_value([self._filled(item, path) for item in one.value])
-        return self.filled_text(one, ".".join(path), one.source.environment)
+            return one.with_value([self._interpolate_tree(item, path) for item in one.value])
+        return self.interpolate_value(one, ".".join(path), one.source.environment)
 
-    def filled_text(self, one: Written, key: str, environment: Mapping[str, str]) -> Written:
+    def interpolate_value(self, one: Located, key: str, environment: Mapping[str, str]) -> Located:
         """Interpolate a string value. Any other value is returned unchanged."""
         if not isinstance(one.value, str):
             return one
@@ -169,12 +169,12 @@ class ProjectReader:
         """Return a context that records an InvalidClusterFile and continues after the block."""
         return self._problems.collecting()
 
-    def refuse(self, one: Written, key: str, message: str, valid: str = "") -> None:
-        self._problems.found.append(refusal_at(one, key, message, valid))
+    def refuse(self, one: Located, key: str, message: str, valid: str = "") -> None:
+        self._problems.found.append(error_at(one, key, message, valid))
 
     # ---- extends and include ----
 
-    def _with_bases(self, root: Written, document: Written, earlier: Written | None) -> Written:
+    def _with_bases(self, root: Located, document: Located, earlier: Located | None) -> Located:
         """Resolve `extends` in `root`, which is `document` plus its includes. A base may also be in an `earlier`
         file.
         """
@@ -190,53 +190,59 @@ class ProjectReader:
                 self._unresolved.found.append(error)
         return root.with_keys(services=root.table()["services"].with_value(extended)) if services else root
 
-    def _open_scope(self, name: Written, key: str) -> Scope:
+    def _open_scope(self, name: Located, key: str) -> Scope:
         """Load the services of the file that `extends` names."""
-        path = _path_in(name.source, str(name.plain()))
+        path = _project_path(name.source, str(name.plain()))
         if (name.source, path) not in self._scopes:
-            file = self._file(path, name, key)
-            documents = self._documents(file, posixpath.dirname(path), name.source.environment, only_services=True)
+            file = self._load_file(path, name, key)
+            documents = self._parse_documents(
+                file, posixpath.dirname(path), name.source.environment, only_services=True
+            )
             root = reduce(merged, documents[1:], without_tags(documents[0]))
             self._scopes[name.source, path] = Scope(_section(root, "services"), _section(documents[-1], "services"))
         return self._scopes[name.source, path]
 
-    def _included(self, document: Written, including: tuple[str, ...]) -> Written:
+    def _included_definitions(self, document: Located, including: tuple[str, ...]) -> Located:
         """Return the definitions that `document` includes. As in Compose, an earlier entry overrides a later one."""
-        sections: dict[str, dict[str, Written]] = {key: {} for key in _SECTIONS}
-        for reference in _references(document):
+        sections: dict[str, dict[str, Located]] = {key: {} for key in _SECTIONS}
+        for reference in _include_entries(document):
             with self._unresolved.collecting():
-                other = self._include(reference, including)
+                other = self._read_include(reference, including)
                 for key, section in sections.items():
                     for name, item in _section(other, key).items():
                         first = section.setdefault(name, item)
                         if not _is_same_definition(first, item):
                             section[name] = merged(item, first, (key, name))
-        tables = {key: Written(section, document.source) for key, section in sections.items() if section}
+        tables = {key: Located(section, document.source) for key, section in sections.items() if section}
         return document.with_value(tables)
 
-    def _include(self, reference: Written, including: tuple[str, ...]) -> Written:
+    def _read_include(self, reference: Located, including: tuple[str, ...]) -> Located:
         """Read one entry of `include`, with its own directory and variables."""
         source = reference.source
         fields = {"path": reference.value} if isinstance(reference.value, str) else reference.plain()
-        paths = [_path_in(source, path) for path in _texts(fields.get("path"))] if isinstance(fields, dict) else []
+        paths = (
+            [_project_path(source, path) for path in _strings(fields.get("path"))] if isinstance(fields, dict) else []
+        )
         if not paths or set(fields) - {"path", "project_directory", "env_file"}:
-            raise refusal_at(reference, "include", "must be a file, or {path: FILE, project_directory: …, env_file: …}")
+            raise error_at(reference, "include", "must be a file, or {path: FILE, project_directory: …, env_file: …}")
         if any(path in including for path in paths):
-            raise refusal_at(reference, "include", "circular reference")
+            raise error_at(reference, "include", "circular reference")
         if len(including) > INCLUDE_DEPTH_MAX:
-            raise refusal_at(reference, "include", f"is nested more than {INCLUDE_DEPTH_MAX} deep")
+            raise error_at(reference, "include", f"is nested more than {INCLUDE_DEPTH_MAX} deep")
         directory = (
-            _path_in(source, str(fields["project_directory"]))
+            _project_path(source, str(fields["project_directory"]))
             if fields.get("project_directory")
             else posixpath.dirname(paths[0])
         )
-        variables = self._variables_of_include(reference, list(_texts(fields.get("env_file"))), directory)
-        files = [self._file(path, reference, "include") for path in paths]
+        variables = self._include_variables(reference, list(_strings(fields.get("env_file"))), directory)
+        files = [self._load_file(path, reference, "include") for path in paths]
         return self._merge_files(files, directory, {**variables, **source.environment}, including)
 
-    def _variables_of_include(self, reference: Written, env_files: Sequence[str], directory: str) -> dict[str, str]:
+    def _include_variables(self, reference: Located, env_files: Sequence[str], directory: str) -> dict[str, str]:
         """Read an include's variables from `env_files`, or else from the `.env` in `directory`, if there is one."""
-        texts = [self._file(_path_in(reference.source, name), reference, "include").text for name in env_files]
+        texts = [
+            self._load_file(_project_path(reference.source, name), reference, "include").text for name in env_files
+        ]
         if not env_files and self._read_file is not None:
             with suppress(OSError):
                 texts = [self._read_file(posixpath.join(directory, ENV_FILE))]
@@ -245,24 +251,24 @@ class ProjectReader:
             variables |= read_env_file(text, reference.source.environment, variables).variables
         return variables
 
-    def _file(self, name: str, reference: Written, key: str) -> FileText:
+    def _load_file(self, name: str, reference: Located, key: str) -> FileText:
         if name.startswith(_REMOTE_PREFIXES):
-            raise refusal_at(reference, key, "remote files are not supported", "download the file and use its path")
+            raise error_at(reference, key, "remote files are not supported", "download the file and use its path")
         if len(self.names) >= FILES_MAX:
-            raise refusal_at(reference, key, f"the project refers to more than {FILES_MAX} files")
+            raise error_at(reference, key, f"the project refers to more than {FILES_MAX} files")
         if self._read_file is None:
-            raise refusal_at(reference, key, f"{name!r} cannot be read here")
+            raise error_at(reference, key, f"{name!r} cannot be read here")
         try:
             return FileText(name, self._read_file(name))
         except OSError as error:
-            raise refusal_at(reference, key, f"{name!r} cannot be read: {error.strerror or error}") from None
+            raise error_at(reference, key, f"{name!r} cannot be read: {error.strerror or error}") from None
 
 
-def _section(root: Written, key: str) -> dict[str, Written]:
+def _section(root: Located, key: str) -> dict[str, Located]:
     return section.table() if (section := root.get(key)) else {}
 
 
-def _references(document: Written) -> list[Written]:
+def _include_entries(document: Located) -> list[Located]:
     """Return the entries of the document's `include`."""
     references = without_tags(document.with_value({}).with_keys(include=document.get("include"))).get("include")
     if references is None or references.value is None:
@@ -270,12 +276,12 @@ def _references(document: Written) -> list[Written]:
     return references.value if isinstance(references.value, list) else [references]
 
 
-def _is_same_definition(first: Written, second: Written) -> bool:
+def _is_same_definition(first: Located, second: Located) -> bool:
     """Whether both come from one file included twice, in which case merging would duplicate lists such as hooks."""
     return first.source.name == second.source.name and first.plain() == second.plain()
 
 
-def _with_own_profiles(root: Written) -> Written:
+def _with_replacing_profiles(root: Located) -> Located:
     """Make a TOML file's `profiles` replace the inherited ones, since TOML has no `!override`."""
     services = {
         name: service.with_keys(profiles=attrs.evolve(profiles, merge=Merge.REPLACE))
@@ -289,14 +295,14 @@ def _with_own_profiles(root: Written) -> Written:
     )
 
 
-def _texts(value: Any) -> Iterator[str]:
+def _strings(value: Any) -> Iterator[str]:
     """Yield the non-empty strings of a value that is a string or a list."""
     for item in value if isinstance(value, list) else [value]:
         if isinstance(item, str) and item:
             yield item
 
 
-def _path_in(source: Source, path: str) -> str:
+def _project_path(source: Source, path: str) -> str:
     """Return the normalized path relative to the project's directory, or "" for that directory itself."""
     if path.startswith(_REMOTE_PREFIXES):
         return path

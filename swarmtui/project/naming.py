@@ -45,7 +45,7 @@ def name_project(
     is_compose = is_yaml(files[0].name)
     asked = option or (environment.get(NAME_VARIABLE, "") if is_compose else "")
     source = "--project-name" if option else NAME_VARIABLE
-    written = _written_name(files, environment) if is_compose else None
+    written = _name_in_files(files, environment) if is_compose else None
     wanted = asked or ("" if written is None else _valid_name(written, directory))
     if existing is None:
         if asked:
@@ -79,7 +79,7 @@ def _valid_name(written: str, directory: str) -> str:
         return compose_name(written) or compose_name(directory)
 
 
-def _written_name(files: Sequence[FileText], environment: Mapping[str, str]) -> str | None:
+def _name_in_files(files: Sequence[FileText], environment: Mapping[str, str]) -> str | None:
     """Read the files' `name` before the other keys, which may refer to it as ${COMPOSE_PROJECT_NAME}."""
     for file in reversed(files):
         if is_yaml(file.name) and _MAY_HAVE_NAME.search(file.text):

@@ -10,7 +10,7 @@ import re
 
 from swarmtui.objects.notations import parse_port_number
 from swarmtui.objects.templates import as_plain_text
-from swarmtui.parsing.located import Source, Written, written
+from swarmtui.parsing.located import Located, Source, locate
 from swarmtui.parsing.tables import InvalidClusterFile
 
 PORT_FIRST = 5000
@@ -26,9 +26,9 @@ def is_procfile(name: str) -> bool:
     return base.partition(".")[0] == "procfile" or base.endswith(".procfile")
 
 
-def read_procfile(text: str, source: Source) -> Written:
+def read_procfile(text: str, source: Source) -> Located:
     """Convert a Procfile to services. Raises InvalidClusterFile, listing every invalid line."""
-    services: dict[str, Written] = {}
+    services: dict[str, Located] = {}
     wrong: list[InvalidClusterFile] = []
 
     def refuse(line: int, why: str) -> None:
@@ -42,7 +42,7 @@ def read_procfile(text: str, source: Source) -> Written:
             continue
         found = _LINE.fullmatch(line)
         if found is None:
-            refuse(number, _why_no_process(line.strip()))
+            refuse(number, _invalid_line_message(line.strip()))
         elif found[1] in services:
             refuse(number, f"{found[1]!r} is defined twice; keep one")
         else:
@@ -53,13 +53,13 @@ def read_procfile(text: str, source: Source) -> Written:
                 "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}"},
                 "stdin_open": True,  # asset watchers such as `esbuild --watch` exit at the end of their input
             }
-            services[found[1]] = written(service, source, number)
+            services[found[1]] = locate(service, source, number)
     if wrong:
         raise InvalidClusterFile("", wrong[0].message, line=wrong[0].line, file=source.name, others=tuple(wrong[1:]))
-    return Written({"services": Written(services, source, 1)}, source, 1)
+    return Located({"services": Located(services, source, 1)}, source, 1)
 
 
-def _why_no_process(line: str) -> str:
+def _invalid_line_message(line: str) -> str:
     name, colon, command = line.partition(":")
     if colon and command.strip() and not re.search(r"\s", name.strip()):
         return f"invalid process name {name.strip()[:40]!r}: expected letters, digits, dots, - and _"

@@ -161,7 +161,7 @@ def test_a_pipe_among_the_user_themes_is_reported_and_skipped(tmp_path: Path, mo
     (tmp_path / "swarmtui" / "themes").mkdir(parents=True)
     os.mkfifo(tmp_path / "swarmtui" / "themes" / "mine.toml")
     monkeypatch.setattr("swarmtui.console.theming.platformdirs.user_config_path", lambda name: tmp_path / name)
-    monkeypatch.setattr("swarmtui.parsing.user_files.WRITER_LIMIT_S", 0.0)
+    monkeypatch.setattr("swarmtui.parsing.user_files.WRITER_TIMEOUT_S", 0.0)
     assert load_themes().problems == ("cannot read theme mine: it is a pipe with no writer",)
 
 

@@ -7,9 +7,9 @@ import pytest
 
 from swarmtui.explain import rules
 from swarmtui.explain.cluster import explain_cluster
-from swarmtui.explain.elections import explain_term, lost_terms
+from swarmtui.explain.elections import describe_lost_terms, explain_term
 from swarmtui.explain.facts import Standing
-from swarmtui.explain.tasks import _patience
+from swarmtui.explain.tasks import _describe_node_timeout
 from swarmtui.host.faults import FaultKind, FaultTable
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
@@ -58,13 +58,15 @@ def test_lost_terms_are_named_with_their_cause(voters, why, cause, rule):
 
 def test_a_candidate_was_killed_or_overtaken():
     votes = [became("n1", Role.CANDIDATE, term=6), *(said(n, "vote granted", term=6, to="n1") for n in ("n2", "n3"))]
-    assert lost_terms(7, won_after(*votes, fault(KILLED))) == "term 6 had no winner: the candidate n1 was killed"
-    assert lost_terms(7, won_after(*votes)).endswith("the next term began before n1's votes arrived")
+    assert (
+        describe_lost_terms(7, won_after(*votes, fault(KILLED))) == "term 6 had no winner: the candidate n1 was killed"
+    )
+    assert describe_lost_terms(7, won_after(*votes)).endswith("the next term began before n1's votes arrived")
 
 
 def test_a_term_whose_leader_only_a_follower_tells_of_was_not_lost():
     follows = became("n2", Role.FOLLOWER, Why("leader-heard", leader="n1"), 6, leader="n1")
-    assert lost_terms(7, won_after(said("n2", "vote granted", term=6, to="n1"), follows)) == ""
+    assert describe_lost_terms(7, won_after(said("n2", "vote granted", term=6, to="n1"), follows)) == ""
 
 
 @pytest.mark.parametrize(
@@ -85,8 +87,8 @@ def test_a_missing_vote_names_the_fault_that_was_in_force(events, text):
 
 @pytest.mark.parametrize("reason", ["genesis", "only-voter", "dial-refused", "rival"])
 def test_what_is_swarmtuis_own_cites_no_paper(reason):
-    assert not rules.OF_REASON[reason].source
-    assert "swarmtui's own" in rules.OF_REASON[reason].text
+    assert not rules.BY_REASON[reason].source
+    assert "swarmtui's own" in rules.BY_REASON[reason].text
 
 
 @pytest.mark.parametrize(
@@ -101,4 +103,4 @@ def test_the_wait_that_applies_to_a_lost_node_is_named(table, fault_after_s, now
     known = won_after()
     won_at = known.events[-1].time
     events = [*known.events, fault(table, time=won_at + fault_after_s)]
-    assert _patience("n1", attrs.evolve(known, events=events, now=won_at + now_after_s)) == text
+    assert _describe_node_timeout("n1", attrs.evolve(known, events=events, now=won_at + now_after_s)) == text

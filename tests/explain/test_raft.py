@@ -9,8 +9,8 @@ import attrs
 import pytest
 
 from swarmtui.explain import rules
-from swarmtui.explain.elections import BECAUSE, explain_term, who_won
-from swarmtui.explain.entries import Copy, explain_entry, given_up
+from swarmtui.explain.elections import REASON_TEXTS, describe_win, explain_term
+from swarmtui.explain.entries import Copy, describe_truncations, explain_entry
 from swarmtui.explain.events import explain_event
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts, Standing
@@ -51,13 +51,13 @@ def facts(events=(), **standings: Standing) -> Facts:
 
 def test_every_reason_of_the_core_has_its_rule():
     names = {Why(name).rule for name in REASONS}
-    assert names <= rules.OF_REASON.keys()
-    assert {Why(name).rule for name in BECAUSE} <= names
+    assert names <= rules.BY_REASON.keys()
+    assert {Why(name).rule for name in REASON_TEXTS} <= names
 
 
 def test_the_winner_is_told_with_its_timer_and_all_who_voted_for_it():
-    assert who_won(election(), 7) == "n5 won: its 3.2 s timer ran out first; n2, n3 and n4 voted for it"
-    assert "its 64 s timer" in who_won(election(pace=20), 7)
+    assert describe_win(election(), 7) == "n5 won: its 3.2 s timer ran out first; n2, n3 and n4 voted for it"
+    assert "its 64 s timer" in describe_win(election(pace=20), 7)
 
 
 def test_a_winner_is_not_called_first_when_another_was_refused_before():
@@ -133,7 +133,10 @@ def test_an_entry_is_the_committed_one_whatever_a_minority_holds():
         assert part in text
     assert "on 1 of 5 managers" in explain_entry(42, {"n1": copies["n1"]}, known).answer[1]
     assert "the longest log ends at 43" in explain_entry(44, {}, known).answer[0]
-    assert given_up([lost, attrs.evolve(lost, node="n1")]) == "n1 and n2 discarded entries 41 to 43: never committed"
+    assert (
+        describe_truncations([lost, attrs.evolve(lost, node="n1")])
+        == "n1 and n2 discarded entries 41 to 43: never committed"
+    )
 
 
 def test_a_leader_knows_the_holders_of_its_own_recent_commits_only():

@@ -2,10 +2,10 @@
 
 import pytest
 
-from swarmtui.lessons.autoplay import IDLE_S, LETTERS_PER_S, Autoplay, Cue
+from swarmtui.lessons.autoplay import CHARACTERS_PER_S, IDLE_S, Autoplay, Cue
 from swarmtui.lessons.course import Page
 
-FIVE_SECONDS = "x" * 5 * LETTERS_PER_S
+FIVE_SECONDS = "x" * 5 * CHARACTERS_PER_S
 PAGE = Page("step", FIVE_SECONDS)
 END = Page("end", FIVE_SECONDS, is_last=True)
 FAILURE = Page("step", FIVE_SECONDS, is_last=True, is_good=False)

@@ -10,7 +10,7 @@ import pytest
 
 from swarmtui.cli.lesson import check_command
 from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged
-from swarmtui.lessons.figures import Condition, filled
+from swarmtui.lessons.figures import Condition, fill_placeholders
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.parsing.tables import InvalidClusterFile
 
@@ -108,4 +108,4 @@ def test_the_script_says_which_figures_are_meant(tmp_path):
 
 
 def test_other_braces_stay():
-    assert filled("{term} ${HOME} {{.Task.Slot}}", {"term": "2"}) == "2 ${HOME} {{.Task.Slot}}"
+    assert fill_placeholders("{term} ${HOME} {{.Task.Slot}}", {"term": "2"}) == "2 ${HOME} {{.Task.Slot}}"

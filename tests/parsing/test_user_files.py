@@ -33,13 +33,13 @@ def test_a_pipe_is_read_until_its_writer_closes_it(pipe: Path) -> None:
 
 
 def test_a_pipe_without_a_writer_is_refused(pipe: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(user_files, "WRITER_LIMIT_S", 0.05)
+    monkeypatch.setattr(user_files, "WRITER_TIMEOUT_S", 0.05)
     with pytest.raises(OSError, match="with no writer"):
         read_user_file(pipe)
 
 
 def test_a_writer_that_never_ends_is_not_waited_for(pipe: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(user_files, "PIPE_LIMIT_S", 0.05)
+    monkeypatch.setattr(user_files, "PIPE_TIMEOUT_S", 0.05)
     held = os.open(pipe, os.O_RDWR)
     try:
         os.write(held, b"A=1\n")

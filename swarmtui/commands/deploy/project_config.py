@@ -14,7 +14,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import NO_PROJECT, PROJECT_FILES
 from swarmtui.objects.states import MountType
 from swarmtui.project.cluster_file import ClusterFile
-from swarmtui.project.export.cluster_toml import as_toml, tables_of
+from swarmtui.project.export.cluster_toml import as_toml, effective_tables
 
 STANDARD_OUTPUT = 1
 
@@ -33,7 +33,7 @@ async def show_config(context: Context, arguments: Arguments) -> None:
         for name in names:
             context.out.show(Line(name))
     elif not arguments.flag("quiet"):
-        context.out.show(Document(tables_of(plan.file), text=as_toml(plan.file).rstrip("\n"), escapable=True))
+        context.out.show(Document(effective_tables(plan.file), text=as_toml(plan.file).rstrip("\n"), escapable=True))
 
 
 def _listed(file: ClusterFile, arguments: Arguments) -> list[str] | None:

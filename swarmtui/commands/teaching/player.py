@@ -12,7 +12,7 @@ from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.node_values import NodeValues
-from swarmtui.lessons.figures import NONE, OUTCOME, Condition, Figures, figures_of, filled
+from swarmtui.lessons.figures import NONE, OUTCOME, Condition, Figures, collect_figures, fill_placeholders
 from swarmtui.lessons.lesson import Step
 from swarmtui.wire.node_calls import Consistency, ListRecords
 
@@ -54,7 +54,10 @@ class Player:
         best = max(reports, key=lambda report: report.applied, default=None)
         found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None
         faults = (await cluster.host.report()).faults
-        self.figures = {**figures_of(reports, found.records if found is not None else (), faults), **self._remembered}
+        self.figures = {
+            **collect_figures(reports, found.records if found is not None else (), faults),
+            **self._remembered,
+        }
         if self.request_log.requests:
             self.figures = {**self.figures, OUTCOME: self.request_log.requests[-1].outcome}
         return self.figures
@@ -67,7 +70,7 @@ class Player:
                 figures = await self._require(step.requires, cluster)
                 self._remembered |= {name: figures.get(figure, NONE) for name, figure in step.remember}
                 for command in step.run:
-                    words = [filled(word, {**figures, **self._remembered}) for word in shlex.split(command)]
+                    words = [fill_placeholders(word, {**figures, **self._remembered}) for word in shlex.split(command)]
                     self.doing = f"running {shlex.join(words)}"
                     if why := await self._run_command(cluster, words, self.request_log):
                         raise CommandFailed(why)
@@ -84,7 +87,7 @@ class Player:
             unmet = next((condition for condition in step.until if not condition.holds(figures)), None)
             if unmet is None:
                 return
-            self.doing = f"waiting for {unmet.told(figures)}"
+            self.doing = f"waiting for {unmet.describe(figures)}"
             await trio.sleep(LOOK_S)
 
     async def _require(self, conditions: Sequence[Condition], cluster: Cluster) -> Figures:
@@ -94,4 +97,4 @@ class Player:
             if not unmet:
                 return figures
             await trio.sleep(LOOK_S)
-        raise CommandFailed(f"expected {unmet[0].told(figures)}")
+        raise CommandFailed(f"expected {unmet[0].describe(figures)}")

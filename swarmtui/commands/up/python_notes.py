@@ -10,7 +10,7 @@ from pathlib import Path
 
 from swarmtui.objects.shell_variables import programs_changed
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.parsing.tables import listed
+from swarmtui.parsing.tables import join_names
 
 VENV_NAMES = (".venv", "venv")
 
@@ -28,7 +28,7 @@ def inactive_venv_note(base: Path, services: Mapping[str, ServiceSpec], shell: M
         fallback = os.path.realpath(os.path.dirname(sys.executable))
         if affected := programs_changed(services, f"{path}:{fallback}", f"{programs}:{path}"):
             return (
-                f"{name} is not activated, so its Python and packages are not used by {listed(list(affected))}; "
+                f"{name} is not activated, so its Python and packages are not used by {join_names(list(affected))}; "
                 f"run: source {shlex.quote(os.path.join(programs, 'activate'))} && swarmtui up"
             )
     return ""

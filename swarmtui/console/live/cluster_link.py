@@ -41,7 +41,7 @@ from swarmtui.console.model.observations import (
     RecordsSeen,
 )
 from swarmtui.console.model.record_book import RecordBook
-from swarmtui.explain.event_fields import what_of
+from swarmtui.explain.event_fields import event_subtype
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import command_words, run_order
 from swarmtui.interpreter.completion_names import ANSWER_LIMIT_S, names_in
@@ -222,7 +222,7 @@ class ClusterLink:
                     elif isinstance(item, Event):
                         seq = item.seq
                         self._say(EventSeen(item))
-                        if what_of(item) == "members":
+                        if event_subtype(item) == "members":
                             await self._report(cluster, node)  # only the report lists the voters
                 self._say(NodeLost(node, "connection closed"))
             except Failure as error:

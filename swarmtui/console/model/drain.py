@@ -10,7 +10,7 @@ from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
-from swarmtui.explain.explanation import listed
+from swarmtui.explain.explanation import join_names
 from swarmtui.objects.states import Availability
 from swarmtui.util.durations import measured
 
@@ -58,7 +58,7 @@ class Drain:
         if self.bound:
             parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")
         if voters := [name for name in drained if name in situation.reachable]:
-            parts.append(f"{listed(voters)} still {'votes' if len(voters) == 1 else 'vote'}")
+            parts.append(f"{join_names(voters)} still {'votes' if len(voters) == 1 else 'vote'}")
         settled = len(self.moved) == len(self.slots)
         return Banner(tuple(parts), settled=settled, ink="good" if settled else "warn", since=self.began)
 
@@ -70,5 +70,5 @@ class Drain:
         if not moved:
             return count
         targets = {node for node, _ in self.moved.values()}
-        where = listed(targets) if len(targets) <= TARGETS_NAMED else f"{len(targets)} nodes"
+        where = join_names(targets) if len(targets) <= TARGETS_NAMED else f"{len(targets)} nodes"
         return f"{count} on {where} in {measured(max(after_s for _, after_s in self.moved.values()))}"

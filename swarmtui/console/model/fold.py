@@ -47,7 +47,7 @@ from swarmtui.console.model.swarm_situation import SWARM_PROFILE, SwarmSituation
 from swarmtui.console.model.traffic_marks import traffic_marks
 from swarmtui.console.model.write_rate import WriteRate
 from swarmtui.explain.entries import is_truncation
-from swarmtui.explain.event_fields import what_of
+from swarmtui.explain.event_fields import event_subtype
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Cluster, Node, Service, Task
@@ -218,7 +218,7 @@ class Model:
         self.reasons.heard(event)
         if is_truncation(event):
             self.log.truncated(event.node, event.data.get("entries", ()))
-        if what_of(event) == "shutdown" and self.host is not None:
+        if event_subtype(event) == "shutdown" and self.host is not None:
             self.down_by = self.host.pid
         condition = CONDITION_OF_RAFT_ROLE.get(str(event.data.get("role"))) if event.kind == "election" else None
         if condition is not None and (known := self._node(event.node)) is not None:

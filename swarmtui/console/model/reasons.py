@@ -11,8 +11,8 @@ from swarmtui.console.model.incident import SHOWN_FOR_S, Incident
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.console.model.situation import Situation
-from swarmtui.explain.elections import lost_terms, who_won, win_of
-from swarmtui.explain.entries import given_up, is_truncation
+from swarmtui.explain.elections import describe_lost_terms, describe_win, find_win
+from swarmtui.explain.entries import describe_truncations, is_truncation
 from swarmtui.explain.facts import Facts, Standing
 from swarmtui.explain.tasks import why_not_moved
 from swarmtui.objects.events import Event
@@ -46,7 +46,7 @@ class Reasons:
 
     def added_to(self, banner: Banner | None, of: Incident | Recovery | Drain | None, facts: Facts) -> Banner | None:
         facts = attrs.evolve(facts, events=self._events)
-        win = win_of(self._events, facts.standings[facts.leader].term) if facts.leader else None
+        win = find_win(self._events, facts.standings[facts.leader].term) if facts.leader else None
         if banner is None or of is None:
             return self._election(win, facts)
         if win is not None and win.time < of.began:
@@ -55,7 +55,9 @@ class Reasons:
             return self._election(win, facts) or banner
         reasons = _how_won(win, facts) if win is not None else []
         if isinstance(of, Recovery):
-            reasons.insert(0, given_up(event for event in self._events if event.time > of.began - HEARD_LATE_S))
+            reasons.insert(
+                0, describe_truncations(event for event in self._events if event.time > of.began - HEARD_LATE_S)
+            )
         elif facts.leader and (isinstance(of, Incident) or not banner.settled):
             reasons.append(_waiting(of, facts))
         return attrs.evolve(banner, why=tuple(filter(None, reasons)))
@@ -71,7 +73,7 @@ class Reasons:
 
 
 def _how_won(win: Event, facts: Facts) -> list[str]:
-    return list(filter(None, (lost_terms(win.term, facts), who_won(facts.events, win.term))))
+    return list(filter(None, (describe_lost_terms(win.term, facts), describe_win(facts.events, win.term))))
 
 
 def _waiting(of: Incident | Drain, facts: Facts) -> str:

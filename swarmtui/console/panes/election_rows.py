@@ -12,8 +12,8 @@ from collections.abc import Iterable, Iterator, Sequence
 import attrs
 
 from swarmtui.console.panes.sequence_diagram import Row
-from swarmtui.explain.elections import because, role_of
-from swarmtui.explain.explanation import in_order, listed
+from swarmtui.explain.elections import describe_reason, role_of
+from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.objects.events import Event
 
 PRE_VOTE_STARTS = ("pre-candidate", "pre-vote asked again")
@@ -46,7 +46,7 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
 def participants(events: Sequence[Event]) -> list[str]:
     """Return the nodes that took part in an election, and the voters that its winner names."""
     names = [name for _, row in election_rows(events) for name in (row.source, row.target) if name]
-    return in_order([*names, *(name for event in events for name in event.data.get("voters", ()))])
+    return natural_order([*names, *(name for event in events for name in event.data.get("voters", ()))])
 
 
 def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
@@ -88,16 +88,16 @@ def _rows_of(event: Event) -> list[Row]:
         request = Row(candidate, voter, "PreVote" if step.startswith("pre-") else "RequestVote")
         if step.endswith("granted"):
             return [request, Row(voter, candidate, step, ink="good")]
-        return [request, Row(voter, candidate, f"{step}:", because(event, candidate), "bad")]
+        return [request, Row(voter, candidate, f"{step}:", describe_reason(event, candidate), "bad")]
     if step in PRE_VOTE_STARTS:
-        return [Row(node, "", f"{node} starts a pre-vote:", because(event), "candidate", glyph="△")]
+        return [Row(node, "", f"{node} starts a pre-vote:", describe_reason(event), "candidate", glyph="△")]
     if step == "candidate":
         return [Row(node, "", f"{node} becomes a candidate", "and votes for itself", "candidate", glyph="▲")]
     if step == "leader":
-        votes = f"with the votes of {listed(data['votes'])}" if data.get("votes") else ""
+        votes = f"with the votes of {join_names(data['votes'])}" if data.get("votes") else ""
         return [Row(node, "", f"{node} becomes leader", votes, "leader", glyph="◆")]
     if data.get("rule") == "leader-heard" and (leader := data.get("operands", {}).get("leader")):
         return [Row(leader, node, f"{node} hears from leader {leader}", ink="follower")]
     if role_of(event):
-        return [Row(node, "", f"{node} is a {step}:", because(event), "follower")]
+        return [Row(node, "", f"{node} is a {step}:", describe_reason(event), "follower")]
     return [Row(node, "", event.text, ink="quiet")]

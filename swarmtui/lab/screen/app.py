@@ -24,7 +24,7 @@ from swarmtui.console.terminal.screen_files import free_names
 from swarmtui.console.theme_switcher import ThemeSwitcher
 from swarmtui.console.theming import VARIABLE_DEFAULTS
 from swarmtui.lab.challenges import CHALLENGES
-from swarmtui.lab.moves import InvalidMove, message_word, natural_move
+from swarmtui.lab.moves import InvalidMove, message_name, natural_move
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import Run
 from swarmtui.lab.screen.keys import HELP, KEY_OF_SHOWN, KEYS, draw_keys
@@ -174,7 +174,7 @@ class LabApp(ShareableApp):
         if self.lab.message is None:
             self.say("No messages are in flight. Press t to expire the selected node's timer.")
         else:
-            self.action_move(f"{verb} {message_word(self.lab.run.cluster, self.lab.message)}")
+            self.action_move(f"{verb} {message_name(self.lab.run.cluster, self.lab.message)}")
 
     def action_node(self, verb: str) -> None:
         self.action_move(f"{verb} {self.lab.node}")

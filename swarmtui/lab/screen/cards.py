@@ -9,7 +9,7 @@ from swarmtui.console.drawing.node_card import Card, Standing
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.lab.cluster import Cluster
 from swarmtui.lab.node import Node
-from swarmtui.lab.screen.state import Change, Changes, sides_of
+from swarmtui.lab.screen.state import Change, Changes, partition_sides
 from swarmtui.lab.screen.view import Block, View
 from swarmtui.raft.candidate import Candidate
 
@@ -25,7 +25,7 @@ STANDINGS = {
 
 def draw_cards(view: View, changes: Changes, width: int) -> Block:
     cluster = view.run.cluster
-    sides = sides_of(cluster)
+    sides = partition_sides(cluster)
     card_width, columns = card_places(list(map(len, sides)), width)
     word_rows = 1 + (bool(cluster.client.requests) and card_width < ONE_ROW_WIDTH_MIN)
     cards = [[_card(view, cluster.nodes[id], changes[id]) for id in side] for side in sides]
@@ -43,7 +43,7 @@ def _card(view: View, node: Node, change: Change) -> Card:
     look, standing = LOOKS[condition], STANDINGS[condition]
     votes = _votes(node)
     vote = (f"voted {now.vote}", PLAIN) if now.vote else ("no vote", "quiet")
-    source = _linked_to(node, cluster)
+    source = _followed_node(node, cluster)
     return Card(
         name=node.id,
         standing=standing,
@@ -51,7 +51,7 @@ def _card(view: View, node: Node, change: Change) -> Card:
         term=now.term,
         votes=tuple(id in votes for id in cluster.nodes),
         note=("old term", "warn") if is_replaced else None if votes else vote,
-        tasks=_words(node, change, has_value=bool(cluster.client.requests)),
+        tasks=_status_spans(node, change, has_value=bool(cluster.client.requests)),
         follows=source.id if source else "",
         is_selected=node.id == view.selected_node,
     )
@@ -64,7 +64,7 @@ def _votes(node: Node) -> tuple[str, ...]:
     return node.elected_by if node.is_leader else ()
 
 
-def _linked_to(node: Node, cluster: Cluster) -> Node | None:
+def _followed_node(node: Node, cluster: Cluster) -> Node | None:
     """Return the leader that this node follows, or the candidate that it voted for, if they can reach each other."""
     source = cluster.nodes.get(node.core.role.leader or node.core.vote) if node.core else None
     if source is None or source is node or cluster.obstacle(node.id, source.id):
@@ -72,7 +72,7 @@ def _linked_to(node: Node, cluster: Cluster) -> Node | None:
     return source if source.running.term == node.running.term and _votes(source) else None
 
 
-def _words(node: Node, change: Change, *, has_value: bool) -> tuple[Span, ...]:
+def _status_spans(node: Node, change: Change, *, has_value: bool) -> tuple[Span, ...]:
     before, now = change
     words = []
     if has_value and now.value:

@@ -18,13 +18,13 @@ WELCOME = (
 def draw_guide(view: View, width: int, rows_max: int) -> Block:
     run = view.run
     if view.other_run is not None:
-        title, rows = "The runs part here", _both_runs(run, view.other_run, width)
+        title, rows = "The runs part here", _compare_runs(run, view.other_run, width)
     else:
-        title, caption, news = _title(run), _caption(view, width), _news(view, width)
+        title, caption, news = _title(run), _caption(view, width), _latest_result(view, width)
         rows = caption[: max(0, rows_max - len(news))] + news
     total = f" of {len(run.steps)}" if run.position < len(run.steps) else ""
     move = [] if view.is_paging else [(f" move {run.position}{total} ", "quiet")]
-    return Block(width, caption_frame(rows[:rows_max], width, title, _rule(run), _next_key(view), move))
+    return Block(width, caption_frame(rows[:rows_max], width, title, _rule_badge(run), _next_key_hint(view), move))
 
 
 def _title(run: Run) -> str:
@@ -36,7 +36,7 @@ def _title(run: Run) -> str:
     return f"Page {page}/{len(run.page_starts)}" if page else "Scene"
 
 
-def _rule(run: Run) -> list[Span]:
+def _rule_badge(run: Run) -> list[Span]:
     script = run.script
     if not (name := script.without or script.rule):
         return []
@@ -46,7 +46,7 @@ def _rule(run: Run) -> list[Span]:
     return [state, (" ", PLAIN), (RULES[name].summary, ink), (" ", PLAIN)]
 
 
-def _next_key(view: View) -> list[Span]:
+def _next_key_hint(view: View) -> list[Span]:
     """Return the hint for the next key to press, or nothing if Page Down simply turns the page."""
     run = view.run
     if not run.page_starts:
@@ -69,7 +69,7 @@ def _next_key(view: View) -> list[Span]:
 def _caption(view: View, width: int) -> list[Line]:
     run = view.run
     if run.challenge:
-        return paragraph(_challenge(view, run.challenge), width, "good" if run.solved_in else PLAIN)
+        return paragraph(_challenge_text(view, run.challenge), width, "good" if run.solved_in else PLAIN)
     if not run.position:
         return paragraph(run.script.introduction or ("" if run.page_starts else WELCOME), width)
     statement, _, last_line = run.caption.rpartition("\n")
@@ -78,7 +78,7 @@ def _caption(view: View, width: int) -> list[Line]:
     return paragraph(run.caption, width)
 
 
-def _challenge(view: View, challenge: Challenge) -> str:
+def _challenge_text(view: View, challenge: Challenge) -> str:
     if solved_in := view.run.solved_in:
         return f"{challenge.grade(solved_in)} Press s to save your answer."
     if view.hint:
@@ -86,7 +86,7 @@ def _challenge(view: View, challenge: Challenge) -> str:
     return f"{challenge.goal} in as few moves as you can (par {challenge.par})."
 
 
-def _news(view: View, width: int) -> list[Line]:
+def _latest_result(view: View, width: int) -> list[Line]:
     """Return a notice, a new violation, or the last move's sentence. When paging, the caption replaces the sentence."""
     run = view.run
     if view.notice:
@@ -97,7 +97,7 @@ def _news(view: View, width: int) -> list[Line]:
     return paragraph(run.played[-1].sentence, width, "strong") if run.played and not view.is_paging else []
 
 
-def _both_runs(run: Run, other: Played, width: int) -> list[Line]:
+def _compare_runs(run: Run, other: Played, width: int) -> list[Line]:
     now, before = ("OFF", "ON") if run.script.without else ("ON", "OFF")
     return [
         *paragraph(other.sentence, width, "quiet", (f"Before, rule {before}:", "quiet")),

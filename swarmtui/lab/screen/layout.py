@@ -13,7 +13,7 @@ from swarmtui.lab.screen.guide import draw_guide
 from swarmtui.lab.screen.legend import LEGEND_ROWS, draw_legend
 from swarmtui.lab.screen.logs import VARIABLES_WIDTH, draw_logs, draw_variables
 from swarmtui.lab.screen.messages import draw_messages, request_line
-from swarmtui.lab.screen.state import Changes, changes_of, shown_leader
+from swarmtui.lab.screen.state import Changes, node_changes, shown_leader
 from swarmtui.lab.screen.view import Block, View
 
 WIDTH_MIN, HEIGHT_MIN = 80, 21  # the body of an 80x24 window, less one row for sharing
@@ -37,7 +37,7 @@ def draw_body(view: View, width: int, height: int) -> Block:
     """Draw everything between the header and the keys."""
     if width < WIDTH_MIN or height < HEIGHT_MIN:
         return Block(width).add(Pen(width).write(" The lab needs a window of 80x24.", "warn").line())
-    cluster, changes = view.run.cluster, changes_of(view)
+    cluster, changes = view.run.cluster, node_changes(view)
     cards = draw_cards(view, changes, width)
     requests = [request_line(request) for request in cluster.client.requests[-REQUESTS_SHOWN_MAX:]]
     client = Block(width, [client_row(requests, width)] if requests else [])

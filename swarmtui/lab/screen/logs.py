@@ -12,11 +12,11 @@ from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.lab.cluster import Cluster
 from swarmtui.lab.narration import entry_text
 from swarmtui.lab.node import Node
-from swarmtui.lab.screen.state import Change, Changes, NodeState, sides_of
+from swarmtui.lab.screen.state import Change, Changes, NodeState, partition_sides
 from swarmtui.lab.screen.view import Block
 
 LABEL_WIDTH = len("index")
-WORDS_ROWS_MIN = 3  # rows that must remain for text before the boxes get spacing
+TEXT_ROWS_MIN = 3  # rows that must remain for text before the boxes get spacing
 SHORT_LEGEND = ((" [term] committed  (term) not yet ", "quiet"),)
 VARIABLES = {
     "currentTerm": "term",
@@ -32,18 +32,18 @@ VARIABLES_WIDTH = 72
 def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Block:
     """Draw the newest entries as boxes, with a description of some of them below."""
     room, rows_max = width - FRAME_CELLS - 1, height - FRAME_CELLS
-    notes = {id: _note(node, changes[id]) for id, node in cluster.nodes.items()}
+    notes = {id: _log_note(node, changes[id]) for id, node in cluster.nodes.items()}
     last = max(len(now.terms) for _, now in changes.values())
     cell = box_width(max(now.terms[-1] for _, now in changes.values()))
     count = (room - LABEL_WIDTH - 2 - max(length_of([note]) for note in notes.values())) // cell
     indexes = range(max(1, last - count + 1), last + 1)
     rows = [
         _row(id, changes[id], indexes, notes[id], is_behind_wall=bool(at) and id == side[0])
-        for at, side in enumerate(sides_of(cluster))
+        for at, side in enumerate(partition_sides(cluster))
         for id in side
     ]
-    lines = log_boxes(indexes, rows, room, spaced=rows_max > 2 * len(rows) + WORDS_ROWS_MIN)
-    lines += [(), *_in_words(cluster, changes, indexes.start, room, rows_max - len(lines) - 1)]
+    lines = log_boxes(indexes, rows, room, spaced=rows_max > 2 * len(rows) + TEXT_ROWS_MIN)
+    lines += [(), *_describe_entries(cluster, changes, indexes.start, room, rows_max - len(lines) - 1)]
     footer = legend(rows) if length_of(legend(rows)) <= room else SHORT_LEGEND
     detail = [(f" {CHANGE_MARK} changed ", CHANGED)] if any(box.is_changed for row in rows for box in row.boxes) else []
     return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, footer)
@@ -58,18 +58,18 @@ def _row(id: str, change: Change, indexes: range, note: Span, *, is_behind_wall:
 
 
 def _box(change: Change, index: int) -> Box:
-    (old_entry, old_term), (entry, term) = _entry(change.before, index), _entry(change.now, index)
+    (old_entry, old_term), (entry, term) = _entry_state(change.before, index), _entry_state(change.now, index)
     return Box(entry, term, is_changed=term != old_term or (entry is Entry.COMMITTED and old_entry is not entry))
 
 
-def _entry(state: NodeState, index: int) -> tuple[Entry, int]:
+def _entry_state(state: NodeState, index: int) -> tuple[Entry, int]:
     """Return how to draw an entry, and its term. It is drawn as committed once its node knows that it is."""
     if index > len(state.terms):
         return Entry.MISSING, 0
     return Entry.COMMITTED if index <= state.commit else Entry.UNCOMMITTED, state.terms[index - 1]
 
 
-def _note(node: Node, change: Change) -> Span:
+def _log_note(node: Node, change: Change) -> Span:
     before, now = change
     if not node.disk.holds(len(now.terms), now.terms[-1]):
         return "not on disk", "warn"
@@ -80,7 +80,7 @@ def _note(node: Node, change: Change) -> Span:
     return "", PLAIN
 
 
-def _in_words(cluster: Cluster, changes: Changes, first: int, width: int, count: int) -> list[Line]:
+def _describe_entries(cluster: Cluster, changes: Changes, first: int, width: int, count: int) -> list[Line]:
     """Describe up to `count` entries: their content and how many nodes have them.
 
     Changed entries are preferred, then those that conflict with them, then other conflicts, and then the newest.

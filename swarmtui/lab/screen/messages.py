@@ -38,7 +38,7 @@ def draw_messages(view: View, width: int, height: int) -> Block:
     numbers = numbers[first : first + count]
     rows = _past_rows(view, room, rows_max - len(numbers))
     actions = [""] * len(rows) + [f"click_message({number})" for number in numbers]
-    rows += [_flying_row(in_flight[number], room, is_selected=number == selected) for number in numbers]
+    rows += [_in_flight_row(in_flight[number], room, is_selected=number == selected) for number in numbers]
     rows += [Row("", "", "")] * (rows_max - len(rows))
     heading, *lines = sequence_diagram(list(run.cluster.nodes), rows, room)
     block = Block(width).add(heading)
@@ -78,7 +78,7 @@ def _message_row(message: AnyMessage, width: int) -> Row:
     return Row(message.source, message.target, name, " ".join(fields.split()[:DIAGRAM_FIELDS]), term_ink(message.term))
 
 
-def _flying_row(message: AnyMessage, width: int, *, is_selected: bool) -> Row:
+def _in_flight_row(message: AnyMessage, width: int, *, is_selected: bool) -> Row:
     row = attrs.evolve(_message_row(message, width), ink="strong", in_flight=True)
     return attrs.evolve(row, text=f"▸ {row.text}", ink="title-focus") if is_selected else row
 

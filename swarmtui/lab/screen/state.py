@@ -38,7 +38,7 @@ class Change(NamedTuple):
 Changes = Mapping[str, Change]
 
 
-def changes_of(view: View) -> Changes:
+def node_changes(view: View) -> Changes:
     before = _states(view.run.cluster_at(view.changed_since), view.selected_node)
     return {id: Change(before[id], now) for id, now in _states(view.run.cluster, view.selected_node).items()}
 
@@ -49,7 +49,7 @@ def shown_leader(cluster: Cluster, selected: str) -> Node | None:
     return max(leaders, key=lambda node: (node.id == selected, node.running.term), default=None)
 
 
-def sides_of(cluster: Cluster) -> list[list[str]]:
+def partition_sides(cluster: Cluster) -> list[list[str]]:
     """Return the nodes on each side of the partition, the larger side first."""
     sides = ([id for id in cluster.nodes if (id in cluster.separated) is cut] for cut in (False, True))
     return sorted(filter(None, sides), key=len, reverse=True)

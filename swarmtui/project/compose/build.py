@@ -9,9 +9,9 @@ from typing import Any
 
 import attrs
 
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import as_table
-from swarmtui.parsing.tables import as_scalar_text, shown
+from swarmtui.parsing.tables import as_scalar_text, describe_value
 from swarmtui.project.compose.build_flags import BuildFlag, References, is_url, read_flags
 from swarmtui.project.loader import ProjectReader
 
@@ -55,16 +55,16 @@ def default_image(project: str, service: str) -> str:
     return re.sub(r"[._-]{2,}", lambda run: run[0] if re.fullmatch("__|-+", run[0]) else "-" * len(run[0]), name)
 
 
-def read_build(service: Written, key: str, image: str, reader: ProjectReader, root: Written, project: str) -> Build:
+def read_build(service: Located, key: str, image: str, reader: ProjectReader, root: Located, project: str) -> Build:
     """Read a service's `build`, a path or a table, which may refer to secrets and services of the project `root`."""
     written = service.table()["build"]
-    said = written if isinstance(written.value, dict) else written.with_value({"context": written})
+    settings = written if isinstance(written.value, dict) else written.with_value({"context": written})
     if platform := service.get("platform"):
-        said = said.with_keys(platforms=platform)
+        settings = settings.with_keys(platforms=platform)
     references = References(root, lambda name: default_image(project, name))
     values: dict[str, Any] = {}
     flags: list[BuildFlag] = []
-    for name, item in said.table().items():
+    for name, item in settings.table().items():
         if name not in _KEYS:
             with reader.collecting():
                 flags += read_flags(name, item, f"{key}.{name}", reader, references)
@@ -82,11 +82,11 @@ def read_build(service: Written, key: str, image: str, reader: ProjectReader, ro
         elif isinstance(item.value, str):
             values[name] = item.value
         elif item.value is not None:
-            reader.refuse(item, f"{key}.{name}", f"must be a string, not {shown(item.plain())}")
+            reader.refuse(item, f"{key}.{name}", f"must be a string, not {describe_value(item.plain())}")
     context = str(values.pop("context", "."))
     values["is_remote"] = is_url(context)
     if not values["is_remote"]:
-        place = said.get("context") or written
+        place = settings.get("context") or written
         context = posixpath.normpath(posixpath.expanduser(place.source.path(context or ".")))
     return Build(
         image, context, variables=references.variables, flags=tuple(flags), bases=tuple(references.services), **values

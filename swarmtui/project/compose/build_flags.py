@@ -8,9 +8,9 @@ from typing import Any
 
 import attrs
 
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import as_table
-from swarmtui.parsing.tables import as_flag, as_pairs, as_scalar_text, refusal_at
+from swarmtui.parsing.tables import as_flag, as_pairs, as_scalar_text, error_at
 from swarmtui.project.compose.engine_values import fields, hosts, items, list_of, platform, size, text, texts, ulimits
 from swarmtui.project.loader import ProjectReader
 
@@ -20,7 +20,7 @@ def is_url(context: str) -> bool:
     return "://" in context or context.startswith(("git@", "github.com/"))
 
 
-def _if_true(word: str) -> Callable[[Any], list[str]]:
+def _value_if_true(word: str) -> Callable[[Any], list[str]]:
     return lambda value: [word] if as_flag(value) else []
 
 
@@ -38,12 +38,12 @@ BUILD_FLAGS: Mapping[str, tuple[Callable[[Any], list[str]], str]] = {
     "isolation": (texts, "--isolation"),
     "labels": (lambda value: ["=".join(pair) for pair in as_pairs(value).items()], "--label"),
     "network": (texts, "--network"),
-    "no_cache": (_if_true("true"), "--no-cache"),
+    "no_cache": (_value_if_true("true"), "--no-cache"),
     "no_cache_filter": (texts, "--no-cache-filter"),
     "platforms": (_one_platform, "--platform"),
-    "privileged": (_if_true("security.insecure"), "--allow"),
+    "privileged": (_value_if_true("security.insecure"), "--allow"),
     "provenance": (lambda value: [as_scalar_text(value)], "--provenance"),
-    "pull": (_if_true("true"), "--pull"),
+    "pull": (_value_if_true("true"), "--pull"),
     "sbom": (lambda value: [as_scalar_text(value)], "--sbom"),
     "shm_size": (lambda value: [str(size(value))], "--shm-size"),
     "tags": (texts, "--tag"),
@@ -69,18 +69,18 @@ class BuildFlag:
 class References:
     """Resolves the names in a build, and collects the `variables` and `services` that the build needs."""
 
-    root: Written
+    root: Located
     default_image: Callable[[str], str]
     variables: dict[str, str] = attrs.field(factory=dict)
     services: list[str] = attrs.field(factory=list)
 
-    def find(self, kind: str, name: str) -> Written:
+    def find(self, kind: str, name: str) -> Located:
         if (declared := self.root.get(f"{kind}s")) and (found := declared.get(name)):
             return found
         raise ValueError(f"no such {kind}: {name}")
 
 
-def read_flags(name: str, item: Written, key: str, reader: ProjectReader, references: References) -> list[BuildFlag]:
+def read_flags(name: str, item: Located, key: str, reader: ProjectReader, references: References) -> list[BuildFlag]:
     """Return the flags for the build key `name`. `key` is its full path, for errors. Raises InvalidClusterFile."""
     if item.value is None or name.startswith("x-"):
         return []
@@ -92,35 +92,36 @@ def read_flags(name: str, item: Written, key: str, reader: ProjectReader, refere
             for one in items(item.plain()):
                 for ignored in one.keys() & {"uid", "gid", "mode"} if isinstance(one, dict) else ():
                     reader.skip(f"{key}.{ignored}")
-            return [_secret(one, references) for one in items(item.plain())]
+            return [_secret_flag(one, references) for one in items(item.plain())]
         if name == "additional_contexts":
-            return list(_contexts(item, references))
+            return list(_context_flags(item, references))
         if name == "ssh":
             return [
-                BuildFlag("--ssh", f"{id}=" if path else id, _path(path, entry)) for id, path, entry in _pairs(item)
+                BuildFlag("--ssh", f"{id}=" if path else id, _project_path(path, entry))
+                for id, path, entry in _located_pairs(item)
             ]
     except ValueError as error:
-        raise refusal_at(item, key, str(error)) from None
+        raise error_at(item, key, str(error)) from None
     reader.skip(key)
     return []
 
 
-def _pairs(item: Written) -> list[tuple[str, str, Written]]:
+def _located_pairs(item: Located) -> list[tuple[str, str, Located]]:
     """Return (name, value, entry) for each pair, including names without a value. `entry` knows its source file."""
     pairs = as_pairs(item.plain())
     return [(text(name), text(pairs.get(name, "")), entry) for name, entry in as_table(item, "args").table().items()]
 
 
-def _path(path: str, place: Written) -> str:
+def _project_path(path: str, place: Located) -> str:
     return path and posixpath.normpath(place.source.path(path))
 
 
-def _secret(value: Any, references: References) -> BuildFlag:
+def _secret_flag(value: Any, references: References) -> BuildFlag:
     long = value if isinstance(value, dict) else {"source": value}
     name = text(fields(long, ("source", "target", "uid", "gid", "mode"), ["source"])["source"])
     secret, id = references.find("secret", name), text(long.get("target", name))
     if file := secret.get("file"):
-        return BuildFlag("--secret", f"id={id},src=", _path(text(file.plain()), file))
+        return BuildFlag("--secret", f"id={id},src=", _project_path(text(file.plain()), file))
     if not (environment := secret.get("environment")):
         raise ValueError(f"secret {name} needs file or environment to be used in a build")
     variable = text(environment.plain())
@@ -129,8 +130,8 @@ def _secret(value: Any, references: References) -> BuildFlag:
     return BuildFlag("--secret", f"id={id},env={variable}")
 
 
-def _contexts(item: Written, references: References) -> Iterator[BuildFlag]:
-    for name, place, entry in _pairs(item):
+def _context_flags(item: Located, references: References) -> Iterator[BuildFlag]:
+    for name, place, entry in _located_pairs(item):
         if not place:
             raise ValueError(f"{name} has no value: expected NAME=PATH")
         if place.startswith("service:"):
@@ -142,4 +143,4 @@ def _contexts(item: Written, references: References) -> Iterator[BuildFlag]:
         elif is_url(place):
             yield BuildFlag("--build-context", f"{name}={place}")
         else:
-            yield BuildFlag("--build-context", f"{name}=", _path(place, entry))
+            yield BuildFlag("--build-context", f"{name}=", _project_path(place, entry))

@@ -12,7 +12,7 @@ import attrs
 from swarmtui.objects.engine_options import shared_namespaces, volume_owners
 from swarmtui.objects.notations import check_signal
 from swarmtui.objects.specs import ContainerSpec, Dependency, Hook
-from swarmtui.parsing.command_text import read_words
+from swarmtui.parsing.command_text import read_container_argv
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import Table
 from swarmtui.project.compose.engine_keys import ENGINE_KEYS, keys_below, read_rows, value_at
@@ -44,7 +44,9 @@ def with_container_options(
     options = read_rows(table, ENGINE_KEYS)
     if _SECURITY in options:
         options |= table.read("security_opt", lambda _: _security_fields(options[_SECURITY], read), dict[str, Any]())
-    labels: dict[str, str] = table.read("label_file", lambda value: _labels(texts(value), read, environment), {})
+    labels: dict[str, str] = table.read(
+        "label_file", lambda value: _read_label_files(texts(value), read, environment), {}
+    )
     policy = table.read("pull_policy", _pull_policy, "")
     return attrs.evolve(
         spec,
@@ -52,8 +54,8 @@ def with_container_options(
         engine_options=options,
         platform=table.read("platform", platform, ""),
         pull_policy="" if policy in ("missing", "if_not_present") else policy,
-        post_start=_hooks(table, "post_start"),
-        pre_stop=_hooks(table, "pre_stop"),
+        post_start=_read_hooks(table, "post_start"),
+        pre_stop=_read_hooks(table, "pre_stop"),
     )
 
 
@@ -100,7 +102,7 @@ def _security_fields(options: list[str], read: Callable[[str], str]) -> dict[str
     return fields
 
 
-def _labels(files: list[str], read: Callable[[str], str], environment: Mapping[str, str]) -> dict[str, str]:
+def _read_label_files(files: list[str], read: Callable[[str], str], environment: Mapping[str, str]) -> dict[str, str]:
     labels: dict[str, str] = {}
     for name in files:
         found = read_env_file(read(name), {**environment, **labels})
@@ -110,14 +112,14 @@ def _labels(files: list[str], read: Callable[[str], str], environment: Mapping[s
     return labels
 
 
-def _hooks(service: Table, key: str) -> tuple[Hook, ...]:
+def _read_hooks(service: Table, key: str) -> tuple[Hook, ...]:
     hooks = []
     known = ("command", "user", "privileged", "working_dir", "environment")
     for position, item in enumerate(items(service.raw(key, []))):
         with service.problems.collecting():
             table = Table(item, f"{service.at(key)}[{position}]", known, service.problems)
             hook = Hook(
-                command=table.read("command", read_words),
+                command=table.read("command", read_container_argv),
                 user=table.read("user", text, ""),
                 privileged=table.flag("privileged", False),
                 dir=table.text("working_dir", ""),

@@ -11,7 +11,7 @@ from swarmtui.objects.dependencies import cycle_from, names_of
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, RestartCondition
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, nearest, shown
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, describe_value, nearest
 from swarmtui.project.compose.container_options import shared_services
 
 
@@ -23,32 +23,32 @@ def read_dependencies(table: Table) -> tuple[Dependency, ...]:
     if isinstance(value, list):
         names: list[str] = []
         with table.problems.collecting():
-            names = [_name(item, table) for item in value]
+            names = [_read_name(item, table) for item in value]
         return tuple(Dependency(name) for name in dict.fromkeys(names))
     if not isinstance(value, dict):
-        table.refuse("depends_on", f"must be a list of services or a table, not {shown(value)}")
+        table.refuse("depends_on", f"must be a list of services or a table, not {describe_value(value)}")
         return ()
-    return tuple(_dependency(name, item, table) for name, item in value.items())
+    return tuple(_read_dependency(name, item, table) for name, item in value.items())
 
 
-def _name(item: Any, table: Table) -> str:
+def _read_name(item: Any, table: Table) -> str:
     try:
         return as_text(item)
     except ValueError as error:
         raise InvalidClusterFile(table.at("depends_on"), str(error)) from None
 
 
-def _dependency(name: str, value: Any, table: Table) -> Dependency:
+def _read_dependency(name: str, value: Any, table: Table) -> Dependency:
     one = Table(value, f"{table.at('depends_on')}.{name}", ("condition", "required", "restart"), table.problems)
     return Dependency(
         name,
-        one.read("condition", _condition, DependencyCondition.STARTED),
+        one.read("condition", _parse_condition, DependencyCondition.STARTED),
         one.flag("required", True),
         one.flag("restart", False),
     )
 
 
-def _condition(value: Any) -> DependencyCondition:
+def _parse_condition(value: Any) -> DependencyCondition:
     """Parse a condition such as `service_healthy`. The `service_` prefix is optional."""
     word = as_text(value).strip().lower()
     return as_choice(word if word.startswith("service_") else f"service_{word}", DependencyCondition)
@@ -57,7 +57,7 @@ def _condition(value: Any) -> DependencyCondition:
 def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) -> None:
     """Report dependencies on unknown services, namespaces shared with a process, and cycles."""
     depends_on = names_of(services.values())
-    told: set[str] = set()
+    reported: set[str] = set()
     for name, spec in services.items():
         key = f"services.{name}.depends_on"
         shared = shared_services(spec.task_template.container_spec)
@@ -69,12 +69,12 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
             elif one.service in shared and not services[one.service].task_template.is_container:
                 problems.add(place, f"{one.service} is a process, not a container")
         cycle = cycle_from(name, depends_on)
-        if cycle and told.isdisjoint(cycle):
+        if cycle and reported.isdisjoint(cycle):
             problems.add(key, f"dependency cycle: {' -> '.join(cycle)}")
-        told.update(cycle)
+        reported.update(cycle)
 
 
-def with_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
+def with_awaited_as_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
     """Stop restarting a service after it succeeds if another service waits for its completion."""
     jobs = {
         one.service

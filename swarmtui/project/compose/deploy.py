@@ -8,7 +8,7 @@ from typing import Any
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import REPLICAS_MAX, Placement, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
-from swarmtui.parsing.tables import Table, as_choice, as_integer, as_text, nearest, shown
+from swarmtui.parsing.tables import Table, as_choice, as_integer, as_text, describe_value, nearest
 from swarmtui.project.compose.keys import UPDATE_KEYS
 
 ATTEMPTS_MAX = 2**31 - 1
@@ -47,28 +47,28 @@ def read_restart(value: Any) -> RestartPolicy:
     """Parse the short form `restart`, such as `always` or `on-failure:3` (at most three attempts)."""
     word, colon, attempts = ("no" if value is False else str(value)).strip().lower().partition(":")
     if word not in _RESTARTS or (colon and (word != "on-failure" or not attempts.isdecimal())):
-        raise ValueError(f"must be one of {', '.join(_RESTARTS)} or on-failure:3, not {shown(value)}")
+        raise ValueError(f"must be one of {', '.join(_RESTARTS)} or on-failure:3, not {describe_value(value)}")
     return RestartPolicy(_RESTARTS[word], max_attempts=as_integer(attempts or 0, 0, ATTEMPTS_MAX))
 
 
 def read_placement(deploy: Table) -> Placement:
     table = deploy.table("placement", ("constraints", "preferences", "max_replicas_per_node"))
     return Placement(
-        constraints=table.read("constraints", _constraints, ()),
-        preferences=table.read("preferences", _preferences, ()),
+        constraints=table.read("constraints", _parse_constraints, ()),
+        preferences=table.read("preferences", _parse_preferences, ()),
         max_replicas=table.integer("max_replicas_per_node", 0, high=REPLICAS_MAX),
     )
 
 
-def _constraints(value: Any) -> tuple[str, ...]:
+def _parse_constraints(value: Any) -> tuple[str, ...]:
     if not isinstance(value, list):
-        raise ValueError(f'must be a list such as ["node.labels.zone != c"], not {shown(value)}')
+        raise ValueError(f'must be a list such as ["node.labels.zone != c"], not {describe_value(value)}')
     return tuple(check_constraint(as_text(item)) for item in value)
 
 
-def _preferences(value: Any) -> tuple[str, ...]:
+def _parse_preferences(value: Any) -> tuple[str, ...]:
     if not isinstance(value, list) or not all(isinstance(item, dict) and set(item) == {"spread"} for item in value):
-        raise ValueError(f'must be a list such as [{{ spread = "node.labels.zone" }}], not {shown(value)}')
+        raise ValueError(f'must be a list such as [{{ spread = "node.labels.zone" }}], not {describe_value(value)}')
     return tuple(check_spread(as_text(item["spread"])) for item in value)
 
 
@@ -115,16 +115,16 @@ def read_update_config(deploy: Table, key: str) -> UpdateConfig:
         delay_ns=table.read("delay", parse_duration_ns, default.delay_ns),
         failure_action=action,
         monitor_ns=table.read("monitor", parse_duration_ns, default.monitor_ns),
-        max_failure_ratio=table.read("max_failure_ratio", _ratio, default.max_failure_ratio),
+        max_failure_ratio=table.read("max_failure_ratio", _parse_ratio, default.max_failure_ratio),
         order=table.choice("order", UpdateOrder, default.order),
     )
 
 
-def _ratio(value: Any) -> float:
+def _parse_ratio(value: Any) -> float:
     try:
         ratio = -1.0 if isinstance(value, bool) else float(value)
     except (TypeError, ValueError):
         ratio = -1.0
     if not 0 <= ratio <= 1:
-        raise ValueError(f"must be a number from 0 to 1, not {shown(value)}")
+        raise ValueError(f"must be a number from 0 to 1, not {describe_value(value)}")
     return ratio

@@ -12,7 +12,7 @@ from typing import Any
 
 from swarmtui.objects.quantities import parse_duration_ns, parse_size_bytes
 from swarmtui.objects.specs import PORT_MAX
-from swarmtui.parsing.tables import as_integer, as_pairs, as_scalar_text, nearest, shown
+from swarmtui.parsing.tables import as_integer, as_pairs, as_scalar_text, describe_value, nearest
 
 Reader = Callable[[Any], Any]
 Json = dict[str, Any]
@@ -25,7 +25,7 @@ _CDI_NAME = re.compile(r"[\w.-]+/[\w.-]+=.+")  # Container Device Interface: nvi
 
 def text(value: Any) -> str:
     if isinstance(value, dict | list | bool):
-        raise ValueError(f"must be a string, not {shown(value)}")
+        raise ValueError(f"must be a string, not {describe_value(value)}")
     if "\0" in (found := as_scalar_text(value)):
         raise ValueError("contains a NUL character")
     return found
@@ -48,7 +48,7 @@ def integer(low: int = 0, high: int = INTEGER_MAX) -> Callable[[Any], int]:
 def matching(pattern: str, expected: str) -> Callable[[Any], str]:
     def read(value: Any) -> str:
         if (found := text(value)) and not re.fullmatch(pattern, found, re.DOTALL):
-            raise ValueError(f"invalid value {shown(value)}: expected {expected}")
+            raise ValueError(f"invalid value {describe_value(value)}: expected {expected}")
         return found
 
     return read
@@ -60,10 +60,10 @@ def one_of(*words: str) -> Callable[[Any], str]:
 
 def fields(value: Any, known: Collection[str], required: Collection[str] = ()) -> Json:
     if not isinstance(value, dict):
-        raise ValueError(f"must be a table, not {shown(value)}")
+        raise ValueError(f"must be a table, not {describe_value(value)}")
     for key in value:
         if key not in known and not key.startswith("x-"):
-            raise ValueError(f"unknown key {shown(key)}; {nearest(key, known)}")
+            raise ValueError(f"unknown key {describe_value(key)}; {nearest(key, known)}")
     for key in required:
         if key not in value:
             raise ValueError(f"{key} is missing")
@@ -97,7 +97,7 @@ def address(value: Any) -> str:
     try:
         ipaddress.ip_address(found)
     except ValueError:
-        raise ValueError(f"invalid IP address {shown(value)}") from None
+        raise ValueError(f"invalid IP address {describe_value(value)}") from None
     return found
 
 
@@ -108,7 +108,7 @@ def hosts(value: Any) -> list[str]:
     entries = []
     for entry in texts(value):
         if not (match := re.fullmatch(r"([^\s:=]+)[:=](.+)", entry)):
-            raise ValueError(f"invalid host {shown(entry)}: expected NAME=ADDRESS")
+            raise ValueError(f"invalid host {describe_value(entry)}: expected NAME=ADDRESS")
         entries.append(f"{match[1]}:{match[2] if match[2] == 'host-gateway' else address(match[2])}")
     return entries
 
@@ -118,7 +118,7 @@ def exposed_ports(value: Any) -> Json:
     for entry in texts(value):
         match = re.fullmatch(r"(?:\d+:)?(\d{1,5})(?:-(\d{1,5}))?(/tcp|/udp|/sctp)?", entry.lower())
         if not match or not 0 < int(match[1]) <= int(match[2] or match[1]) <= PORT_MAX:
-            raise ValueError(f"invalid port {shown(entry)}: expected a form such as 80, 53/udp or 8000-8009")
+            raise ValueError(f"invalid port {describe_value(entry)}: expected a form such as 80, 53/udp or 8000-8009")
         ports |= {f"{port}{match[3] or '/tcp'}": {} for port in range(int(match[1]), int(match[2] or match[1]) + 1)}
     return ports
 
@@ -140,7 +140,7 @@ def ulimits(value: Any) -> list[Json]:
     return limits
 
 
-def _device(value: Any) -> Json:
+def _read_device(value: Any) -> Json:
     if isinstance(value, dict):
         keys = ("source", "target", "permissions")
         source, target, permissions = (text(fields(value, keys, ["source"]).get(key, "")) for key in keys)
@@ -149,17 +149,19 @@ def _device(value: Any) -> Json:
     else:
         source, target, permissions, *_ = *text(value).split(":", 2), "", ""
     if not source or not set(permissions) <= set("rwm"):
-        raise ValueError(f"invalid device {shown(value)}: expected a form such as /dev/ttyUSB0:/dev/ttyUSB0:rwm")
+        raise ValueError(
+            f"invalid device {describe_value(value)}: expected a form such as /dev/ttyUSB0:/dev/ttyUSB0:rwm"
+        )
     return {"PathOnHost": source, "PathInContainer": target or source, "CgroupPermissions": permissions or "rwm"}
 
 
 def devices(value: Any) -> list[Json]:
-    by_target = {one["PathInContainer"]: one for one in map(_device, items(value))}
+    by_target = {one["PathInContainer"]: one for one in map(_read_device, items(value))}
     return [one for one in by_target.values() if not _CDI_NAME.fullmatch(one["PathOnHost"])]
 
 
 def cdi_devices(value: Any) -> list[Json]:
-    names = [one["PathOnHost"] for one in map(_device, items(value)) if _CDI_NAME.fullmatch(one["PathOnHost"])]
+    names = [one["PathOnHost"] for one in map(_read_device, items(value)) if _CDI_NAME.fullmatch(one["PathOnHost"])]
     return [{"Driver": "cdi", "DeviceIDs": names}] if names else []
 
 
@@ -184,7 +186,7 @@ def device_requests(value: Any, implied: Collection[str] = ()) -> list[Json]:
 
 def gpus(value: Any) -> list[Json]:
     if value != "all" and not isinstance(value, list):
-        raise ValueError(f"must be all or a list of devices, not {shown(value)}")
+        raise ValueError(f"must be all or a list of devices, not {describe_value(value)}")
     return device_requests({} if value == "all" else value, ["gpu"])
 
 

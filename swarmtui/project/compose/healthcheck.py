@@ -17,7 +17,7 @@ from swarmtui.objects.health import Kind
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import PORT_MAX, HealthConfig
 from swarmtui.objects.templates import check_template, fill_template
-from swarmtui.parsing.tables import Table, as_entries, as_integer, as_text, shown
+from swarmtui.parsing.tables import Table, as_entries, as_integer, as_text, describe_value
 
 RETRIES_MAX = 1000
 HEALTH_KEYS = (
@@ -34,7 +34,7 @@ HEALTH_KEYS = (
 )
 _TESTS = ("test", "http", "tcp", "output")
 _LOOPBACK = ("localhost", "127.0.0.1", "::1")
-_TEST_VALID = 'use a shell command, or a list such as ["CMD", "pg_isready"]'
+_TEST_HINT = 'use a shell command, or a list such as ["CMD", "pg_isready"]'
 
 
 def read_health(table: Table, has_image: bool) -> HealthConfig | None:
@@ -46,10 +46,10 @@ def read_health(table: Table, has_image: bool) -> HealthConfig | None:
         return HealthConfig((Kind.NONE,))
     tests = [key for key in _TESTS if key in health]
     if len(tests) > 1 or not (tests or has_image):
-        said = f"has {' and '.join(tests)}; keep one" if tests else f"has no test; {_TEST_VALID}"
-        table.refuse("healthcheck", said)
+        message = f"has {' and '.join(tests)}; keep one" if tests else f"has no test; {_TEST_HINT}"
+        table.refuse("healthcheck", message)
     none: tuple[str, ...] = ()
-    readers = {"test": parse_test, "http": _http, "tcp": _tcp, "output": _output}
+    readers = {"test": parse_test, "http": _parse_http, "tcp": _parse_tcp, "output": _parse_output}
     test = health.read(tests[0], readers[tests[0]], none) if tests else none
     return HealthConfig(
         test,
@@ -66,14 +66,14 @@ def parse_test(value: Any) -> tuple[str, ...]:
     if isinstance(value, str):
         value = [Kind.SHELL.value, value]
     if not isinstance(value, list):
-        raise ValueError(f"must be a string or a list, not {shown(value)}; {_TEST_VALID}")
+        raise ValueError(f"must be a string or a list, not {describe_value(value)}; {_TEST_HINT}")
     kind, *words = as_entries(value) or [""]
     if kind == Kind.NONE:
         return (kind,)
     if kind not in (Kind.COMMAND, Kind.SHELL):
-        raise ValueError(f"must begin with CMD, CMD-SHELL or NONE, not {kind!r}; {_TEST_VALID}")
+        raise ValueError(f"must begin with CMD, CMD-SHELL or NONE, not {kind!r}; {_TEST_HINT}")
     if not any(word.strip() for word in words[:1]):
-        raise ValueError(f"has no command; {_TEST_VALID}")
+        raise ValueError(f"has no command; {_TEST_HINT}")
     if any("\0" in word for word in words):
         raise ValueError("must not contain a NUL character")
     for word in words:
@@ -86,9 +86,9 @@ def parse_retries(value: str | int) -> int:
     return as_integer(value, 0, RETRIES_MAX)
 
 
-def _http(value: Any) -> tuple[str, ...]:
+def _parse_http(value: Any) -> tuple[str, ...]:
     address = as_text(value)
-    example = _example_of(address)
+    example = _fill_with_samples(address)
     valid = 'expected a path such as "/health", or a local HTTP URL such as "http://localhost:9200/"'
     if not example.isprintable() or " " in example:
         raise ValueError(f"invalid URL {address!r}: {valid}")
@@ -104,24 +104,24 @@ def _http(value: Any) -> tuple[str, ...]:
     return (Kind.HTTP, address)
 
 
-def _tcp(value: Any) -> tuple[str, ...]:
+def _parse_tcp(value: Any) -> tuple[str, ...]:
     if value is True:
         return (Kind.TCP,)
     if value is False:
         raise ValueError("must be true (the task's own port) or a port number; omit it for no health check")
-    if isinstance(value, str) and "{{" in value and (example := _example_of(value)).isdecimal():
+    if isinstance(value, str) and "{{" in value and (example := _fill_with_samples(value)).isdecimal():
         as_integer(example, 1, PORT_MAX)
         return (Kind.TCP, value)
     return (Kind.TCP, str(as_integer(value, 1, PORT_MAX)))
 
 
-def _example_of(text: str) -> str:
+def _fill_with_samples(text: str) -> str:
     """Fill the templates with sample values, so that the surrounding text can be validated. Raises ValueError."""
     check_template(text)
     return fill_template(text, lambda field: "1" if field in ("Task.Port", "Task.Slot") else "name", lambda _: "1")
 
 
-def _output(value: Any) -> tuple[str, ...]:
+def _parse_output(value: Any) -> tuple[str, ...]:
     text = as_text(value)
     if not text.strip() or "\n" in text:
         raise ValueError("must be text from a single line that the program prints once it is ready")

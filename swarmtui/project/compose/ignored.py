@@ -34,7 +34,7 @@ CONSEQUENCES: Mapping[str, str] = {
         "it is mounted without options that its type does not have",
     ),
 }
-OF_A_PROCESS = "the service runs as a process, without container settings"
+RUNS_AS_PROCESS = "the service runs as a process, without container settings"
 UNSUPPORTED = "not supported, so the default applies"
 
 
@@ -45,7 +45,7 @@ def ignored_notes(paths: Iterable[str], services: Mapping[str, ServiceSpec]) -> 
         name = max((name for name in services if path.startswith(f"services.{name}.")), key=len, default="")
         key = path.removeprefix(f"services.{name}.")
         if (general := re.sub(r"\[\d+\]", "", key)) not in HARMLESS:
-            default = OF_A_PROCESS if name and not services[name].task_template.is_container else UNSUPPORTED
+            default = RUNS_AS_PROCESS if name and not services[name].task_template.is_container else UNSUPPORTED
             grouped.setdefault((name, CONSEQUENCES.get(general, default)), []).append(key)
     return [
         f"{name}: ignored {', '.join(keys)}: {consequence}".removeprefix(": ")

@@ -55,14 +55,14 @@ DEPLOY_KEYS = (
 )
 UPDATE_KEYS = ("parallelism", "delay", "failure_action", "monitor", "max_failure_ratio", "order")
 
-NOT_HERE: Mapping[str, str] = {
+MISPLACED_KEYS: Mapping[str, str] = {
     **{key: f"use deploy.{key}" for key in DEPLOY_KEYS if key not in SERVICE_KEYS},
     "replicas": "use deploy.replicas, or scale",
 }
 """Misplaced keys, which are rejected with a specific hint."""
 
 
-MEANINGLESS = (
+IGNORED_KEYS = (
     "attach",
     "build",
     "container_name",

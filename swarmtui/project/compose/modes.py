@@ -8,11 +8,11 @@ import attrs
 
 from swarmtui.objects.schedules import check_schedule, check_timezone
 from swarmtui.objects.specs import REPLICAS_MAX, ReplicatedMode, ServiceMode
-from swarmtui.parsing.tables import Table, shown
+from swarmtui.parsing.tables import Table, describe_value
 
 MODES: dict[str, type[ServiceMode]] = {mode.WORD: mode for mode in get_args(ServiceMode)}
 
-_ONLY_FOR = {
+_SETTING_ERRORS = {
     "replicas": "a global service runs one task on every eligible node",
     "max_concurrent": "requires mode replicated-job",
     "schedule": "applies only to jobs, and a service's mode cannot be changed",
@@ -23,7 +23,7 @@ _ONLY_FOR = {
 def check_mode(value: object) -> str:
     word = str(value).strip().lower()
     if word not in MODES:
-        raise ValueError(f"must be replicated, global, replicated-job or global-job, not {shown(value)}")
+        raise ValueError(f"must be replicated, global, replicated-job or global-job, not {describe_value(value)}")
     return word
 
 
@@ -35,7 +35,7 @@ def new_mode(word: str, *, has_schedule: bool) -> ServiceMode:
 def with_setting(mode: ServiceMode, name: str, value: Any) -> ServiceMode:
     """Return the mode with one setting changed. Raises ValueError if the mode has no such setting."""
     if not hasattr(mode, name):
-        raise ValueError(_ONLY_FOR[name])
+        raise ValueError(_SETTING_ERRORS[name])
     return attrs.evolve(mode, **{name: value})
 
 
@@ -46,7 +46,7 @@ def read_mode(service: Table, deploy: Table) -> ServiceMode:
     replicas = deploy.integer("replicas", scale, high=REPLICAS_MAX)
     if "scale" in service and replicas != scale:
         service.refuse("scale", f"is {scale} but deploy.replicas is {replicas}; keep one")
-    schedule = service.read("schedule", _schedule, "@daily")  # a placeholder, used only if the value is invalid
+    schedule = service.read("schedule", _parse_schedule, "@daily")  # a placeholder, used only if the value is invalid
     for holder, key, name, value in (
         (service, "scale", "replicas", scale),
         (deploy, "replicas", "replicas", replicas),
@@ -62,7 +62,7 @@ def read_mode(service: Table, deploy: Table) -> ServiceMode:
     return mode
 
 
-def _schedule(value: object) -> str:
+def _parse_schedule(value: object) -> str:
     """Validate a schedule. An empty one, left by an unset variable, is rejected because the job would run at once."""
     if schedule := check_schedule(value):
         return schedule

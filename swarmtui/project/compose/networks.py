@@ -21,7 +21,7 @@ from swarmtui.objects.networks import (
     shared_service,
 )
 from swarmtui.objects.specs import ContainerSpec, Dependency, EndpointSpec, ServiceSpec
-from swarmtui.parsing.tables import Table, as_scalar_text, as_text, nearest, shown
+from swarmtui.parsing.tables import Table, as_scalar_text, as_text, describe_value, nearest
 
 NETWORK_KEYS = ("networks", "network_mode", "links", "external_links")
 
@@ -40,9 +40,9 @@ _PRIORITY_MIN = -(2**31)
 def with_networks(services: Mapping[str, ServiceSpec], top: Table, notes: dict[str, None]) -> dict[str, ServiceSpec]:
     """Return the services with their network settings. `top` is the whole file. Warnings are added to `notes`."""
     declared = {}
-    for key, value in top.read("networks", _by_name, dict[str, Any]()).items():
+    for key, value in top.read("networks", _as_table_by_name, dict[str, Any]()).items():
         with top.problems.collecting():
-            declared[key] = _network(key, Table(value, f"networks.{key}", _DEFINITION_KEYS, top.problems))
+            declared[key] = _read_network(key, Table(value, f"networks.{key}", _DEFINITION_KEYS, top.problems))
     result = dict(services)
     owners: dict[tuple[str, str], str] = {}
     for name, spec in services.items():
@@ -52,7 +52,7 @@ def with_networks(services: Mapping[str, ServiceSpec], top: Table, notes: dict[s
             top.problems.skipped.update(map(table.at, own))
             continue
         with top.problems.collecting():
-            result[name] = _connected(spec, table, declared, services, warnings)
+            result[name] = _with_network_settings(spec, table, declared, services, warnings)
         notes.update(dict.fromkeys(f"{name}: {text}" for text in warnings))
         for one in result[name].task_template.container_spec.networks:
             for address in one.addresses:
@@ -61,7 +61,7 @@ def with_networks(services: Mapping[str, ServiceSpec], top: Table, notes: dict[s
     return result
 
 
-def _connected(
+def _with_network_settings(
     spec: ServiceSpec,
     table: Table,
     declared: Mapping[str, NetworkSpec],
@@ -72,8 +72,8 @@ def _connected(
     peer = shared_service(mode)
     if peer in services and not services[peer].task_template.is_container:
         warnings.append(f"network_mode is ignored because {peer} is a process; connect to it by name, not at localhost")
-        mode, peer, attachments = "", "", _attachments(table, declared)
-    links, external_links = (table.read(key, _texts, tuple[str, ...]()) for key in ("links", "external_links"))
+        mode, peer, attachments = "", "", _read_attachments(table, declared)
+    links, external_links = (table.read(key, _as_strings, tuple[str, ...]()) for key in ("links", "external_links"))
     if mode and (links or external_links):
         warnings.append(f"links only set the start order with network_mode {mode}; their names do not resolve")
 
@@ -124,31 +124,31 @@ def _mode_or_attachments(
         if table.raw("networks"):
             table.refuse("network_mode", "cannot be combined with networks")
         return mode, ()
-    attachments = _attachments(table, declared)
+    attachments = _read_attachments(table, declared)
     if len(attachments) == 1 and attachments[0].network.name in BUILT_IN_NETWORKS:  # stack files select a mode this way
         return attachments[0].network.name, ()
     return "", attachments
 
 
-def _attachments(table: Table, declared: Mapping[str, NetworkSpec]) -> tuple[NetworkAttachment, ...]:
+def _read_attachments(table: Table, declared: Mapping[str, NetworkSpec]) -> tuple[NetworkAttachment, ...]:
     """Return a service's networks in Compose's order, by priority and then name, or () for the plain default."""
     ranked = {}
-    for key, value in (table.read("networks", _by_name, None) or {DEFAULT_NETWORK: {}}).items():
+    for key, value in (table.read("networks", _as_table_by_name, None) or {DEFAULT_NETWORK: {}}).items():
         one = Table(value, table.at(f"networks.{key}"), _ATTACHMENT_KEYS, table.problems)
         rank = -one.integer("priority", 0, low=_PRIORITY_MIN), key
-        ranked[rank] = _attachment(one, declared.get(key, NetworkSpec(key)))
+        ranked[rank] = _read_attachment(one, declared.get(key, NetworkSpec(key)))
     attachments = tuple(ranked[rank] for rank in sorted(ranked))
     return () if attachments == (NetworkAttachment(),) else attachments
 
 
-def _attachment(table: Table, network: NetworkSpec) -> NetworkAttachment:
+def _read_attachment(table: Table, network: NetworkSpec) -> NetworkAttachment:
     interface = table.text("interface_name", "")
     attachment = NetworkAttachment(
         network,
-        aliases=table.read("aliases", _texts, ()),
-        ipv4_address=table.read("ipv4_address", _checked(ipaddress.IPv4Address, "IPv4 address"), ""),
-        ipv6_address=table.read("ipv6_address", _checked(ipaddress.IPv6Address, "IPv6 address"), ""),
-        link_local_ips=table.read("link_local_ips", lambda value: tuple(map(_address, _texts(value))), ()),
+        aliases=table.read("aliases", _as_strings, ()),
+        ipv4_address=table.read("ipv4_address", _validating_reader(ipaddress.IPv4Address, "IPv4 address"), ""),
+        ipv6_address=table.read("ipv6_address", _validating_reader(ipaddress.IPv6Address, "IPv6 address"), ""),
+        link_local_ips=table.read("link_local_ips", lambda value: tuple(map(_address, _as_strings(value))), ()),
         mac_address=table.read("mac_address", read_mac_address, ""),
         driver_opts=table.pairs("driver_opts") | ({_INTERFACE_OPTION: interface} if interface else {}),
         gw_priority=table.integer("gw_priority", 0, low=_PRIORITY_MIN),
@@ -161,7 +161,7 @@ def _attachment(table: Table, network: NetworkSpec) -> NetworkAttachment:
     return attachment
 
 
-def _network(key: str, table: Table) -> NetworkSpec:
+def _read_network(key: str, table: Table) -> NetworkSpec:
     name = table.text("name", "")
     if isinstance(table.raw("external"), dict):  # the older `external: {name: NAME}`
         return NetworkSpec(key, table.table("external", ("name",)).text("name", name or key), external=True)
@@ -170,7 +170,7 @@ def _network(key: str, table: Table) -> NetworkSpec:
     ipam = table.table("ipam", ("driver", "config", "options"))
     pools = [
         Table(value, ipam.at(f"config[{position}]"), attrs.fields_dict(AddressPool), table.problems)
-        for position, value in enumerate(ipam.read("config", _list, list[Any]()))
+        for position, value in enumerate(ipam.read("config", _as_list, list[Any]()))
     ]
     driver, options = table.text("driver", "") or "bridge", table.pairs("driver_opts")
     if driver == "overlay":  # all nodes share one engine, which need not be in swarm mode
@@ -184,12 +184,12 @@ def _network(key: str, table: Table) -> NetworkSpec:
         labels=table.pairs("labels"),
         ipam_driver=ipam.text("driver", "default"),
         ipam_options=ipam.pairs("options"),
-        pools=tuple(map(_pool, pools)),
+        pools=tuple(map(_read_pool, pools)),
         **flags,
     )
 
 
-def _pool(table: Table) -> AddressPool:
+def _read_pool(table: Table) -> AddressPool:
     return AddressPool(
         table.read("subnet", _subnet, ""),
         table.read("ip_range", _subnet, ""),
@@ -198,21 +198,21 @@ def _pool(table: Table) -> AddressPool:
     )
 
 
-def _by_name(value: Any) -> dict[str, Any]:
-    return value if isinstance(value, dict) else {name: {} for name in _texts(value)}
+def _as_table_by_name(value: Any) -> dict[str, Any]:
+    return value if isinstance(value, dict) else {name: {} for name in _as_strings(value)}
 
 
-def _list(value: Any) -> list[Any]:
+def _as_list(value: Any) -> list[Any]:
     if not isinstance(value, list):
-        raise ValueError(f"must be a list, not {shown(value)}")
+        raise ValueError(f"must be a list, not {describe_value(value)}")
     return value
 
 
-def _texts(value: Any) -> tuple[str, ...]:
-    return (value,) if isinstance(value, str) else tuple(map(as_scalar_text, _list(value)))
+def _as_strings(value: Any) -> tuple[str, ...]:
+    return (value,) if isinstance(value, str) else tuple(map(as_scalar_text, _as_list(value)))
 
 
-def _checked(parse: Callable[[str], object], what: str) -> Callable[[Any], str]:
+def _validating_reader(parse: Callable[[str], object], what: str) -> Callable[[Any], str]:
     """Return a reader for text that `parse` accepts. Empty text, as left by an unset variable, means no value."""
 
     def read(value: Any) -> str:
@@ -221,11 +221,11 @@ def _checked(parse: Callable[[str], object], what: str) -> Callable[[Any], str]:
                 return str(value)
         except ValueError:
             pass
-        raise ValueError(f"invalid {what} {shown(value)}")
+        raise ValueError(f"invalid {what} {describe_value(value)}")
 
     return read
 
 
-_address = _checked(ipaddress.ip_address, "IP address")
-_subnet = _checked(lambda text: ipaddress.ip_interface(text) if "/" in text else None, "subnet")
-read_mac_address = _checked(_MAC_ADDRESS.fullmatch, "MAC address")
+_address = _validating_reader(ipaddress.ip_address, "IP address")
+_subnet = _validating_reader(lambda text: ipaddress.ip_interface(text) if "/" in text else None, "subnet")
+read_mac_address = _validating_reader(_MAC_ADDRESS.fullmatch, "MAC address")

@@ -19,14 +19,14 @@ import attrs
 from swarmtui.objects.fixed_ports import auto_port_hint, runs_alone, taken_by_program, why_stop_first
 from swarmtui.objects.specs import ANY_PORT, EPHEMERAL_PORTS, PORT_MAX, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, UpdateOrder
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.located import Located
 from swarmtui.parsing.tables import DIGITS_MAX, InvalidClusterFile, Problems, Table, as_scalar_text, as_text
 from swarmtui.project.loader import ProjectReader
 
 RANGE_PORTS_MAX = 1024
 _ANY_ADDRESS = re.compile(r"(?:0\.0\.0\.0|\[::\]):(?=\d)")
 _RANGES = re.compile(r"(.+:)?(\d{1,5})-(\d{1,5}):(\d{1,5})-(\d{1,5})(/\w+)?")
-_CHOSEN = re.compile(
+_FLEXIBLE_PORT = re.compile(
     r"(?P<address>localhost:|127\.0\.0\.1:)?(?P<published>0?|\d+-\d+):(?P<target>(?:auto|\d+)(?:/tcp)?)"
 )
 
@@ -35,7 +35,7 @@ _PROCESS_PORT_HINT = '"8080:auto" (each task listens on $PORT), "8080:80" or 808
 
 _CONTAINER_PORT_HINT = 'PUBLISHED:TARGET such as "8080:80"'
 _PROTOCOLS = ("tcp", "udp")
-_ONE_AT_A_TIME = "start one of them by name, or change a port"
+_CONFLICT_HINT = "start one of them by name, or change a port"
 
 
 def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
@@ -47,9 +47,13 @@ def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
         path = table.at("ports") + (f"[{position}]" if len(value) > 1 or isinstance(item, dict) else "")
         with table.problems.collecting():
             if isinstance(item, dict):
-                ports.append((_long_container_port if is_container else _long_port)(item, path, table.problems))
+                ports.append(
+                    (_read_long_container_port if is_container else _read_long_port)(item, path, table.problems)
+                )
             else:
-                ports.append(_short_port(item, path, parse_container_port if is_container else _process_port))
+                ports.append(
+                    _read_short_port(item, path, parse_container_port if is_container else _parse_process_port)
+                )
     if is_container:
         ports = list(dict.fromkeys(ports))  # the same port may be given in two notations
     published = Counter(port.binding for port in ports if not port.published_range)
@@ -59,7 +63,7 @@ def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
     return tuple(ports)
 
 
-def _short_port(value: Any, path: str, parse: Callable[[Any], PortConfig]) -> PortConfig:
+def _read_short_port(value: Any, path: str, parse: Callable[[Any], PortConfig]) -> PortConfig:
     try:
         return parse(value)
     except ValueError as error:
@@ -83,22 +87,22 @@ def parse_port(text: str | int) -> PortConfig:
     if isinstance(text, bool) or not 1 <= len(parts) <= 2:
         raise ValueError(f"invalid port {text!r}: expected {_PROCESS_PORT_HINT}")
     target = parts[1] if len(parts) == 2 else "auto"
-    return PortConfig(_port_number(parts[0], text), 0 if target == "auto" else _port_number(target, text))
+    return PortConfig(_parse_port_number(parts[0], text), 0 if target == "auto" else _parse_port_number(target, text))
 
 
-def _process_port(text: str | int) -> PortConfig:
+def _parse_process_port(text: str | int) -> PortConfig:
     """Parse a process's port in a file, where `0:auto`, `127.0.0.1::auto` and `8000-8009:auto` let `up` pick one."""
-    found = _CHOSEN.fullmatch(str(text).strip())
+    found = _FLEXIBLE_PORT.fullmatch(str(text).strip())
     if found is None or not (found["published"] or found["address"]):
         return parse_port(text)
     port = parse_port(f"{found['address'] or ''}{EPHEMERAL_PORTS[0]}:{found['target']}")
     if found["published"] in ("", "0"):
         return attrs.evolve(port, published_range=EPHEMERAL_PORTS)
-    first, choices = _port_range(found["published"], text, _PROCESS_PORT_HINT)
+    first, choices = _parse_port_range(found["published"], text, _PROCESS_PORT_HINT)
     return attrs.evolve(port, published_port=first, published_range=choices)
 
 
-def _long_port(value: object, path: str, problems: Problems) -> PortConfig:
+def _read_long_port(value: object, path: str, problems: Problems) -> PortConfig:
     """Parse a process's port in the long syntax: `{ published = 8080, target = 80 }`."""
     table = Table(
         value, path, ("published", "target", "protocol", "mode", "name", "app_protocol"), problems, skipped=("host_ip",)
@@ -117,28 +121,28 @@ def parse_container_port(text: str | int) -> PortConfig:
     address, _, published = outer.rpartition(":")
     if address and not published:
         published = "0"
-    port = _container_port(published, _port_number(target, text, _CONTAINER_PORT_HINT), text)
-    return _published_at(attrs.evolve(port, protocol=protocol if slash else "tcp"), address.strip("[]"))
+    port = _container_port(published, _parse_port_number(target, text, _CONTAINER_PORT_HINT), text)
+    return _with_address(attrs.evolve(port, protocol=protocol if slash else "tcp"), address.strip("[]"))
 
 
 def _container_port(published: str, target: int, text: object) -> PortConfig:
     """Build a port. `published` is a number, a range, "0" (ephemeral) or "" (any, preferably `target`)."""
     if published in ("", "0"):
         return PortConfig(target, target, published_range=EPHEMERAL_PORTS if published else ANY_PORT)
-    first, choices = _port_range(published, text, _CONTAINER_PORT_HINT)
+    first, choices = _parse_port_range(published, text, _CONTAINER_PORT_HINT)
     return PortConfig(first, target, published_range=choices)
 
 
-def _port_range(published: str, text: object, hint: str) -> tuple[int, tuple[int, ...]]:
+def _parse_port_range(published: str, text: object, hint: str) -> tuple[int, tuple[int, ...]]:
     """Parse `8000-8009` into its first port and the range, or a single port into that port and ()."""
-    numbers = [_port_number(word, text, hint) for word in published.split("-", 1)]
+    numbers = [_parse_port_number(word, text, hint) for word in published.split("-", 1)]
     first, last = numbers[0], numbers[-1]
     if first > last:
         raise ValueError(f"invalid port {text!r}: the range ends before it starts")
     return first, (first, last) if first < last else ()
 
 
-def _long_container_port(value: object, path: str, problems: Problems) -> PortConfig:
+def _read_long_container_port(value: object, path: str, problems: Problems) -> PortConfig:
     """Parse a container's port in the long syntax."""
     table = Table(
         value, path, ("published", "target", "protocol", "host_ip"), problems, skipped=("mode", "name", "app_protocol")
@@ -146,11 +150,11 @@ def _long_container_port(value: object, path: str, problems: Problems) -> PortCo
     target = table.integer("target", low=1, high=PORT_MAX)
     any_port = _container_port("", target, "")
     port = table.read("published", lambda value: _container_port(as_scalar_text(value), target, value), any_port)
-    port = table.read("protocol", lambda name: _published_at(attrs.evolve(port, protocol=as_text(name)), ""), port)
-    return table.read("host_ip", lambda address: _published_at(port, as_text(address)), _published_at(port, ""))
+    port = table.read("protocol", lambda name: _with_address(attrs.evolve(port, protocol=as_text(name)), ""), port)
+    return table.read("host_ip", lambda address: _with_address(port, as_text(address)), _with_address(port, ""))
 
 
-def _published_at(port: PortConfig, address: str) -> PortConfig:
+def _with_address(port: PortConfig, address: str) -> PortConfig:
     """Set the port's address and publish mode. Raises ValueError.
 
     The host process serves TCP on 127.0.0.1. The container engine publishes UDP and all other addresses.
@@ -167,19 +171,19 @@ def _is_port(word: str) -> bool:
     return word.isdecimal() and len(word) <= DIGITS_MAX and 1 <= int(word) <= PORT_MAX
 
 
-def _port_number(word: str, text: object, hint: str = _PROCESS_PORT_HINT) -> int:
+def _parse_port_number(word: str, text: object, hint: str = _PROCESS_PORT_HINT) -> int:
     if not _is_port(word):
         raise ValueError(f"invalid port {text!r}: expected {hint}, with ports from 1 to {PORT_MAX}")
     return int(word)
 
 
-def normalize_ports(ports: Written, key: str, is_container: bool, reader: ProjectReader) -> list[Written]:
+def normalize_ports(ports: Located, key: str, is_container: bool, reader: ProjectReader) -> list[Located]:
     """Rewrite a Compose file's ports into `cluster.toml` form, expanding ranges and dropping duplicates.
 
     In a Compose file, `8000` is the port on which the program listens. For a process, a wildcard address is dropped,
     and so are UDP ports, which need no forwarding.
     """
-    found: list[Written] = []
+    found: list[Located] = []
     for port in ports.value if isinstance(ports.value, list) else [ports]:
         if isinstance(port.value, dict):
             is_complete = is_container or port.get("published")
@@ -198,10 +202,10 @@ def normalize_ports(ports: Written, key: str, is_container: bool, reader: Projec
         elif completed != written and is_container:
             expanded = [_without_published_port(one) for one in expanded]
         found += [port.with_value(one) for one in expanded]
-    return list({_identity(port.plain()): port for port in found}.values())
+    return list({_port_identity(port.plain()): port for port in found}.values())
 
 
-def _identity(port: Any) -> tuple[str, ...]:
+def _port_identity(port: Any) -> tuple[str, ...]:
     """Return the key by which Compose compares ports: address, published port, target and protocol."""
     if isinstance(port, dict):
         address, published, target, protocol = (
@@ -245,12 +249,12 @@ def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:
         for port in service.endpoint_spec.ports:
             for number in filter(None, (0 if port.published_range else port.published_port, taken_by_program(port))):
                 if (owner := owners.setdefault((number, port.protocol), name)) != name:
-                    advice = _ONE_AT_A_TIME if number == port.published_port else auto_port_hint(port)
+                    advice = _CONFLICT_HINT if number == port.published_port else auto_port_hint(port)
                     conflicts.setdefault((owner, name), f"both need port {number}; {advice}")
     return [f"{first} and {second} cannot run together: {why}" for (first, second), why in conflicts.items()]
 
 
-def sharing_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
+def shared_port_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
     """Return a warning for each service whose tasks all listen on the same port, which few programs can share."""
     return [
         (

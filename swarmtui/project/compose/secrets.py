@@ -24,7 +24,7 @@ from swarmtui.parsing.tables import Table, as_integer, as_scalar_text, nearest
 from swarmtui.project.cluster_nodes import named_tables
 
 REFERENCE_KEYS = ("source", "target", "uid", "gid", "mode")
-_NOT_HERE = dict.fromkeys(("driver", "driver_opts", "template_driver"), "use file or environment")
+_UNSUPPORTED_KEYS = dict.fromkeys(("driver", "driver_opts", "template_driver"), "use file or environment")
 
 
 @attrs.frozen
@@ -54,7 +54,7 @@ def read_sources(top: Table, environment: Mapping[str, str]) -> tuple[ValueSourc
         for key, value in named_tables(top, f"{kind}s"):
             if not isinstance(value, dict):  # the value may be the secret itself, so no error may quote it
                 value = {}
-            table = Table(value, f"{kind}s.{key}", (*origins, "name", "labels"), top.problems, _NOT_HERE)
+            table = Table(value, f"{kind}s.{key}", (*origins, "name", "labels"), top.problems, _UNSUPPORTED_KEYS)
             source = read_source(kind, key, table, environment)
             if sum(map(bool, (source.file, source.variable, source.external, "content" in table))) != 1:
                 top.problems.add(table.path, f"needs exactly one of {', '.join(origins)}")

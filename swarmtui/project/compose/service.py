@@ -24,7 +24,7 @@ from swarmtui.objects.specs import (
 )
 from swarmtui.objects.states import MountType, Runtime
 from swarmtui.objects.templates import as_template, check_template
-from swarmtui.parsing.command_text import read_argv, read_program, read_words
+from swarmtui.parsing.command_text import read_argv, read_container_argv, read_program
 from swarmtui.parsing.env_file import read_env_file, read_raw_env_file
 from swarmtui.parsing.tables import (
     InvalidClusterFile,
@@ -33,8 +33,8 @@ from swarmtui.parsing.tables import (
     as_entries,
     as_pairs,
     as_scalar_text,
+    describe_value,
     is_false,
-    shown,
 )
 from swarmtui.parsing.text_files import foreign_byte
 from swarmtui.project.compose.container_options import (
@@ -50,7 +50,7 @@ from swarmtui.project.compose.deploy import (
     read_update_config,
 )
 from swarmtui.project.compose.healthcheck import read_health
-from swarmtui.project.compose.keys import DEPLOY_KEYS, MEANINGLESS, NOT_HERE, SERVICE_KEYS
+from swarmtui.project.compose.keys import DEPLOY_KEYS, IGNORED_KEYS, MISPLACED_KEYS, SERVICE_KEYS
 from swarmtui.project.compose.modes import read_mode
 from swarmtui.project.compose.ports import read_ports
 from swarmtui.project.compose.resources import read_resources
@@ -61,7 +61,7 @@ NO_ENTRYPOINT = ("",)  # tells the engine to ignore the image's entrypoint
 OWN_VARIABLES = ("PORT", "PYTHONUNBUFFERED")
 OWN_VARIABLE_PREFIX = "SWARMTUI_"
 
-_WHICH_PORT = 'publish one with ports, or specify it: tcp = 5432, http = "http://localhost:9200/"'
+_NO_PORT_HINT = 'publish one with ports, or specify it: tcp = 5432, http = "http://localhost:9200/"'
 ReadFile = Callable[[str], str]
 """Returns the text of a file, given its path relative to the project. Raises OSError."""
 
@@ -89,13 +89,13 @@ def read_service(name: str, value: object, path: str, surroundings: Surroundings
         check_service_name(name)
     except ValueError as error:
         raise InvalidClusterFile(path, str(error)) from None
-    table = Table(value, path, SERVICE_KEYS, problems, NOT_HERE, MEANINGLESS)
+    table = Table(value, path, SERVICE_KEYS, problems, MISPLACED_KEYS, IGNORED_KEYS)
     deploy = table.table("deploy", DEPLOY_KEYS, ("endpoint_mode",))
     runtime = table.choice("runtime", Runtime, Runtime.PROCESS)
     is_container = runtime is Runtime.CONTAINER
-    program = _container(table, surroundings) if is_container else _process(table, surroundings)
+    program = _read_container(table, surroundings) if is_container else _read_process(table, surroundings)
     task = TaskSpec(
-        container_spec=_with_files(program, table, surroundings),
+        container_spec=_with_secrets_and_configs(program, table, surroundings),
         resources=read_resources(table, deploy),
         restart_policy=read_restart_policy(table, deploy),
         placement=read_placement(deploy),
@@ -103,7 +103,7 @@ def read_service(name: str, value: object, path: str, surroundings: Surroundings
     )
     ports = read_ports(table, is_container)
     if needs_own_port(task.container_spec.healthcheck) and not has_own_port(ports, task.container_spec):
-        table.refuse("healthcheck", "checks the task's port, but the service has none", _WHICH_PORT)
+        table.refuse("healthcheck", "checks the task's port, but the service has none", _NO_PORT_HINT)
     if not task.container_spec.image:
         task = attrs.evolve(task, container_spec=attrs.evolve(task.container_spec, image=image_label(task)))
     spec = ServiceSpec(
@@ -125,16 +125,19 @@ def read_service(name: str, value: object, path: str, surroundings: Surroundings
     return spec
 
 
-def _process(table: Table, surroundings: Surroundings) -> ContainerSpec:
+def _read_process(table: Table, surroundings: Surroundings) -> ContainerSpec:
     none: tuple[str, ...] = ()
     args = table.read("entrypoint", read_program, none)
     args += table.read("command", read_argv if args else read_program, none)
     if not args and "command" not in table and "entrypoint" not in table:
         table.refuse("command", "is missing", 'specify the program to run, such as ["python", "app.py"]')
     env = merge_env(
-        _entries(without_own_variables(read_env_files(table, surroundings))), _environment(table, surroundings)
+        _as_env_entries(without_own_variables(read_env_files(table, surroundings))),
+        _read_environment(table, surroundings),
     )
-    spec = _common(table, ContainerSpec(image=table.text("image", ""), args=args, env=env), is_container=False)
+    spec = _with_common_keys(
+        table, ContainerSpec(image=table.text("image", ""), args=args, env=env), is_container=False
+    )
     named = tuple(one for one in spec.mounts if one.type is MountType.VOLUME and one.source and not one.external)
     if named != spec.mounts:  # a process uses the machine's files directly, so other mounts are ignored
         table.problems.skipped.update(table.at(key) for key in ("volumes", "tmpfs") if key in table)
@@ -142,7 +145,7 @@ def _process(table: Table, surroundings: Surroundings) -> ContainerSpec:
     return attrs.evolve(spec, mounts=named)
 
 
-def _container(table: Table, surroundings: Surroundings) -> ContainerSpec:
+def _read_container(table: Table, surroundings: Surroundings) -> ContainerSpec:
     """Read a container's spec. Unlike a process, it gets no `for_all` variables and needs no command."""
     if not table.text("image", ""):
         table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
@@ -151,16 +154,16 @@ def _container(table: Table, surroundings: Surroundings) -> ContainerSpec:
         from_files.pop(name, None)
     spec = ContainerSpec(
         image=table.text("image", ""),
-        command=table.read("entrypoint", lambda value: read_words(value) or NO_ENTRYPOINT, ()),
+        command=table.read("entrypoint", lambda value: read_container_argv(value) or NO_ENTRYPOINT, ()),
         stop_signal="",  # use the image's signal
-        args=table.read("command", read_words, ()),
-        env=merge_env(_entries(from_files), _environment(table, surroundings)),
+        args=table.read("command", read_container_argv, ()),
+        env=merge_env(_as_env_entries(from_files), _read_environment(table, surroundings)),
     )
-    spec = _common(table, spec, is_container=True)
+    spec = _with_common_keys(table, spec, is_container=True)
     return with_container_options(spec, table, surroundings.read_file, surroundings.environment)
 
 
-def _common(table: Table, spec: ContainerSpec, *, is_container: bool) -> ContainerSpec:
+def _with_common_keys(table: Table, spec: ContainerSpec, *, is_container: bool) -> ContainerSpec:
     directory = table.text("working_dir", "")
     texts = (
         ("command", spec.args),
@@ -190,7 +193,7 @@ def _common(table: Table, spec: ContainerSpec, *, is_container: bool) -> Contain
     )
 
 
-def _with_files(spec: ContainerSpec, table: Table, surroundings: Surroundings) -> ContainerSpec:
+def _with_secrets_and_configs(spec: ContainerSpec, table: Table, surroundings: Surroundings) -> ContainerSpec:
     secrets, configs = (read_references(table, kind, surroundings.sources) for kind in (SECRET, CONFIG))
     spec = attrs.evolve(spec, secrets=secrets, configs=configs)
     for fault in reference_faults(spec):
@@ -198,7 +201,7 @@ def _with_files(spec: ContainerSpec, table: Table, surroundings: Surroundings) -
     return spec
 
 
-def _environment(table: Table, surroundings: Surroundings) -> tuple[str, ...]:
+def _read_environment(table: Table, surroundings: Surroundings) -> tuple[str, ...]:
     """Read `environment` as `KEY=value` entries. A bare `KEY` takes its value from the shell, or is dropped."""
     value = table.raw("environment", {})
     if isinstance(value, list):
@@ -225,7 +228,7 @@ def _unset_names(table: Table, surroundings: Surroundings) -> list[str]:
     return [entry for entry in entries if "=" not in entry and entry not in surroundings.environment]
 
 
-def _entries(variables: Mapping[str, str]) -> tuple[str, ...]:
+def _as_env_entries(variables: Mapping[str, str]) -> tuple[str, ...]:
     return tuple(f"{key}={as_template(text)}" for key, text in variables.items())
 
 
@@ -233,13 +236,13 @@ def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
     """Read a service's env files. As in Compose, a value may refer to its `environment` and to earlier files."""
     value = table.raw("env_file", [])
     variables = dict(surroundings.for_all)
-    own = as_pairs(list(_environment(table, surroundings))) if value else {}
+    own = as_pairs(list(_read_environment(table, surroundings))) if value else {}
     surroundings = attrs.evolve(surroundings, environment={**own, **surroundings.environment})
     for item in value if isinstance(value, list) else [value]:
         name, may_lack = (item.get("path"), is_false(item.get("required"))) if isinstance(item, dict) else (item, False)
         try:
             syntax = item.get("format") if isinstance(item, dict) else None
-            variables |= _env_file(name, syntax, surroundings, variables)
+            variables |= _load_env_file(name, syntax, surroundings, variables)
         except OSError as error:
             if not (may_lack and isinstance(error, FileNotFoundError)):
                 table.refuse("env_file", f"{name!r} cannot be read: {error.strerror or error}")
@@ -249,13 +252,15 @@ def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
     return {key: text for key, text in variables.items() if key not in secret}
 
 
-def _env_file(name: object, syntax: object, surroundings: Surroundings, earlier: Mapping[str, str]) -> dict[str, str]:
+def _load_env_file(
+    name: object, syntax: object, surroundings: Surroundings, earlier: Mapping[str, str]
+) -> dict[str, str]:
     if not isinstance(name, str):
-        raise ValueError(f"must be a file name or a list of file names, not {shown(name)}")
+        raise ValueError(f"must be a file name or a list of file names, not {describe_value(name)}")
     if surroundings.read_file is None:
         raise ValueError(f"{name!r} cannot be read here")
     if syntax not in (None, "", "raw"):
-        raise ValueError(f"unknown format {shown(syntax)}: expected raw")
+        raise ValueError(f"unknown format {describe_value(syntax)}: expected raw")
     text, shell = surroundings.read_file(name), surroundings.environment
     read = read_raw_env_file(text, shell) if syntax else read_env_file(text, shell, earlier)
     if read.faults:

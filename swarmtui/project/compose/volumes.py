@@ -9,13 +9,13 @@ import attrs
 from swarmtui.objects.notations import check_name
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, shown
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, describe_value
 from swarmtui.project.compose.engine_values import texts
 from swarmtui.project.compose.mount_options import OPTION_KEYS, long_options, with_mount_options
 
 VOLUME_KEYS = ("name", "external", "driver", "driver_opts")
 """The keys of a top-level volume, which the long syntax of a mount also accepts."""
-_VOLUME_VALID = 'expected a form such as "./data:/data", "name:/data" or "/data"'
+_VOLUME_HINT = 'expected a form such as "./data:/data", "name:/data" or "/data"'
 
 
 def read_mounts(table: Table) -> tuple[Mount, ...]:
@@ -24,14 +24,16 @@ def read_mounts(table: Table) -> tuple[Mount, ...]:
     for position, item in enumerate(table.read("volumes", _as_list, list[Any]())):
         path = f"{table.at('volumes')}[{position}]"
         with table.problems.collecting():
-            mounts.append(_long_mount(item if isinstance(item, dict) else _long_form(item, path), path, table.problems))
+            mounts.append(
+                _read_long_mount(item if isinstance(item, dict) else _to_long_syntax(item, path), path, table.problems)
+            )
     mounts = list({mount.target.rstrip("/"): mount for mount in mounts}.values())
     for entry in table.read("tmpfs", texts, list[str]()):
         target, _, options = entry.partition(":")
         mounts.append(Mount(MountType.TMPFS, "", target, flags=tuple(filter(None, options.split(",")))))
     for mount in mounts:
         if not mount.target.startswith("/"):
-            table.refuse("volumes", f"mount target {mount.target!r} is not an absolute path", _VOLUME_VALID)
+            table.refuse("volumes", f"mount target {mount.target!r} is not an absolute path", _VOLUME_HINT)
     targets = [mount.target.rstrip("/") for mount in mounts]
     for target in sorted({target for target in targets if targets.count(target) > 1}):
         table.refuse("volumes", f"duplicate mount point {target}")
@@ -47,30 +49,30 @@ def _as_list(value: Any) -> list[Any]:
     return value if isinstance(value, list) else [value]
 
 
-def _long_form(value: Any, path: str) -> dict[str, Any]:
+def _to_long_syntax(value: Any, path: str) -> dict[str, Any]:
     if not isinstance(value, str) or not value:
-        raise InvalidClusterFile(path, f"{shown(value)} is not a valid volume", _VOLUME_VALID)
+        raise InvalidClusterFile(path, f"{describe_value(value)} is not a valid volume", _VOLUME_HINT)
     source, colon, rest = value.partition(":")
     if not colon:
         return {"target": source}
     target, _, options = rest.partition(":")
     kind = MountType.BIND if is_path(source) else MountType.VOLUME
-    source = source if is_path(source) else _volume(source, path)
+    source = source if is_path(source) else _check_volume_name(source, path)
     return {"type": kind.value, "source": source, "target": target, **long_options(options, kind)}
 
 
-def _long_mount(value: object, path: str, problems: Problems) -> Mount:
+def _read_long_mount(value: object, path: str, problems: Problems) -> Mount:
     known = ("type", "source", "target", "read_only", "labels", *VOLUME_KEYS, *OPTION_KEYS)
     table = Table(value, path, known, problems, skipped=("consistency", "options"))
     kind, source = table.choice("type", MountType, MountType.VOLUME), table.text("source", "")
     if kind in (MountType.BIND, MountType.IMAGE) and not source:
-        table.refuse("source", "is missing", _VOLUME_VALID)
+        table.refuse("source", "is missing", _VOLUME_HINT)
     name, external = table.text("name", ""), table.flag("external", False)
     driver, options = table.text("driver", ""), table.pairs("driver_opts")
     if external and options:
         table.refuse("driver_opts", "cannot be set for an external volume")
     if kind is MountType.VOLUME and source and not (external or name):
-        source = _volume(source, path)
+        source = _check_volume_name(source, path)
     mount = with_mount_options(Mount(kind, source, table.text("target"), table.flag("read_only", False)), table)
     if kind is not MountType.VOLUME or not source:
         return mount
@@ -84,7 +86,7 @@ def _long_mount(value: object, path: str, problems: Problems) -> Mount:
     )
 
 
-def _volume(name: str, path: str) -> str:
+def _check_volume_name(name: str, path: str) -> str:
     try:
         return check_name(name.replace(".", "-"), "volume name") and name
     except ValueError as error:

@@ -17,8 +17,8 @@ from typing import Any
 
 import attrs
 
-from swarmtui.parsing.command_text import read_words
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_entries, as_scalar_text, shown
+from swarmtui.parsing.command_text import read_container_argv
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_entries, as_scalar_text, describe_value
 
 ACTIONS = {"restart": True, "rebuild": True, "sync+restart": True, "sync+exec": False, "sync": False}
 """Maps each action to whether it restarts the service."""
@@ -52,30 +52,30 @@ def watch_rules(tables: Mapping[str, Any]) -> dict[str, tuple[WatchRule, ...]]:
         if watch is not None:
             key = f"services.{name}.develop.watch"
             with problems.collecting():
-                found[name] = _rules(watch, key, problems)
+                found[name] = _read_rules(watch, key, problems)
     if problems.found:
-        first, *others = problems.once_each()
+        first, *others = problems.first_per_key()
         raise InvalidClusterFile(first.key, first.message, first.valid, others=tuple(others))
     return found
 
 
-def _rules(value: Any, key: str, problems: Problems) -> tuple[WatchRule, ...]:
+def _read_rules(value: Any, key: str, problems: Problems) -> tuple[WatchRule, ...]:
     if not isinstance(value, list):
-        raise InvalidClusterFile(key, f"must be a list of paths or rules, not {shown(value)}")
-    return tuple(WatchRule(item) if isinstance(item, str) else _rule(item, key, problems) for item in value)
+        raise InvalidClusterFile(key, f"must be a list of paths or rules, not {describe_value(value)}")
+    return tuple(WatchRule(item) if isinstance(item, str) else _read_rule(item, key, problems) for item in value)
 
 
-def _rule(value: Any, key: str, problems: Problems) -> WatchRule:
+def _read_rule(value: Any, key: str, problems: Problems) -> WatchRule:
     table = Table(value, key, _KEYS, problems)
-    action = table.read("action", _action, "restart")
+    action = table.read("action", _parse_action, "restart")
     hook = table.table("exec", _EXEC_KEYS)
     return WatchRule(
         table.text("path"),
         ACTIONS[action],
-        table.read("ignore", _patterns, ()),
-        table.read("include", _patterns, ()),
+        table.read("ignore", _parse_patterns, ()),
+        table.read("include", _parse_patterns, ()),
         table.text("target", "") if action.startswith("sync") else "",
-        hook.read("command", read_words, ()),
+        hook.read("command", read_container_argv, ()),
         table.flag("initial_sync", False),
         _exec_flags(hook),
     )
@@ -88,11 +88,11 @@ def _exec_flags(hook: Table) -> tuple[str, ...]:
     return tuple(f"{flag}={value}" for flag, value in flags if value)
 
 
-def _action(value: Any) -> str:
+def _parse_action(value: Any) -> str:
     if not isinstance(value, str) or value not in ACTIONS:
-        raise ValueError(f"must be one of {', '.join(ACTIONS)}, not {shown(value)}")
+        raise ValueError(f"must be one of {', '.join(ACTIONS)}, not {describe_value(value)}")
     return value
 
 
-def _patterns(value: Any) -> tuple[str, ...]:
+def _parse_patterns(value: Any) -> tuple[str, ...]:
     return tuple(as_entries([value] if isinstance(value, str) else value if isinstance(value, list) else [value]))

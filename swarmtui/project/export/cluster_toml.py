@@ -16,14 +16,16 @@ from swarmtui.project.compose.networks import NETWORK_KEYS
 from swarmtui.project.export.declared_volumes import with_declared_volumes
 
 
-def tables_of(file: ClusterFile) -> dict[str, Any]:
+def effective_tables(file: ClusterFile) -> dict[str, Any]:
     """Return the project's effective tables, with variables filled in and differing defaults made explicit."""
     cluster = {"name": file.name, **file.tables.get("cluster", {})}
     if not file.nodes_named:
         cluster["managers"] = len(file.managers)
     services = {
         name: {
-            key: _as_written(item) for key, item in file.tables["services"][name].items() if key.lower() in SERVICE_KEYS
+            key: _keep_float_spelling(item)
+            for key, item in file.tables["services"][name].items()
+            if key.lower() in SERVICE_KEYS
         }
         for name in file.services
     }
@@ -38,7 +40,7 @@ def tables_of(file: ClusterFile) -> dict[str, Any]:
                 for one in spec.depends_on
             }
     others = {
-        key: _as_written(file.tables[key])
+        key: _keep_float_spelling(file.tables[key])
         for key in ("raft", "nodes", "networks", "secrets", "configs")
         if file.tables.get(key)
     }
@@ -47,18 +49,18 @@ def tables_of(file: ClusterFile) -> dict[str, Any]:
     return {key: table for key, table in tables.items() if table}
 
 
-def _as_written(value: Any) -> Any:
+def _keep_float_spelling(value: Any) -> Any:
     """Turn floats such as `3.10` into strings, so that they keep their spelling."""
     if isinstance(value, Mapping):
-        return {key: _as_written(item) for key, item in value.items()}
+        return {key: _keep_float_spelling(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [_as_written(item) for item in value]
+        return [_keep_float_spelling(item) for item in value]
     return value.written if isinstance(value, WrittenFloat) and str(float(value)) != value.written else value
 
 
 def as_toml(file: ClusterFile) -> str:
     builds = "".join(_build_comment(name, build) for name, build in file.builds.items())
-    return tomli_w.dumps(escaped(tables_of(file))) + builds
+    return tomli_w.dumps(escaped(effective_tables(file))) + builds
 
 
 def _build_comment(name: str, build: Build) -> str:
@@ -76,16 +78,16 @@ def _build_comment(name: str, build: Build) -> str:
 
 def escaped(value: Any) -> Any:
     """Escape `$` in all strings, so that loading the output does not interpolate them again."""
-    return _replaced(value, "$", "$$")
+    return _replace_in_strings(value, "$", "$$")
 
 
 def unescaped(value: Any) -> Any:
-    return _replaced(value, "$$", "$")
+    return _replace_in_strings(value, "$$", "$")
 
 
-def _replaced(value: Any, old: str, new: str) -> Any:
+def _replace_in_strings(value: Any, old: str, new: str) -> Any:
     if isinstance(value, Mapping):
-        return {key: _replaced(item, old, new) for key, item in value.items()}
+        return {key: _replace_in_strings(item, old, new) for key, item in value.items()}
     if isinstance(value, list):
-        return [_replaced(item, old, new) for item in value]
+        return [_replace_in_strings(item, old, new) for item in value]
     return value.replace(old, new) if isinstance(value, str) else value

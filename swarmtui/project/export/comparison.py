@@ -8,13 +8,13 @@ from typing import Any
 
 import attrs
 
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.located import Located
 from swarmtui.parsing.tables import InvalidClusterFile, Problems
 from swarmtui.project.export.conversions import Conversion, Reason
 from swarmtui.project.export.docker_merge import changed_keys, in_dockers_order, merge_services
 from swarmtui.project.export.stack_schema import DECLARED, SERVICE
-from swarmtui.project.export.stack_service import swarm_service
-from swarmtui.project.export.supported_keys import supported
+from swarmtui.project.export.stack_service import translate_service
+from swarmtui.project.export.supported_keys import keep_supported
 from swarmtui.project.export.translation import Translation
 from swarmtui.project.loader import ProjectReader, is_yaml
 
@@ -22,12 +22,12 @@ _SENT_KEYS = (*SERVICE, "env_file", "restart", "tmpfs")
 
 
 def variable_conversions(
-    unlike_docker: Sequence[tuple[str, Written]], root: Written, tables: Mapping[str, Any]
+    unlike_docker: Sequence[tuple[str, Located]], root: Located, tables: Mapping[str, Any]
 ) -> Iterator[Conversion]:
     """Yield a conversion for each value that Docker would interpolate differently, unless it is unused or replaced."""
     for key, value in unlike_docker:
         kind, name, rest = [*key.split(".", 2), "", ""][:3]
-        final = root.place_of(key)
+        final = root.lookup(key)
         is_replaced = isinstance(final.value, str) and final.source is not value.source
         if is_replaced or kind not in ("services", *DECLARED) or name not in tables.get(kind, ()):
             continue
@@ -37,10 +37,10 @@ def variable_conversions(
             yield Conversion(name, rest, Reason.VARIABLES)
 
 
-def with_dockers_merge(tables: dict[str, Any], root: Written, how: Translation) -> dict[str, Any]:
+def with_dockers_merge(tables: dict[str, Any], root: Located, how: Translation) -> dict[str, Any]:
     """Return `tables` with lists in the order of Docker's merge, and record a conversion for each other difference."""
     documents = how.reader.documents
-    if len(documents) < 2 or not all(map(_is_for_docker, documents)):
+    if len(documents) < 2 or not all(map(_docker_can_load, documents)):
         return tables
     problems = Problems()  # discarded: one file's part of a service need not be valid
     scratch = attrs.evolve(how, problems=problems, reader=ProjectReader(how.reader.environment, None, problems))
@@ -49,21 +49,23 @@ def with_dockers_merge(tables: dict[str, Any], root: Written, how: Translation) 
         if len(parts := _definitions(documents, "services", name)) > 1:
             with suppress(InvalidClusterFile):
                 dockers = merge_services(
-                    [supported(swarm_service(name, one, scratch), SERVICE, "", scratch) for one in parts]
+                    [keep_supported(translate_service(name, one, scratch), SERVICE, "", scratch) for one in parts]
                 )
                 how.conversions.extend(Conversion(name, key, Reason.MERGE) for key in changed_keys(dockers, ours))
                 services[name] = in_dockers_order(dockers, ours)
     for kind, shape in DECLARED.items():
         for name in tables.get(kind, ()):
             if len(parts := _definitions(documents, kind, name)) > 1:  # Docker uses only the last definition
-                both = (supported(one, shape, "", scratch) for one in (parts[-1], root.table()[kind].table()[name]))
+                both = (
+                    keep_supported(one, shape, "", scratch) for one in (parts[-1], root.table()[kind].table()[name])
+                )
                 with suppress(InvalidClusterFile):
                     keys = changed_keys(*both)
                     how.conversions.extend(Conversion("", f"{kind}.{name}.{key}", Reason.MERGE) for key in keys)
     return tables | {"services": services}
 
 
-def _is_for_docker(document: Written) -> bool:
+def _docker_can_load(document: Located) -> bool:
     services = (document.get("services") or document.with_value({})).table().values()
     return (
         is_yaml(document.source.name)
@@ -72,5 +74,5 @@ def _is_for_docker(document: Written) -> bool:
     )
 
 
-def _definitions(documents: Sequence[Written], kind: str, name: str) -> list[Written]:
+def _definitions(documents: Sequence[Located], kind: str, name: str) -> list[Located]:
     return [one for document in documents if (section := document.get(kind)) and (one := section.get(name))]

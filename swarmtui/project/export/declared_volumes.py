@@ -14,12 +14,12 @@ def with_declared_volumes(services: Mapping[str, Any]) -> tuple[dict[str, Any], 
     found = defaultdict(list)
     for service in services.values():
         for mount in _mounts(service):
-            found[_volume_of(mount)].append(_declaration(mount))
+            found[_volume_name(mount)].append(_declaration(mount))
     volumes = {name: first for name, (first, *rest) in found.items() if first and all(one == first for one in rest)}
     volumes.pop("", None)
 
     def shortened(mount: Any) -> Any:
-        if (name := _volume_of(mount)) not in volumes:
+        if (name := _volume_name(mount)) not in volumes:
             return mount
         return {key: item for key, item in mount.items() if key not in DECLARED_KEYS} | {"source": name}
 
@@ -34,7 +34,7 @@ def _mounts(service: Mapping[str, Any]) -> list[Any]:
     return mounts if isinstance(mounts, list) else [mounts]
 
 
-def _volume_of(mount: Any) -> str:
+def _volume_name(mount: Any) -> str:
     if isinstance(mount, dict):
         return str(mount.get("name") or mount["source"]) if mount.get("source") else ""
     return str(mount).partition(":")[0]

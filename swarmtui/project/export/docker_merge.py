@@ -20,30 +20,30 @@ _OVERRIDDEN_BY_ZERO = ("replicas", "parallelism", "retries", "max_attempts")
 _REPLACED = ("command", "entrypoint")
 
 
-def _published(port: Any) -> str:
+def _published_port(port: Any) -> str:
     return str(port.get("published") or "") if isinstance(port, dict) else port.rpartition(":")[0]
 
 
-def _source(reference: Any) -> str:
+def _reference_source(reference: Any) -> str:
     return str(reference.get("source", "")) if isinstance(reference, dict) else str(reference)
 
 
 _IDENTITIES: Mapping[str, Callable[[Any], str]] = {
-    "ports": _published,
+    "ports": _published_port,
     "volumes": mount_target,
-    "secrets": _source,
-    "configs": _source,
+    "secrets": _reference_source,
+    "configs": _reference_source,
 }
 
 
 def merge_services(definitions: list[Table]) -> Table:
-    merged: Table = reduce(_merge, map(_in_one_notation, definitions))
+    merged: Table = reduce(_merge, map(_normalize_syntax, definitions))
     return merged
 
 
 def changed_keys(dockers: Table, ours: Table, path: str = "") -> Iterator[str]:
     """Yield the path of each value that differs. The order of a list matters only in a command."""
-    dockers, ours = (dockers, ours) if path else (_in_one_notation(dockers), _in_one_notation(ours))
+    dockers, ours = (dockers, ours) if path else (_normalize_syntax(dockers), _normalize_syntax(ours))
     for key in dict.fromkeys([*ours, *dockers]):
         one, other = dockers.get(key), ours.get(key)
         if isinstance(one, dict) and isinstance(other, dict):
@@ -54,7 +54,7 @@ def changed_keys(dockers: Table, ours: Table, path: str = "") -> Iterator[str]:
 
 def in_dockers_order(dockers: Table, ours: Table) -> Table:
     """Order our mounts and hosts as Docker does, because a different order would replace the tasks."""
-    same = _in_one_notation(ours)
+    same = _normalize_syntax(ours)
     keys = [key for key in ("volumes", "extra_hosts") if _have_same_items(key, dockers.get(key), same.get(key))]
     return ours | {key: dockers[key] for key in keys}
 
@@ -65,9 +65,9 @@ def _have_same_items(key: str, one: Any, other: Any) -> bool:
     return set(map(repr, one)) == set(map(repr, other))
 
 
-def _in_one_notation(table: Table) -> Table:
+def _normalize_syntax(table: Table) -> Table:
     result = {key: as_pairs(table[key]) for key in _PAIRS if isinstance(table.get(key), list)}
-    lists: Table = {"deploy": _in_one_notation(table["deploy"])} if "deploy" in table else {}
+    lists: Table = {"deploy": _normalize_syntax(table["deploy"])} if "deploy" in table else {}
     if isinstance(hosts := table.get("extra_hosts"), dict):
         lists["extra_hosts"] = sorted(f"{name}:{address}" for name, address in hosts.items())
     if isinstance(test := table.get("healthcheck", {}).get("test"), str):

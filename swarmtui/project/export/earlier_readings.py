@@ -45,9 +45,9 @@ def keep_earlier_readings(
         # A new service must get the same password as the database that it connects to.
         is_shared = not service or (service not in deployed and rest[0] == "environment" and reading.value is not None)
         specs = [spec for key, spec in deployed.items() if is_shared or key == service]
-        if not any(_has(spec, reading) for spec in specs):
+        if not any(_spec_has_reading(spec, reading) for spec in specs):
             continue
-        _put(tables, reading)
+        _restore_reading(tables, reading)
         key = ".".join(map(str, rest if service else reading.path))
         if rest[0] == "ports":
             kept.append(Conversion(service, "ports", Reason.KEPT, "free port", published_number(reading.value)))
@@ -56,7 +56,7 @@ def keep_earlier_readings(
     return kept
 
 
-def _put(tables: dict[str, Any], reading: EarlierReading) -> None:
+def _restore_reading(tables: dict[str, Any], reading: EarlierReading) -> None:
     *parents, last = reading.path
     table: Any = tables
     for key in parents:
@@ -81,7 +81,7 @@ def _keep_order_of_mounts(service: dict[str, Any], deployed: Spec) -> None:
         service["volumes"] = [mounts[target] for target in targets]
 
 
-def _has(spec: Spec, reading: EarlierReading) -> bool:
+def _spec_has_reading(spec: Spec, reading: EarlierReading) -> bool:
     task, value = spec["TaskTemplate"], reading.value
     container = task["ContainerSpec"]
     match reading.path:

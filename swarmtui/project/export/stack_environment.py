@@ -8,7 +8,7 @@ from typing import Any
 
 from swarmtui.objects.templates import as_plain_text, as_template
 from swarmtui.parsing.env_file import read_raw_env_file
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import as_table
 from swarmtui.parsing.tables import Table
 from swarmtui.project.compose.service import read_env_files
@@ -19,12 +19,12 @@ from swarmtui.project.export.translation import Translation
 _OWN_TEMPLATE = re.compile(r"\{\{-?\s*(\.Task\.Port|\.Volume|add)\b")
 
 
-def with_environment(name: str, service: Written, table: Table, how: Translation) -> Written:
+def with_environment(name: str, service: Located, table: Table, how: Translation) -> Located:
     """Merge the service's env files into its `environment`, because Docker would parse them by other rules."""
     own = as_table(service.get("environment") or service.with_value({}), "environment")
     if own.value is not None and not isinstance(own.value, dict):
         table.refuse("environment", "must be a table, or a list of KEY=value")
-    variables: dict[str, Any] = _from_files(name, table, own, how)
+    variables: dict[str, Any] = _env_file_variables(name, table, own, how)
     for key, item in own.table().items():
         variables[key] = item.source.environment.get(key) if item.value is None else item.plain()
         if item.value is None and variables[key] != how.shell.variables.get(key):
@@ -46,8 +46,8 @@ def with_environment(name: str, service: Written, table: Table, how: Translation
     return service.without("env_file").with_keys(environment=variables)
 
 
-def _from_files(name: str, table: Table, own: Written, how: Translation) -> dict[str, str]:
-    variables, dockers = read_env_files(table, how.surroundings), _read_as_docker(table, how)
+def _env_file_variables(name: str, table: Table, own: Located, how: Translation) -> dict[str, str]:
+    variables, dockers = read_env_files(table, how.surroundings), _read_env_files_as_docker(table, how)
     for key, value in list(variables.items()):
         if key in how.secret_variables:
             how.notes.append(f"{name}: {key} from env_file is left out: it contains a secret")
@@ -58,7 +58,7 @@ def _from_files(name: str, table: Table, own: Written, how: Translation) -> dict
     return variables
 
 
-def _read_as_docker(table: Table, how: Translation) -> dict[str, str]:
+def _read_env_files_as_docker(table: Table, how: Translation) -> dict[str, str]:
     paths, read_file = table.raw("env_file", []), how.surroundings.read_file
     variables: dict[str, str] = {}
     for item in paths if isinstance(paths, list) else [paths]:

@@ -15,9 +15,9 @@ from typing import Any
 import attrs
 
 from swarmtui.objects.states import Runtime
-from swarmtui.parsing.located import Source, Written
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, is_false, refusal_at
-from swarmtui.project.cluster_file import all_of
+from swarmtui.parsing.located import Located, Source
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, error_at, is_false
+from swarmtui.project.cluster_file import combine_errors
 from swarmtui.project.compose.build import default_image
 from swarmtui.project.compose.secrets import ValueSource, read_source
 from swarmtui.project.compose.service import Surroundings
@@ -28,10 +28,10 @@ from swarmtui.project.export.docker_readings import Unquoted
 from swarmtui.project.export.earlier_readings import EarlierReading, Path
 from swarmtui.project.export.mounts import volume_of
 from swarmtui.project.export.stack_schema import DECLARED, LATER_VERSIONS, SERVICE, TEXT_TABLES, VERSION
-from swarmtui.project.export.stack_service import swarm_service
-from swarmtui.project.export.supported_keys import supported
+from swarmtui.project.export.stack_service import translate_service
+from swarmtui.project.export.supported_keys import keep_supported
 from swarmtui.project.export.translation import ComparingReader, Shell, Translation
-from swarmtui.project.export.wider_access import bridge_refusals
+from swarmtui.project.export.wider_access import bridge_errors
 from swarmtui.project.loader import FileText, is_cluster_file
 from swarmtui.project.normalize.services import is_active
 
@@ -78,21 +78,21 @@ def swarm_file(
     reader = ComparingReader(
         surroundings.environment, surroundings.read_file, problems, Unquoted, shell=shell.variables
     )
-    root, made = Written({}, Source("")), None
+    root, result = Located({}, Source("")), None
     with problems.collecting():
         root = reader.read(files)
-        variables = [one.value for secret in _part(root, "secrets").values() if (one := secret.get("environment"))]
-        awaited, secret_variables = set(_awaited(root)), set(map(str, variables))
+        variables = [one.value for secret in _section(root, "secrets").values() if (one := secret.get("environment"))]
+        awaited, secret_variables = set(_awaited_services(root)), set(map(str, variables))
         how = Translation(reader, problems, surroundings, directory, shell, awaited, secret_variables, to_deploy)
-        own_name = root.place_of("cluster.name").value
-        project, services = own_name if isinstance(own_name, str) else name, _part(root, "services")
-        tables = _tables(root, project, profiles, how)
+        own_name = root.lookup("cluster.name").value
+        project, services = own_name if isinstance(own_name, str) else name, _section(root, "services")
+        tables = _translate_tables(root, project, profiles, how)
         if to_deploy and not problems.found:
             how.conversions.extend(variable_conversions(reader.unlike_docker, root, tables))
-            how.conversions.extend(_unused(root, tables))
+            how.conversions.extend(_unused_conversions(root, tables))
             tables = with_dockers_merge(tables, root, how)
-        made = SwarmFile(
-            escaped(_as_texts(tables, (), how)),
+        result = SwarmFile(
+            escaped(_resolve_unquoted(tables, (), how)),
             (*reader.notes, *surroundings.notes, *how.notes),
             project,
             left_out=frozenset(services.keys() - tables["services"].keys()),
@@ -102,25 +102,25 @@ def swarm_file(
             earlier_readings=tuple(how.earlier),
             ignored_restrictions=tuple(how.ignored_restrictions),
         )
-    if made is None or problems.found:
-        raise all_of(problems.once_each(), root, len(reader.names) > 1)
-    return made
+    if result is None or problems.found:
+        raise combine_errors(problems.first_per_key(), root, len(reader.names) > 1)
+    return result
 
 
-def _part(root: Written, key: str) -> dict[str, Written]:
+def _section(root: Located, key: str) -> dict[str, Located]:
     return (root.get(key) or root.with_value({})).table()
 
 
-def _awaited(root: Written) -> Iterator[str]:
-    for service in _part(root, "services").values():
-        for name, how in _part(service, "depends_on").items():
-            if (condition := how.get("condition")) and "completed_successfully" in str(condition.value):
+def _awaited_services(root: Located) -> Iterator[str]:
+    for service in _section(root, "services").values():
+        for name, options in _section(service, "depends_on").items():
+            if (condition := options.get("condition")) and "completed_successfully" in str(condition.value):
                 yield name
 
 
-def _tables(root: Written, project: str, profiles: Collection[str], how: Translation) -> dict[str, Any]:
+def _translate_tables(root: Located, project: str, profiles: Collection[str], how: Translation) -> dict[str, Any]:
     services: dict[str, Any] = {}
-    for name, service in _part(root, "services").items():
+    for name, service in _section(root, "services").items():
         if not is_active(service, profiles):
             how.notes.append(f"{name} is left out: its profile is not active")
         elif (container := _as_container(service, default_image(project, name))) is None:
@@ -128,43 +128,45 @@ def _tables(root: Written, project: str, profiles: Collection[str], how: Transla
         else:
             _note_refused_name(name, how)
             with how.problems.collecting():
-                services[name] = supported(swarm_service(name, container, how), SERVICE, f"services.{name}", how)
+                services[name] = keep_supported(
+                    translate_service(name, container, how), SERVICE, f"services.{name}", how
+                )
     if not services and not how.problems.found:
         raise InvalidClusterFile("", "none of its services is a container, and Docker needs an image for each")
-    if any(_part(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes")):
+    if any(_section(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes")):
         how.notes.append("cluster and node settings are left out: see docker swarm init")
-    tables = {"version": _version(services), "services": services}
+    tables = {"version": _required_version(services), "services": services}
     for kind, shape in DECLARED.items():
         declared = {
-            name: supported(_declared(kind, name, root, how), shape, f"{kind}.{name}", how)
-            for name in dict.fromkeys(_used(kind, services, _part(root, kind)))
+            name: keep_supported(_translate_declaration(kind, name, root, how), shape, f"{kind}.{name}", how)
+            for name in dict.fromkeys(_used_names(kind, services, _section(root, kind)))
         }
         tables |= {kind: declared} if declared else {}
     return tables
 
 
-def _version(services: Mapping[str, Any]) -> str:
+def _required_version(services: Mapping[str, Any]) -> str:
     keys = set[str]()
     for one in services.values():
         keys.update(one, one.get("healthcheck", ()), *one.get("networks", {}).values())
     return next((later for key, later in LATER_VERSIONS.items() if key in keys), VERSION)
 
 
-def _as_texts(value: Any, path: Path, how: Translation) -> Any:
+def _resolve_unquoted(value: Any, path: Path, how: Translation) -> Any:
     """Replace each `Unquoted` value by a plain string."""
     if isinstance(value, dict):
-        return {str(key): _as_texts(item, (*path, key), how) for key, item in value.items()}
+        return {str(key): _resolve_unquoted(item, (*path, key), how) for key, item in value.items()}
     if isinstance(value, list):
-        return [_as_texts(item, (*path, index), how) for index, item in enumerate(value)]
+        return [_resolve_unquoted(item, (*path, index), how) for index, item in enumerate(value)]
     if isinstance(value, Unquoted) and len(path) > 3 and path[-2] in TEXT_TABLES:
         return how.choose(path, value.reprinted(), str(value), _NUMBER_ADVICE)
     return str(value) if isinstance(value, Unquoted) else value
 
 
-def _unused(root: Written, tables: Mapping[str, Any]) -> Iterator[Conversion]:
+def _unused_conversions(root: Located, tables: Mapping[str, Any]) -> Iterator[Conversion]:
     """Yield a conversion for each unused secret and config, which Docker would store anyway."""
     for kind in ("secrets", "configs"):
-        for name, one in _part(root, kind).items():
+        for name, one in _section(root, kind).items():
             if name not in tables.get(kind, ()) and not _is_external(one):
                 yield Conversion("", f"{kind}.{name}", Reason.UNUSED, "stored copy", "left out")
 
@@ -178,7 +180,7 @@ def _note_refused_name(name: str, how: Translation) -> None:
         how.notes.append(f"{name}: rename it; Docker Swarm rejects names that contain a dot or end in - or _")
 
 
-def _as_container(service: Written, built_image: str) -> Written | None:
+def _as_container(service: Located, built_image: str) -> Located | None:
     """Return the service as a container, ignoring any process under `x-swarmtui`, or None if it has no image."""
     service = service.with_value({key.lower(): item for key, item in service.table().items()}).without("profiles")
     if is_cluster_file(service.source.name):
@@ -188,7 +190,7 @@ def _as_container(service: Written, built_image: str) -> Written | None:
     return service.with_keys(image=built_image) if service.get("build") else None
 
 
-def _used(kind: str, services: Mapping[str, Any], declared: Collection[str]) -> Iterator[str]:
+def _used_names(kind: str, services: Mapping[str, Any], declared: Collection[str]) -> Iterator[str]:
     """Yield the names of the networks, volumes, secrets or configs that the services use."""
     if kind == "networks" and "default" in declared:
         yield "default"
@@ -202,17 +204,17 @@ def _used(kind: str, services: Mapping[str, Any], declared: Collection[str]) -> 
             yield credentials["config"]
 
 
-def _declared(kind: str, name: str, root: Written, how: Translation) -> Written:
-    one = _part(root, kind).get(name) or root.with_value({})
+def _translate_declaration(kind: str, name: str, root: Located, how: Translation) -> Located:
+    one = _section(root, kind).get(name) or root.with_value({})
     if kind == "networks" and (driver := one.get("driver")) and driver.value == "bridge":
-        how.problems.found += bridge_refusals(one, f"{kind}.{name}")
+        how.problems.found += bridge_errors(one, f"{kind}.{name}")
         how.notes.append(f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes")
         return one.without("driver_opts").with_keys(driver="overlay")
     if kind in ("networks", "volumes") or _is_external(one) or one.get("driver"):
         return one
     path, variable = one.get("file"), one.get("environment")
     if path is None and variable is None and one.get("content") is None:
-        raise refusal_at(one, f"{kind}.{name}", "needs one of file, environment, external")
+        raise error_at(one, f"{kind}.{name}", "needs one of file, environment, external")
     if path:
         one = one.with_keys(file=how.path(str(path.value), path))
     if how.to_deploy:
@@ -227,7 +229,7 @@ def _declared(kind: str, name: str, root: Written, how: Translation) -> Written:
     return one.without("environment", "content", "labels").with_keys(external=True)
 
 
-def _is_external(one: Written) -> bool:
+def _is_external(one: Located) -> bool:
     external = one.get("external")
     return external is not None and not is_false(external.value)
 

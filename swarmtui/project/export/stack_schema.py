@@ -11,8 +11,8 @@ from typing import Any
 from swarmtui.objects.quantities import format_duration_ns, parse_duration_ns, parse_size_bytes
 from swarmtui.objects.secret_references import parse_mode
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
-from swarmtui.parsing.command_text import read_words
-from swarmtui.parsing.tables import as_choice, as_integer, shown
+from swarmtui.parsing.command_text import read_container_argv
+from swarmtui.parsing.tables import as_choice, as_integer, describe_value
 from swarmtui.parsing.tables import as_scalar_text as text
 from swarmtui.project.compose.modes import check_mode
 from swarmtui.project.export.docker_readings import Unquoted
@@ -26,7 +26,7 @@ LATER_VERSIONS = {"oom_score_adj": "3.13", "driver_opts": "3.13", "start_interva
 TEXT_TABLES = ("environment", "labels", "sysctls", "options", "driver_opts")
 """Tables in which Docker converts numbers to strings."""
 
-MEANT_WHEN_EMPTY = (
+KEPT_WHEN_EMPTY = (
     *("healthcheck", "logging", "bind", "tmpfs", "driver_opts", "dns", "dns_search"),
     *("update_config", "rollback_config", "restart_policy", "limits", "reservations"),
 )
@@ -45,7 +45,7 @@ def integer(value: Any) -> int:
 def flag(value: Any) -> bool:
     word = str(value).lower()
     if word not in ("true", "false", "yes", "no"):
-        raise ValueError(f"must be true or false, not {shown(value)}")
+        raise ValueError(f"must be true or false, not {describe_value(value)}")
     return word in ("true", "yes")
 
 
@@ -59,7 +59,7 @@ def size(value: Any) -> str:
 
 
 def words(value: Any) -> list[str]:
-    return list(read_words(value))
+    return list(read_container_argv(value))
 
 
 def texts(value: Any) -> Any:
@@ -70,10 +70,10 @@ def texts(value: Any) -> Any:
 
 
 def _variables(table: Any) -> Any:
-    return {key: None if item is None else _entry(item) for key, item in table.items()}
+    return {key: None if item is None else _table_value(item) for key, item in table.items()}
 
 
-def _entry(value: Any) -> str:
+def _table_value(value: Any) -> str:
     """Read a table value. Integers are marked too, because Docker rewrites one that does not fit into 64 bits."""
     is_number = isinstance(value, Unquoted) or type(value) is int
     return Unquoted(value) if is_number else text(value)

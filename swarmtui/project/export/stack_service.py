@@ -6,12 +6,12 @@ import ipaddress
 from contextlib import suppress
 from typing import Any
 
-from swarmtui.parsing.command_text import split_words
-from swarmtui.parsing.located import Written, written
+from swarmtui.parsing.command_text import shell_split
+from swarmtui.parsing.located import Located, locate
 from swarmtui.parsing.merging import OWN_KEY, SERVICE, as_table, merged
 from swarmtui.parsing.tables import Table, as_scalar_text
 from swarmtui.project.compose.deploy import read_condition, read_restart
-from swarmtui.project.compose.keys import MEANINGLESS, NOT_HERE, SERVICE_KEYS
+from swarmtui.project.compose.keys import IGNORED_KEYS, MISPLACED_KEYS, SERVICE_KEYS
 from swarmtui.project.compose.ports import with_published_port
 from swarmtui.project.export.conversions import Conversion, Reason
 from swarmtui.project.export.docker_readings import split_command
@@ -19,9 +19,9 @@ from swarmtui.project.export.earlier_readings import published_number
 from swarmtui.project.export.mounts import is_bind, mount_source, mount_target, with_source
 from swarmtui.project.export.stack_environment import with_environment
 from swarmtui.project.export.translation import Translation
-from swarmtui.project.export.wider_access import ignored_restrictions, service_refusals
+from swarmtui.project.export.wider_access import ignored_restrictions, service_errors
 from swarmtui.project.loader import is_yaml
-from swarmtui.project.normalize.containers import items_of
+from swarmtui.project.normalize.containers import as_items
 from swarmtui.project.normalize.services import with_variables
 
 _RESOURCES = {
@@ -35,49 +35,49 @@ _OWN_CHECKS = ("http", "tcp", "output")
 _COMMAND_ADVICE = "Docker drops comments and backslashes from a command; write it as a list to keep them"
 
 
-def swarm_service(name: str, service: Written, how: Translation) -> Written:
+def translate_service(name: str, service: Located, how: Translation) -> Located:
     """Translate a service. Unsupported keys remain, for `supported` to remove. Raises InvalidClusterFile."""
-    key, said = f"services.{name}", list[str]()
+    key, notes = f"services.{name}", list[str]()
     service = with_variables(service, key, how.reader, has_port=False)
-    table = Table(service.plain(), key, _KEYS, how.problems, NOT_HERE, MEANINGLESS)
-    how.problems.found += service_refusals(service, key)
+    table = Table(service.plain(), key, _KEYS, how.problems, MISPLACED_KEYS, IGNORED_KEYS)
+    how.problems.found += service_errors(service, key)
     how.ignored_restrictions.extend((name, restriction) for restriction in ignored_restrictions(service))
     service = _with_commands(name, with_environment(name, service, table, how), how)
     if table.raw("restart", None) == "no" and not (service.get("deploy") or service).get("restart_policy"):
         how.conversions.append(Conversion(name, "restart", Reason.RESTART, "any", "none"))
-    service = _with_deploy(service, table, name in how.awaited, said)
+    service = _with_deploy(service, table, name in how.awaited, notes)
     service = _with_ports(name, _with_mounts(name, service, how), how)
     if networks := service.get("networks"):
         service = service.with_keys(networks=as_table(networks, "networks"))
     if (health := service.get("healthcheck")) and any(check in health.table() for check in _OWN_CHECKS):
-        said.append("healthcheck is left out: Docker supports only healthcheck.test")
+        notes.append("healthcheck is left out: Docker supports only healthcheck.test")
         service = service.without("healthcheck")
     if any("{{." in str(table.raw(word, "")) for word in ("command", "entrypoint", "working_dir")):
-        said.append("Docker expands templates such as {{.Task.Slot}} in environment, but not in a command")
+        notes.append("Docker expands templates such as {{.Task.Slot}} in environment, but not in a command")
     if service.get("build") and not how.to_deploy:
-        said.append(
+        notes.append(
             f"Docker Swarm does not build images: push {table.raw('image')} to a registry that all nodes can reach"
         )
     if service.get("depends_on"):
-        said.append("depends_on is left out: Docker Swarm starts all services at once")
-    how.notes.extend(f"{name}: {text}" for text in said)
+        notes.append("depends_on is left out: Docker Swarm starts all services at once")
+    how.notes.extend(f"{name}: {text}" for text in notes)
     return service.without("build", "depends_on")
 
 
-def _with_commands(name: str, service: Written, how: Translation) -> Written:
+def _with_commands(name: str, service: Located, how: Translation) -> Located:
     for key in ("command", "entrypoint"):
         command = service.get(key)
         if command and isinstance(command.value, str) and is_yaml(command.source.name):
             with suppress(ValueError):  # reported when the result is checked against Docker's schema
                 dockers = as_written = split_command(command.value)
                 with suppress(ValueError):  # a comment may contain an unmatched quote
-                    as_written = list(split_words(command.value))
+                    as_written = list(shell_split(command.value))
                 words = how.choose(("services", name, key), dockers, as_written, _COMMAND_ADVICE)
                 service = service.with_keys(**{key: words})
     return service
 
 
-def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[str]) -> Written:
+def _with_deploy(service: Located, table: Table, is_awaited: bool, notes: list[str]) -> Located:
     """Move short keys such as `scale` and `mem_limit` under `deploy`, whose own values take precedence."""
     deploy = service.get("deploy") or service.with_value({})
     short: dict[str, Any] = {"replicas": table.raw("scale", None)}
@@ -86,7 +86,7 @@ def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[st
             short.setdefault("resources", {}).setdefault(part, {})[amount] = item.plain()
     if not deploy.get("restart_policy") and (policy := table.read("restart", read_restart, None)):
         short["restart_policy"] = {"condition": policy.condition.value, "max_attempts": policy.max_attempts or None}
-    deploy = merged(written(short, service.source, service.line), deploy, (*SERVICE, "deploy"))
+    deploy = merged(locate(short, service.source, service.line), deploy, (*SERVICE, "deploy"))
     restart = deploy.get("restart_policy") or deploy.with_value({})
     if condition := restart.get("condition"):
         with suppress(ValueError):  # reported when the result is checked against Docker's schema
@@ -96,25 +96,25 @@ def _with_deploy(service: Written, table: Table, is_awaited: bool, said: list[st
     if (is_awaited or has_schedule) and (restart.get("condition") or restart.with_value("any")).value == "any":
         deploy = deploy.with_keys(restart_policy=restart.with_keys(condition="on-failure"))
     if has_schedule:  # in job mode, a service deployed with 0 replicas would run no task when scaled
-        said.append("Docker has no schedules: the job is exported with 0 replicas; scale it to 1 to run it once")
+        notes.append("Docker has no schedules: the job is exported with 0 replicas; scale it to 1 to run it once")
         deploy = deploy.with_keys(mode="replicated", replicas=0)
     if (mode := deploy.get("mode")) and str(mode.value).endswith("-job") and deploy.get("update_config"):
-        said.append("update_config is left out: Docker does not allow it for a job")
+        notes.append("update_config is left out: Docker does not allow it for a job")
         deploy = deploy.without("update_config")
     return service.without("scale", "restart", *_RESOURCES).with_keys(deploy=deploy)
 
 
-def _with_mounts(name: str, service: Written, how: Translation) -> Written:
+def _with_mounts(name: str, service: Located, how: Translation) -> Located:
     # Compose keeps the last mount for a target; Docker Swarm would reject the service.
-    by_target = {mount_target(item.plain()).rstrip("/"): item for item in items_of(service.get("volumes"))}
-    mounts = [_mount(name, item, how) for item in by_target.values()]
-    for item in items_of(service.get("tmpfs")):
-        mounts.append(_tmpfs(item))
+    by_target = {mount_target(item.plain()).rstrip("/"): item for item in as_items(service.get("volumes"))}
+    mounts = [_translate_mount(name, item, how) for item in by_target.values()]
+    for item in as_items(service.get("tmpfs")):
+        mounts.append(_tmpfs_mount(item))
         how.conversions.append(Conversion(name, "tmpfs", Reason.TMPFS, "none", mount_target(mounts[-1].plain())))
     return service.without("tmpfs").with_keys(volumes=service.with_value(mounts))
 
 
-def _mount(name: str, item: Written, how: Translation) -> Written:
+def _translate_mount(name: str, item: Located, how: Translation) -> Located:
     text, place = mount_source(item.plain()), item.get("source") or item
     if not (text and is_bind(item.plain())):
         return item.with_keys(type="volume") if item.table() and not item.get("type") else item
@@ -123,7 +123,7 @@ def _mount(name: str, item: Written, how: Translation) -> Written:
     return item.with_keys(source=source) if item.table() else item.with_value(with_source(item.value, source))
 
 
-def _tmpfs(item: Written) -> Written:
+def _tmpfs_mount(item: Located) -> Located:
     """Convert a `tmpfs` entry to a mount of that type, because Docker ignores the `tmpfs` key."""
     target, _, text = str(item.value).partition(":")
     options = dict(option.partition("=")[::2] for option in text.split(",") if option)
@@ -131,11 +131,11 @@ def _tmpfs(item: Written) -> Written:
     return item.with_value({}).with_keys(type="tmpfs", target=target, read_only=read_only, tmpfs=options or None)
 
 
-def _with_ports(name: str, service: Written, how: Translation) -> Written:
+def _with_ports(name: str, service: Located, how: Translation) -> Located:
     """Translate the ports, omitting those bound to one address, because Docker Swarm publishes on all addresses."""
-    ports: list[Written] = []
-    for item in items_of(service.get("ports")):
-        address, port, numbered = _port(item)
+    ports: list[Located] = []
+    for item in as_items(service.get("ports")):
+        address, port, numbered = _split_port(item)
         if address and not _is_every_address(address):
             shown = published_number(numbered)
             why = f"it is bound to {address}, but Docker would publish it on every address"
@@ -147,7 +147,7 @@ def _with_ports(name: str, service: Written, how: Translation) -> Written:
     return service.with_keys(ports=service.with_value(ports))
 
 
-def _port(item: Written) -> tuple[str, Written, Any]:
+def _split_port(item: Located) -> tuple[str, Located, Any]:
     """Return a port's address, the port without it, and the port with `published` defaulting to the target."""
     if isinstance(item.value, dict):
         port = item.without("host_ip")

@@ -8,8 +8,8 @@ from typing import Any
 
 import attrs
 
-from swarmtui.parsing.located import Written
-from swarmtui.parsing.tables import Problems, refusal_at
+from swarmtui.parsing.located import Located
+from swarmtui.parsing.tables import Problems, error_at
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.project.compose.service import Surroundings
 from swarmtui.project.export.conversions import Conversion
@@ -32,10 +32,10 @@ class ComparingReader(ProjectReader):
     """A reader that collects, in `unlike_docker`, each key and value that Docker would interpolate differently."""
 
     shell: Mapping[str, str] = attrs.field(factory=dict, kw_only=True, repr=False)
-    unlike_docker: list[tuple[str, Written]] = attrs.field(factory=list, init=False)
+    unlike_docker: list[tuple[str, Located]] = attrs.field(factory=list, init=False)
 
-    def filled_text(self, one: Written, key: str, environment: Mapping[str, str]) -> Written:
-        filled = super().filled_text(one, key, environment)
+    def interpolate_value(self, one: Located, key: str, environment: Mapping[str, str]) -> Located:
+        filled = super().interpolate_value(one, key, environment)
         if filled is not one and "$" in one.value and is_yaml(one.source.name):
             is_octal_mode = key.endswith(".mode") and filled.value.startswith("0")  # Docker would read it as decimal
             if is_octal_mode or filled.value != fill_variables(one.value, self.shell):
@@ -66,14 +66,14 @@ class Translation:
     earlier: list[EarlierReading] = attrs.field(factory=list, init=False)
     ignored_restrictions: list[tuple[str, str]] = attrs.field(factory=list, init=False)
 
-    def path(self, text: str, place: Written) -> str:
+    def path(self, text: str, place: Located) -> str:
         """Return a local file's absolute path, so that the output can be saved anywhere. Raises InvalidClusterFile."""
-        text = os.path.expanduser(_without_nul(text, place))
+        text = os.path.expanduser(_reject_nul(text, place))
         return os.path.normpath(os.path.join(self.directory, place.source.directory, text))
 
-    def bind_source(self, text: str, place: Written) -> str:
+    def bind_source(self, text: str, place: Located) -> str:
         """Return the absolute source of a bind mount. As in Docker, only a relative path is normalized."""
-        text = os.path.expanduser(_without_nul(text, place))
+        text = os.path.expanduser(_reject_nul(text, place))
         if is_host_path(text) and not text.startswith((".", "~")):
             return text
         return os.path.normpath(os.path.join(self.shell.directory, place.source.directory, text))
@@ -94,7 +94,7 @@ class Translation:
         return dockers
 
 
-def _without_nul(path: str, place: Written) -> str:
+def _reject_nul(path: str, place: Located) -> str:
     if "\0" in path:
-        raise refusal_at(place, "", "a path must not contain a NUL character")
+        raise error_at(place, "", "a path must not contain a NUL character")
     return path

@@ -6,10 +6,10 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from swarmtui.parsing.located import Written
-from swarmtui.parsing.tables import InvalidClusterFile, is_false, refusal_at
+from swarmtui.parsing.located import Located
+from swarmtui.parsing.tables import InvalidClusterFile, error_at, is_false
 from swarmtui.project.export.conversions import Reason
-from swarmtui.project.normalize.containers import items_of
+from swarmtui.project.normalize.containers import as_items
 
 Rules = Mapping[str, Callable[[Any], bool]]
 """Maps a key to a test of whether its value restricts anything."""
@@ -25,21 +25,23 @@ _IGNORED: Rules = {
     "tmpfs": lambda mount: any(map(_is_private, re.findall(r"[:,]mode=(\w+)", str(mount)))),
     "volumes": lambda mount: isinstance(mount, dict) and _has_private_tmpfs(mount),
 }
-_OF_SERVICE: Rules = dict.fromkeys(("runtime", "oci_runtime"), lambda name: name not in ("", "runc", "crun", "nvidia"))
-_OF_MOUNT: Rules = {
+_SERVICE_RULES: Rules = dict.fromkeys(
+    ("runtime", "oci_runtime"), lambda name: name not in ("", "runc", "crun", "nvidia")
+)
+_MOUNT_RULES: Rules = {
     "bind.recursive": lambda value: value in ("disabled", "readonly"),
     "image.subpath": bool,
     **dict.fromkeys(("readonly", "read-only", "ro", "subpath", "volume.sub_path"), lambda value: not is_false(value)),
 }
 _BRIDGE = "com.docker.network.bridge"
-_OF_BRIDGE: Rules = {
+_BRIDGE_RULES: Rules = {
     f"driver_opts.{_BRIDGE}.enable_icc": is_false,
     f"driver_opts.{_BRIDGE}.enable_ip_masquerade": is_false,
     f"driver_opts.{_BRIDGE}.host_binding_ipv4": lambda address: address != "0.0.0.0",
 }
 
 
-def ignored_restrictions(service: Written) -> list[str]:
+def ignored_restrictions(service: Located) -> list[str]:
     """Return the restrictions that a service may already run without, because earlier deploys ignored them."""
     keys = (key for key, _ in _restrictions(service, _IGNORED))
     return list(dict.fromkeys("the mode of a tmpfs" if key in ("tmpfs", "volumes") else key for key in keys))
@@ -54,25 +56,25 @@ def _is_private(mode: object) -> bool:
     return not str(mode).endswith("777") and mode not in _OPEN_MODES
 
 
-def service_refusals(service: Written, path: str) -> Iterator[InvalidClusterFile]:
-    yield from _refusals(service, _OF_SERVICE, path)
-    for mount in items_of(service.get("volumes")):
-        yield from _refusals(mount, _OF_MOUNT, f"{path}.volumes")
+def service_errors(service: Located, path: str) -> Iterator[InvalidClusterFile]:
+    yield from _restriction_errors(service, _SERVICE_RULES, path)
+    for mount in as_items(service.get("volumes")):
+        yield from _restriction_errors(mount, _MOUNT_RULES, f"{path}.volumes")
 
 
-def bridge_refusals(network: Written, path: str) -> Iterator[InvalidClusterFile]:
-    return _refusals(network, _OF_BRIDGE, path)
+def bridge_errors(network: Located, path: str) -> Iterator[InvalidClusterFile]:
+    return _restriction_errors(network, _BRIDGE_RULES, path)
 
 
-def _refusals(table: Written, rules: Rules, path: str) -> Iterator[InvalidClusterFile]:
+def _restriction_errors(table: Located, rules: Rules, path: str) -> Iterator[InvalidClusterFile]:
     for key, item in _restrictions(table, rules):
-        yield refusal_at(item, f"{path}.{key}", UNSUPPORTED, "remove it to deploy without it")
+        yield error_at(item, f"{path}.{key}", UNSUPPORTED, "remove it to deploy without it")
 
 
-def _restrictions(table: Written, rules: Rules) -> Iterator[tuple[str, Written]]:
+def _restrictions(table: Located, rules: Rules) -> Iterator[tuple[str, Located]]:
     for key, restricts in rules.items():
         first, _, rest = key.partition(".")
         found = table.get(first)
-        for item in items_of(found.get(rest) if found and rest else found):
+        for item in as_items(found.get(rest) if found and rest else found):
             if restricts(item.plain()):
                 yield key, item

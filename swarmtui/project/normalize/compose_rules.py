@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from swarmtui.objects.compose_containers import COMPOSE_LABEL, NAME_LABEL
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import as_table
 
 
-def with_compose_rules(service: Written) -> Written:
+def with_compose_rules(service: Located) -> Located:
     """Add the label that enables Compose's rules. A service opts out by setting it to "false"."""
     labels = as_table(service.get("labels") or service.with_value({}), "labels")
     if not service.get("image") or not isinstance(labels.value, dict | None):  # invalid labels are rejected later

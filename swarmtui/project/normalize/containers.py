@@ -7,42 +7,42 @@ from typing import Any
 from swarmtui.objects.project_paths import bound_device
 from swarmtui.objects.specs import ALIASES_LABEL, HOSTNAME_LABEL
 from swarmtui.objects.states import MountType
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import as_table
 from swarmtui.project.compose.mount_options import long_options
 from swarmtui.project.compose.volumes import VOLUME_KEYS, is_path
 
 
-def project_mounts(service: Written, root: Written) -> Written | None:
+def project_mounts(service: Located, root: Located) -> Located | None:
     """Return a service's `volumes`, with paths relative to the project and top-level volume settings inlined."""
     top = (root.get("volumes") or root.with_value({})).table()
-    mounts = [_volume(item, top) for item in items_of(service.get("volumes"))]
+    mounts = [_normalize_mount(item, top) for item in as_items(service.get("volumes"))]
     return service.with_value(mounts) if mounts else None
 
 
-def items_of(some: Written | None) -> list[Written]:
+def as_items(some: Located | None) -> list[Located]:
     if some is None or some.value is None:
         return []
     return some.value if isinstance(some.value, list) else [some]
 
 
-def _volume(item: Written, top: dict[str, Written]) -> Written:
+def _normalize_mount(item: Located, top: dict[str, Located]) -> Located:
     if isinstance(item.value, dict):
         source = item.get("source")
         if source is None or not isinstance(source.value, str):
             return item
         kind = item.get("type")
         if kind is not None and kind.value == MountType.BIND:
-            return item.with_keys(source=_from_project(source.value, source))
-        return item.with_keys(**_declared(top.get(source.value)))
+            return item.with_keys(source=_relative_to_project(source.value, source))
+        return item.with_keys(**_volume_settings(top.get(source.value)))
     if not isinstance(item.value, str):
         return item
     source_text, colon, rest = item.value.partition(":")
     if not colon:
         return item
     if is_path(source_text):
-        return item.with_value(f"{_from_project(source_text, item)}:{rest}")
-    declared = _declared(top.get(source_text))
+        return item.with_value(f"{_relative_to_project(source_text, item)}:{rest}")
+    declared = _volume_settings(top.get(source_text))
     if not declared:
         return item
     target, _, options = rest.partition(":")
@@ -50,7 +50,7 @@ def _volume(item: Written, top: dict[str, Written]) -> Written:
     return item.with_value({}).with_keys(**long, **long_options(options, MountType.VOLUME))
 
 
-def _declared(volume: Written | None) -> dict[str, Written]:
+def _volume_settings(volume: Located | None) -> dict[str, Located]:
     """Return the settings of a top-level volume, with a bound directory made relative to the project."""
     if volume is None:
         return {}
@@ -62,17 +62,17 @@ def _declared(volume: Written | None) -> dict[str, Written]:
     if options := keys.get("driver_opts"):
         texts = {key: str(item.value or "") for key, item in options.table().items()}
         if device := bound_device(volume.plain().get("driver", ""), texts):
-            keys["driver_opts"] = options.with_keys(device=_from_project(device, options.table()["device"]))
+            keys["driver_opts"] = options.with_keys(device=_relative_to_project(device, options.table()["device"]))
     return keys
 
 
-def ignored_by_process(service: Written, root: Written) -> set[str]:
+def ignored_by_process(service: Located, root: Located) -> set[str]:
     """Return the settings of a service's named volumes that only a container engine can apply."""
-    mounts = items_of(project_mounts(service, root))
+    mounts = as_items(project_mounts(service, root))
     return {key for mount in mounts for key in ("external", "driver_opts") if mount.get(key)}
 
 
-def _from_project(path: str, item: Written) -> str:
+def _relative_to_project(path: str, item: Located) -> str:
     """Make a path relative to the project, with a leading `./` to distinguish it from a volume name."""
     if not item.source.directory:
         return path
@@ -80,11 +80,11 @@ def _from_project(path: str, item: Written) -> str:
     return moved if moved.startswith(("/", "~")) else f"./{moved}"
 
 
-def with_other_names(service: Written) -> Written:
+def with_name_aliases(service: Located) -> Located:
     """Turn `container_name` and `hostname` into labels that make them network aliases."""
     none, hostname = service.with_value({}), service.get("hostname")
-    said = [service.get("container_name"), hostname]
-    names = [str(item.value) for some in said for item in items_of(some)]
+    declared = [service.get("container_name"), hostname]
+    names = [str(item.value) for some in declared for item in as_items(some)]
     labels = as_table(service.get("labels") or none, "labels")
     if not names or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
         return service
@@ -92,7 +92,7 @@ def with_other_names(service: Written) -> Written:
     return service.without("container_name", "hostname").with_keys(labels=labels.with_keys(**added))
 
 
-def project_networks(service: Written) -> Written | None:
+def project_networks(service: Located) -> Located | None:
     """Return a service's `networks`, with an empty table for each bare name, which would otherwise be dropped."""
     networks = service.get("networks")
     if networks is None or not networks.table():

@@ -6,13 +6,13 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from swarmtui.objects.templates import escape_unknown
-from swarmtui.parsing.command_text import read_argv, read_words
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.command_text import read_argv, read_container_argv
+from swarmtui.parsing.located import Located
 
 
-def with_literals(service: Written, *, is_container: bool) -> Written:
+def with_literals(service: Located, *, is_container: bool) -> Located:
     """Escape literal braces and fill empty labels. Call this after interpolation, which may add braces."""
-    split = read_words if is_container else read_argv
+    split = read_container_argv if is_container else read_argv
     for path, rewrite in (
         ("command", lambda command: _escape_command(command, split)),
         ("entrypoint", lambda command: _escape_command(command, split)),
@@ -27,14 +27,14 @@ def with_literals(service: Written, *, is_container: bool) -> Written:
     return service
 
 
-def _rewrite_at(table: Written, path: str, rewrite: Callable[[Written], Written]) -> Written:
+def _rewrite_at(table: Located, path: str, rewrite: Callable[[Located], Located]) -> Located:
     key, _, rest = path.partition(".")
     if (item := table.get(key)) is None:
         return table
     return table.with_keys(**{key: _rewrite_at(item, rest, rewrite) if rest else rewrite(item)})
 
 
-def _escape(item: Written) -> Written:
+def _escape(item: Located) -> Located:
     if isinstance(item.value, dict):
         return item.with_value({key: _escape(value) for key, value in item.value.items()})
     if isinstance(item.value, list):
@@ -42,7 +42,7 @@ def _escape(item: Written) -> Written:
     return item.with_value(escape_unknown(item.value)) if isinstance(item.value, str) else item
 
 
-def _escape_command(command: Written, split: Callable[[str], tuple[str, ...]]) -> Written:
+def _escape_command(command: Located, split: Callable[[str], tuple[str, ...]]) -> Located:
     """Escape a command. A string is split first, because splitting later would remove the escape's quotes."""
     if not isinstance(command.value, str):
         return _escape(command)
@@ -53,18 +53,18 @@ def _escape_command(command: Written, split: Callable[[str], tuple[str, ...]]) -
     return command
 
 
-def _escape_environment(environment: Written) -> Written:
+def _escape_environment(environment: Located) -> Located:
     if isinstance(environment.value, list):
         environment = environment.with_value([_with_inherited_braces(entry) for entry in environment.value])
     return _escape(environment)
 
 
-def _with_inherited_braces(entry: Written) -> Written:
+def _with_inherited_braces(entry: Located) -> Located:
     """Expand a bare `NAME` whose value in the shell needs escaping."""
     value = entry.source.environment.get(str(entry.value), "")
     return entry if escape_unknown(value) == value else entry.with_value(f"{entry.value}={value}")
 
 
-def _fill_labels(labels: Written) -> Written:
+def _fill_labels(labels: Located) -> Located:
     empty = {key: item.with_value("") for key, item in labels.table().items() if item.value is None}
     return labels.with_value(labels.table() | empty) if empty else labels

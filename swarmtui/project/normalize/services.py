@@ -14,20 +14,25 @@ import attrs
 
 from swarmtui.objects.states import Runtime
 from swarmtui.parsing.command_text import TASK_PORT
-from swarmtui.parsing.located import Written
+from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import OWN_KEY, SERVICE, as_table, merged
 from swarmtui.parsing.tables import as_scalar_text, is_false
 from swarmtui.project.compose.build import Build, default_image, read_build
 from swarmtui.project.compose.ports import normalize_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.compose_rules import with_compose_rules
-from swarmtui.project.normalize.containers import ignored_by_process, project_mounts, project_networks, with_other_names
+from swarmtui.project.normalize.containers import (
+    ignored_by_process,
+    project_mounts,
+    project_networks,
+    with_name_aliases,
+)
 from swarmtui.project.normalize.literals import with_literals
 from swarmtui.project.procfile import is_procfile
 
 ALL_PROFILES = "*"
 
-_OF_A_CONTAINER = ("image", "build", "runtime")
+_CONTAINER_KEYS = ("image", "build", "runtime")
 _COMMANDS = ("command", "entrypoint")
 
 
@@ -35,7 +40,7 @@ _COMMANDS = ("command", "entrypoint")
 class ProjectServices:
     """The active services (`table`), the names of those in `inactive` profiles, and the images to build first."""
 
-    table: Written | None = None
+    table: Located | None = None
     inactive: tuple[str, ...] = ()
     builds: Mapping[str, Build] = {}
     profiles: frozenset[str] = frozenset()  # every profile that a service names
@@ -45,8 +50,8 @@ class ProjectServices:
         return tuple(self.table.table()) if self.table is not None else ()
 
 
-def project_services(
-    root: Written,
+def normalize_services(
+    root: Located,
     project: str,
     profiles: Collection[str],
     named: Collection[str],
@@ -60,8 +65,8 @@ def project_services(
     services = root.get("services")
     if services is None or not isinstance(services.value, dict):
         return ProjectServices(services)
-    profiles = {*profiles, *(one for name in named for one in _profiles_of(services.get(name)))}
-    table: dict[str, Written] = {}
+    profiles = {*profiles, *(one for name in named for one in _service_profiles(services.get(name)))}
+    table: dict[str, Located] = {}
     inactive: list[str] = []
     builds: dict[str, Build] = {}
     for name, service in services.table().items():
@@ -71,7 +76,7 @@ def project_services(
         if not is_active(service, profiles):
             inactive.append(name)
             continue
-        service = _as_process(service.without("profiles"))
+        service = _merge_own_extension(service.without("profiles"))
         service = service.without(*(key for key, item in service.table().items() if item.value is None))
         if not is_cluster_file(service.source.name):
             if service.get("build"):
@@ -84,47 +89,47 @@ def project_services(
             service = _with_runtime(service)
             if is_stack and not service.get("restart"):
                 service = service.with_keys(restart="always")
-        table[name] = _in_words_of_cluster_file(service, f"services.{name}", root, reader)
+        table[name] = _to_cluster_file_form(service, f"services.{name}", root, reader)
     for name, service in table.items():
-        if wait := service.get("depends_on"):
-            _refuse_inactive(wait, name, services, inactive, reader)
-    known = frozenset(profile for service in services.table().values() for profile in _profiles_of(service))
+        if depends_on := service.get("depends_on"):
+            _refuse_inactive_dependencies(depends_on, name, services, inactive, reader)
+    known = frozenset(profile for service in services.table().values() for profile in _service_profiles(service))
     return ProjectServices(services.with_value(table), tuple(inactive), builds, known)
 
 
-def with_source_paths(root: Written) -> Written:
+def with_source_paths(root: Located) -> Located:
     """Make the file paths of secrets and configs relative to the project's directory."""
     for key in ("secrets", "configs"):
         if (sources := root.get(key)) and sources.table():
             moved = {
-                name: one.with_keys(file=_from_project(path)) if (path := one.get("file")) else one
+                name: one.with_keys(file=_relative_to_project(path)) if (path := one.get("file")) else one
                 for name, one in sources.table().items()
             }
             root = root.with_keys(**{key: sources.with_value(moved)})
     return root
 
 
-def _refuse_inactive(
-    wait: Written, name: str, services: Written, inactive: Collection[str], reader: ProjectReader
+def _refuse_inactive_dependencies(
+    depends_on: Located, name: str, services: Located, inactive: Collection[str], reader: ProjectReader
 ) -> None:
-    for other, how in as_table(wait, "depends_on").table().items():
-        required = how.get("required")
+    for other, options in as_table(depends_on, "depends_on").table().items():
+        required = options.get("required")
         if other in inactive and (required is None or not is_false(required.value)):
-            profile = _profiles_of(services.get(other))[0]
+            profile = _service_profiles(services.get(other))[0]
             reader.refuse(
-                wait,
+                depends_on,
                 f"services.{name}.depends_on",
                 f"{other} belongs to an inactive profile",
                 f"use --profile {profile}",
             )
 
 
-def is_active(service: Written, profiles: Collection[str]) -> bool:
-    own = _profiles_of(service)
+def is_active(service: Located, profiles: Collection[str]) -> bool:
+    own = _service_profiles(service)
     return not own or any(profile in profiles for profile in (ALL_PROFILES, *own))
 
 
-def _profiles_of(service: Written | None) -> list[str]:
+def _service_profiles(service: Located | None) -> list[str]:
     """Return a service's profiles. A service without any is always active."""
     own = service.get("profiles") if service is not None else None
     if own is None or own.value is None:
@@ -132,25 +137,25 @@ def _profiles_of(service: Written | None) -> list[str]:
     return [str(name) for name in (own.plain() if isinstance(own.value, list) else [own.value])]
 
 
-def _as_process(service: Written) -> Written:
+def _merge_own_extension(service: Located) -> Located:
     """Merge a service's `x-swarmtui` table into it. A command there replaces the container with a process."""
     own = service.get(OWN_KEY)
     if own is None or not own.table():
         return service
     if any(key in own.table() for key in _COMMANDS):
         service = service.without(
-            *_COMMANDS, "working_dir", *(() if is_cluster_file(service.source.name) else _OF_A_CONTAINER)
+            *_COMMANDS, "working_dir", *(() if is_cluster_file(service.source.name) else _CONTAINER_KEYS)
         )
     return merged(service.without(OWN_KEY), own, SERVICE)
 
 
-def _with_runtime(service: Written) -> Written:
+def _with_runtime(service: Located) -> Located:
     """Mark a service with an image as a container, and rename Compose's own `runtime` key to `oci_runtime`."""
     service = service.without("runtime").with_keys(oci_runtime=service.get("runtime"))
-    return with_other_names(service).with_keys(runtime=Runtime.CONTAINER.value) if service.get("image") else service
+    return with_name_aliases(service).with_keys(runtime=Runtime.CONTAINER.value) if service.get("image") else service
 
 
-def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader: ProjectReader) -> Written:
+def _to_cluster_file_form(service: Located, key: str, root: Located, reader: ProjectReader) -> Located:
     """Rewrite one service of the project `root` into `cluster.toml` form."""
     changed: dict[str, Any] = {}
     runtime = service.get("runtime")
@@ -160,16 +165,20 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
     if environment := service.get("environment"):
         if (port := environment.get("PORT")) and is_procfile(port.source.name) and _has_auto_port(service):
             environment = environment.without("PORT")  # it would hide the task's own port
-        changed["environment"] = _environment(environment, reader.environment, has_file=bool(service.get("env_file")))
+        changed["environment"] = _fill_bare_names(
+            environment, reader.environment, has_file=bool(service.get("env_file"))
+        )
     if (develop := service.get("develop")) and (watch := develop.get("watch")) and isinstance(watch.value, list):
-        changed["develop"] = develop.with_keys(watch=watch.with_value([_from_project(rule) for rule in watch.value]))
+        changed["develop"] = develop.with_keys(
+            watch=watch.with_value([_relative_to_project(rule) for rule in watch.value])
+        )
     for ignored in () if is_container else ignored_by_process(service, root):
         reader.skip(f"{key}.volumes.{ignored}")
     if is_container:
         changed["volumes"] = project_mounts(service, root)
         changed["networks"] = project_networks(service)
     elif directory := service.get("working_dir"):
-        changed["working_dir"] = _from_project(directory)
+        changed["working_dir"] = _relative_to_project(directory)
     elif service.source.directory:
         changed["working_dir"] = service.source.directory
     if not is_cluster_file(service.source.name):
@@ -181,7 +190,7 @@ def _in_words_of_cluster_file(service: Written, key: str, root: Written, reader:
     return service.with_keys(**changed)
 
 
-def _has_auto_port(service: Written) -> bool:
+def _has_auto_port(service: Located) -> bool:
     ports = written.plain() if (written := service.get("ports")) else []
     return any(
         port.get("target", "auto") == "auto" if isinstance(port, dict) else ":auto" in str(port)
@@ -189,33 +198,33 @@ def _has_auto_port(service: Written) -> bool:
     )
 
 
-def with_variables(service: Written, key: str, reader: ProjectReader, *, has_port: bool) -> Written:
+def with_variables(service: Located, key: str, reader: ProjectReader, *, has_port: bool) -> Located:
     """Interpolate the service's commands, and make its env and label files relative to the project's directory."""
     changed: dict[str, Any] = {}
     for name in _COMMANDS:
         if command := service.get(name):
-            changed[name] = _command(command, f"{key}.{name}", has_port, reader)
+            changed[name] = _interpolate_command(command, f"{key}.{name}", has_port, reader)
     if (health := service.get("healthcheck")) and (test := health.get("test")):
-        test = _command(test, f"{key}.healthcheck.test", has_port, reader)
+        test = _interpolate_command(test, f"{key}.healthcheck.test", has_port, reader)
         changed["healthcheck"] = health.with_keys(test=test)
     for name in ("env_file", "label_file"):
         if files := service.get(name):
             items = files.value if isinstance(files.value, list) else [files]
-            changed[name] = files.with_value([_from_project(item) for item in items])
+            changed[name] = files.with_value([_relative_to_project(item) for item in items])
     return service.with_keys(**changed)
 
 
-def _command(command: Written, key: str, has_port: bool, reader: ProjectReader) -> Written:
+def _interpolate_command(command: Located, key: str, has_port: bool, reader: ProjectReader) -> Located:
     """Interpolate a command. If the service has a port, `$PORT` becomes the task's own port."""
     environment = command.source.environment
     if has_port:
         environment = {**environment, "PORT": TASK_PORT}
     if isinstance(command.value, list):
-        return command.with_value([reader.filled_text(word, key, environment) for word in command.value])
-    return reader.filled_text(command, key, environment)
+        return command.with_value([reader.interpolate_value(word, key, environment) for word in command.value])
+    return reader.interpolate_value(command, key, environment)
 
 
-def _environment(environment: Written, shell: Mapping[str, str], *, has_file: bool) -> Written:
+def _fill_bare_names(environment: Located, shell: Mapping[str, str], *, has_file: bool) -> Located:
     """Fill in bare names from the variables of their source file, which for an included file go beyond `shell`."""
     if isinstance(environment.value, list):
         return environment.with_value([_with_included_value(entry, shell) for entry in environment.value])
@@ -232,17 +241,17 @@ def _environment(environment: Written, shell: Mapping[str, str], *, has_file: bo
     return environment.with_value(table)
 
 
-def _with_included_value(entry: Written, shell: Mapping[str, str]) -> Written:
+def _with_included_value(entry: Located, shell: Mapping[str, str]) -> Located:
     name, known = str(entry.value), entry.source.environment
     return entry.with_value(f"{name}={known[name]}") if name in known and name not in shell else entry
 
 
-def _as_entry(name: str, item: Written) -> Written:
+def _as_entry(name: str, item: Located) -> Located:
     return item.with_value(name if item.value is None else f"{name}={as_scalar_text(item.plain())}")
 
 
-def _from_project(path: Written) -> Written:
+def _relative_to_project(path: Located) -> Located:
     """Make a path, or the `path` key of an env file or watch rule, relative to the project's directory."""
     if isinstance(path.value, dict) and (own := path.get("path")):
-        return path.with_keys(path=_from_project(own))
+        return path.with_keys(path=_relative_to_project(own))
     return path.with_value(path.source.path(path.value)) if isinstance(path.value, str) else path

@@ -18,7 +18,7 @@ from ruamel.yaml import YAML
 
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, parse_project
 from swarmtui.project.compose.container_options import CONTAINER_KEYS
-from swarmtui.project.compose.ignored import HARMLESS, OF_A_PROCESS, UNSUPPORTED
+from swarmtui.project.compose.ignored import HARMLESS, RUNS_AS_PROCESS, UNSUPPORTED
 from swarmtui.project.compose.watch import watch_rules
 from swarmtui.project.export.cluster_toml import as_toml
 from swarmtui.project.loader import FileText
@@ -90,7 +90,7 @@ def test_a_process_reports_every_container_key() -> None:
     keys = {key: value for sample in SAMPLES for key, value in sample.items() if key in CONTAINER_KEYS}
     file = parse({**keys, "image": None, "command": "x"})
     assert {key.partition(".")[0] for key in reported(file)} == keys.keys() - HARMLESS
-    assert file.notes[-1].endswith(OF_A_PROCESS)
+    assert file.notes[-1].endswith(RUNS_AS_PROCESS)
 
 
 @pytest.mark.slow

@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.project.cluster_file import ClusterFile, parse_cluster_file
-from swarmtui.project.export.cluster_toml import as_toml, tables_of
+from swarmtui.project.export.cluster_toml import as_toml, effective_tables
 from tests.objects.project_files import project
 
 PROJECTS = {
@@ -56,7 +56,7 @@ def test_a_mount_names_its_volume_which_is_declared_at_the_top() -> None:
         "services: {db: {image: x, volumes: [a:/a, b:/b, c:/c, d:/d]}}\n"
         "volumes: {a: {driver: local}, b: {name: shared}, c: {external: true}, d: {driver_opts: {type: tmpfs}}}"
     )
-    tables = tables_of(file)
+    tables = effective_tables(file)
     assert tables["services"]["db"]["volumes"] == [
         "a:/a",
         {"type": "volume", "source": "shared", "target": "/b"},
