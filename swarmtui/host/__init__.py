@@ -21,7 +21,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    bridge                  connections from containers to processes
    events, journal, log    the host's events, in memory and on disk
    retries, leftovers      recovery from failed background work, and from a crash of the previous host
-   presence_files          recovery from deleted files in the cluster directory
+   served_directory        detecting that the cluster directory was moved, or lost files
    shutdown, ending_order  `down`
    network/                network faults between tasks
    forking/                starting node processes and the warm process

@@ -40,10 +40,9 @@ from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.ports import PublishedPorts
-from swarmtui.host.presence_files import PresenceFiles
 from swarmtui.host.provision.create import repair_node
 from swarmtui.host.retries import retry_with_backoff
-from swarmtui.host.served_directory import ServedDirectory
+from swarmtui.host.served_directory import PresenceFiles, ServedDirectory
 from swarmtui.host.shutdown import Shutdown, run_concurrently
 from swarmtui.host.supervisor import NodeSupervisor
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json

@@ -1,7 +1,8 @@
-"""Writes `host.log`: one line per event, plus the host's standard error."""
+"""Writes `host.log` (events and the host's standard error), and limits the size of each node's `node.log`."""
 
 from __future__ import annotations
 
+import contextlib
 import os
 import time
 from pathlib import Path
@@ -10,6 +11,8 @@ from swarmtui.datadir.files import PRIVATE_FILE
 from swarmtui.objects.events import Event
 
 HOST_LOG_BYTES_MAX = 2 * 1024 * 1024
+NODE_LOG_BYTES_MAX = 5 * 1024 * 1024
+CHUNK_BYTES = 256 * 1024
 
 
 class HostLog:
@@ -42,3 +45,28 @@ class HostLog:
         if os.fstat(2).st_size > HOST_LOG_BYTES_MAX:
             os.replace(self._path, self._path.with_name(self._path.name + ".1"))
             self.open()
+
+
+def trim_node_log(log: Path) -> str:
+    """Empty an oversized log, keeping its tail as `.log.1` if the disk has room. Return an error message, or ""."""
+    try:
+        if log.stat().st_size <= NODE_LOG_BYTES_MAX:
+            return ""
+        _save_tail(log, log.with_suffix(".log.1"))
+        os.truncate(log, 0)
+    except FileNotFoundError:
+        return ""
+    except OSError as error:
+        return error.strerror or str(error)
+    return ""
+
+
+def _save_tail(log: Path, beside: Path) -> None:
+    try:
+        with log.open("rb") as source, beside.open("wb") as target:
+            source.seek(-NODE_LOG_BYTES_MAX, os.SEEK_END)
+            for _ in range(NODE_LOG_BYTES_MAX // CHUNK_BYTES):
+                target.write(source.read(CHUNK_BYTES))
+    except OSError:  # on a full disk, freeing space matters more than keeping old lines
+        with contextlib.suppress(OSError):
+            beside.unlink(missing_ok=True)

@@ -31,7 +31,7 @@ from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import processes
 from swarmtui.host.events import EventRing
 from swarmtui.host.forking.spawning import Spawn
-from swarmtui.host.node_log import trim
+from swarmtui.host.log import trim_node_log
 from swarmtui.host.node_run import NodeRun, begin_run, interpret_exit
 from swarmtui.host.retries import describe_error, retry_with_backoff
 from swarmtui.objects.manifest import NodeEntry
@@ -337,7 +337,7 @@ class NodeSupervisor:
 
     def trim_log(self) -> None:
         """Truncate the node's log if it is too long. The node appends to it, so it can keep writing."""
-        trouble = trim(self._layout.log)
+        trouble = trim_node_log(self._layout.log)
         if trouble and trouble != self._log_trouble:
             self._events.emit("host", f"cannot truncate the log of {self.node.name}: {trouble}", about=self.node.id)
         self._log_trouble = trouble

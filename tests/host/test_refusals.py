@@ -16,11 +16,12 @@ import trio
 import trio.testing
 
 from swarmtui.datadir.layout import NodeLayout
-from swarmtui.host import node_log, node_run, supervisor
+from swarmtui.host import log as log_module
+from swarmtui.host import node_run, supervisor
 from swarmtui.host.events import EventRing
 from swarmtui.host.forking import fork_server
 from swarmtui.host.forking.spawning import ForkServer, NodeProcess, spawn_fresh
-from swarmtui.host.log import HostLog
+from swarmtui.host.log import HostLog, trim_node_log
 from swarmtui.host.retries import retry_with_backoff
 from swarmtui.host.supervisor import RESTART_DELAYS_S, NodeSupervisor, PowerRefused
 from swarmtui.objects.manifest import NodeEntry
@@ -228,23 +229,23 @@ def test_a_line_of_the_log_may_name_a_file_that_is_no_text(capfd: pytest.Capture
 
 
 def test_a_long_log_keeps_its_end_beside_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(node_log, "NODE_LOG_BYTES_MAX", 10)
-    monkeypatch.setattr(node_log, "CHUNK_BYTES", 5)
+    monkeypatch.setattr(log_module, "NODE_LOG_BYTES_MAX", 10)
+    monkeypatch.setattr(log_module, "CHUNK_BYTES", 5)
     log = tmp_path / "node.log"
-    assert node_log.trim(log) == ""
+    assert trim_node_log(log) == ""
     log.write_text("short")
-    assert node_log.trim(log) == ""
+    assert trim_node_log(log) == ""
     assert log.read_text() == "short"
     log.write_text("a log that is longer")
-    assert node_log.trim(log) == ""
+    assert trim_node_log(log) == ""
     assert log.read_text() == ""
     assert (tmp_path / "node.log.1").read_text() == " is longer"
 
 
 def test_a_long_log_is_emptied_where_its_end_cannot_be_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(node_log, "NODE_LOG_BYTES_MAX", 10)
+    monkeypatch.setattr(log_module, "NODE_LOG_BYTES_MAX", 10)
     log = tmp_path / "node.log"
     log.write_text("a log that is longer")
     (tmp_path / "node.log.1").mkdir()
-    assert node_log.trim(log) == ""
+    assert trim_node_log(log) == ""
     assert log.read_text() == ""
