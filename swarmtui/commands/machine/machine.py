@@ -73,8 +73,7 @@ class ThisMachine:
         plant = None
         is_copy = backup is not None and backup.is_copy
         if backup is not None:
-            from swarmtui.host.provision.copied_paths import with_relative_paths
-            from swarmtui.host.provision.restore import Planter
+            from swarmtui.host.provision.restore import Planter, with_relative_paths
 
             plant = Planter(with_relative_paths(backup))
 

@@ -2,6 +2,6 @@
 
 create                 a new cluster's directory
 node_directories       later changes to single nodes
-restore, copied_paths  a new cluster from a backup or a copied directory
+restore                a new cluster from a backup or a copied directory
 recovery, survey       inspecting the managers' data, and `--force-new-cluster`
 """

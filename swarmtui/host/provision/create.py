@@ -127,8 +127,9 @@ def _refuse_without_permissions(directory: Path) -> None:
     """Refuse a file system without permissions: the directory holds keys, and is trusted only if it is private."""
     if not is_ours_alone(directory):
         raise CreationFailed(
-            f"the file system of {directory.parent} does not support owners and permissions, so any user could control a cluster "
-            "there; use another file system, such as your home directory (in WSL, not under /mnt)"
+            f"the file system of {directory.parent} does not support owners and permissions, "
+            "so any user could control a cluster there; "
+            "use another file system, such as your home directory (in WSL, not under /mnt)"
         )
 
 
@@ -223,8 +224,8 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
             else "has lost its " + ("log" if own.birth.exists() else "node.json")
         )
         return (
-            f"its directory {own.directory} {what}; a manager's directory is never recreated, because a lost vote could "
-            f"elect two leaders; replace the node: {anew(node)}"
+            f"its directory {own.directory} {what}; a manager's directory is never recreated, "
+            f"because a lost vote could elect two leaders; replace the node: {anew(node)}"
         )
     new = NodeLayout(own.directory.with_name(f".{node.name}.new"))
     if new.directory.exists():

@@ -29,6 +29,7 @@ from swarmtui.host.provision.create import CreationFailed, genesis
 from swarmtui.host.provision.recovery import replay_log, survey
 from swarmtui.manager.genesis import cluster_record
 from swarmtui.objects.manifest import Manifest, NodeEntry, node_record
+from swarmtui.objects.project_paths import relative_if_inside, rewrite_service, rewrite_task
 from swarmtui.objects.records import Cluster, Node, Record, Secret, Service, Task, stamped
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
@@ -121,7 +122,8 @@ def read_copy(directory: Path) -> Backup:
         )
         return Backup(directory, head, state)
     raise CreationFailed(
-        f"cannot read any manager's data in the copy {directory}; to start from scratch: swarmtui down --volumes && swarmtui up"
+        f"cannot read any manager's data in the copy {directory}; "
+        "to start from scratch: swarmtui down --volumes && swarmtui up"
     )
 
 
@@ -216,3 +218,28 @@ class Planter:
             RaftStorage.open(raft, node.member_id).close()  # opening moves the log past the snapshot
         except StorageError as error:
             raise CreationFailed(f"cannot restore the backup: {error}") from None
+
+
+def with_relative_paths(backup: Backup) -> Backup:
+    """Make stored paths into the original project relative, so that the new cluster uses its own directory."""
+    projects = sorted(backup.head.manifest.project_directories, reverse=True)  # a subdirectory before its parent
+
+    def rewrite(path: str) -> str:
+        for project in projects:
+            path = relative_if_inside(path, project)
+        return path
+
+    tables = dict(backup.state.tables)
+    tables[Service.TABLE] = {
+        id: attrs.evolve(
+            service,
+            spec=rewrite_service(service.spec, rewrite),
+            previous_spec=service.previous_spec and rewrite_service(service.previous_spec, rewrite),
+            file_spec=service.file_spec and rewrite_service(service.file_spec, rewrite),
+        )
+        for id, service in tables[Service.TABLE].items()
+    }
+    tables[Task.TABLE] = {
+        id: attrs.evolve(task, spec=rewrite_task(task.spec, rewrite)) for id, task in tables[Task.TABLE].items()
+    }
+    return attrs.evolve(backup, state=attrs.evolve(backup.state, tables=tables))
