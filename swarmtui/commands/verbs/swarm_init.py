@@ -235,7 +235,7 @@ async def _until_it_leads(cluster: Cluster, name: str) -> None:
 
 
 def _tell(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, then: str) -> None:
-    from swarmtui.host.provision.create import anew
+    from swarmtui.host.provision.create import replacement_commands
 
     value = {"survivor": epoch.survivor, "index": epoch.index, "term": epoch.term, "out": list(epoch.out)}
     text = f"{epoch.survivor} is now the only manager, starting at index {epoch.index} and term {epoch.term}; {then}"
@@ -243,7 +243,7 @@ def _tell(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, t
     names = [one.name for one in plan.others if one.condition is not Condition.OUT]
     if names:
         nodes = [node for node in context.machine.manifest(directory).nodes if node.name in names]
-        commands = " && ".join(map(anew, nodes))
+        commands = " && ".join(map(replacement_commands, nodes))
         context.out.show(Note(f"excluded: {', '.join(names)}; to replace them with new managers: {commands}"))
 
 

@@ -225,7 +225,7 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
         )
         return (
             f"its directory {own.directory} {what}; a manager's directory is never recreated, "
-            f"because a lost vote could elect two leaders; replace the node: {anew(node)}"
+            f"because a lost vote could elect two leaders; replace the node: {replacement_commands(node)}"
         )
     new = NodeLayout(own.directory.with_name(f".{node.name}.new"))
     if new.directory.exists():
@@ -256,13 +256,13 @@ def _check_owner(own: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
         whose += f" of another cluster, {birth.manifest.name}"
     elif whose == node.name:
         whose = f"an earlier {whose}"
-    else_do = f"or run {anew(node)}"
+    else_do = f"or run {replacement_commands(node)}"
     if node.role is NodeRole.WORKER:
         else_do = "or move this one away and run swarmtui up to create a new one"
     return f"its directory {own.directory} belongs to {whose}; restore the original, {else_do}"
 
 
-def anew(node: NodeEntry) -> str:
+def replacement_commands(node: NodeEntry) -> str:
     """Return the commands that replace a lost manager with a new one."""
     labels = "".join(f" --label {shlex.quote(f'{key}={value}')}" for key, value in node.labels.items())
     return f"swarmtui node rm --force {node.name} && swarmtui swarm join --role manager --name {node.name}{labels}"
