@@ -14,7 +14,7 @@ from pathlib import Path
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, slot_volume_key
 from swarmtui.engine.responses import Json
-from swarmtui.engine.volume_engines import note_volume_engine
+from swarmtui.engine.volume_engines import record_volume_engine
 from swarmtui.storage.files import replace_file
 
 DIRECTORY_NAME = "adopted-volumes"
@@ -68,7 +68,7 @@ def _holder_config(container: Json, volumes: Mapping[str, str]) -> Json:
 
 
 def _record(directory: Path, address: str, key: str, name: str) -> None:
-    note_volume_engine(directory, address)
+    record_volume_engine(directory, address)
     (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
     replace_file(directory / DIRECTORY_NAME / key, name.encode())
 

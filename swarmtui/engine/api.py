@@ -306,14 +306,14 @@ class Engine:
             if error.status != 404:
                 raise
 
-    # ------------------------------------------------------------------------------------------ programs in a container
+    # -------------------------------------------------------------------------------------------------------------- exec
 
-    async def prepare_program(self, container: str, argv: Sequence[str], settings: Json | None = None) -> str:
+    async def create_exec(self, container: str, argv: Sequence[str], settings: Json | None = None) -> str:
         """Create an exec instance for a command in a container, and return its ID."""
         body = {"Cmd": list(argv), "AttachStdout": True, "AttachStderr": True, **(settings or {})}
         return str((await self._request("POST", f"/containers/{container}/exec", None, body))["Id"])
 
-    async def run_program(self, id: str) -> str:
+    async def run_exec(self, id: str) -> str:
         """Run an exec instance and return its last line of output. If cancelled, it keeps running: the API cannot stop
         it.
         """
@@ -325,7 +325,7 @@ class Engine:
         lines = written.decode("utf-8", "replace").strip().splitlines()
         return lines[-1].strip() if lines else ""
 
-    async def program_exit(self, id: str) -> int | None:
+    async def exec_exit_code(self, id: str) -> int | None:
         """Return an exec instance's exit code, or None while it runs."""
         result = await self._request("GET", f"/exec/{id}/json")
         return None if result.get("Running") else int(result.get("ExitCode") or 0)

@@ -60,7 +60,7 @@ def read_bridges(directory: Path, stack: str) -> list[ipaddress.IPv4Interface]:
         return []
 
 
-async def until_forwarded(directory: Path, gateway: str, stack: str) -> None:
+async def wait_until_forwarded(directory: Path, gateway: str, stack: str) -> None:
     """Wait until the host forwards from this gateway, since a container may call a process as soon as it starts.
 
     Without a running host the names file is missing, and this returns at once.

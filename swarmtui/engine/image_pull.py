@@ -10,7 +10,7 @@ PULLING = "pulling"  # the first word of a task's message during a pull
 class PullProgress:
     """The progress of one pull. Pass each of the engine's reports to `add`, and read the summary from `text`."""
 
-    PAUSE_S: ClassVar[float] = 1.0  # the minimum interval between two progress messages
+    REPORT_INTERVAL_S: ClassVar[float] = 1.0  # the minimum interval between two progress messages
 
     def __init__(self, image: str) -> None:
         self._image = image

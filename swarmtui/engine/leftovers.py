@@ -28,21 +28,21 @@ def forget_last_run(directory: Path) -> bool:
 
 def node_engines(directory: Path) -> list[str]:
     """Return the addresses of the engines that may hold containers of the cluster in this directory."""
-    return sorted({read_note(note) for note in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""})
+    return sorted({read_text_or_empty(note) for note in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""})
 
 
 async def remove_left_containers(
     directory: Path, cluster_id: str, node_id: str, report: Callable[[str], object]
 ) -> bool:
     """Remove the containers of a node that runs no tasks. Return True if it has used an engine and none remain."""
-    address, labels = read_note(directory / ENGINE_NAME), {CLUSTER: cluster_id, NODE: node_id}
+    address, labels = read_text_or_empty(directory / ENGINE_NAME), {CLUSTER: cluster_id, NODE: node_id}
     return bool(address) and await _remove(directory.parents[1], address, labels, report, with_networks=False)
 
 
 async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, report: Callable[[str], object]) -> None:
     """Remove the containers and networks of a cluster whose nodes have all stopped."""
     files = [directory / ENGINE_NAME for directory in nodes]
-    for address in sorted({read_note(file) for file in files} - {""}):
+    for address in sorted({read_text_or_empty(file) for file in files} - {""}):
         cluster = files[0].parents[2]
         keep = keeps_stopped_containers(cluster)
         if (
@@ -50,7 +50,7 @@ async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, report: 
             and not keep
         ):
             for file in files:
-                if read_note(file) == address:
+                if read_text_or_empty(file) == address:
                     file.unlink(missing_ok=True)
 
 
@@ -96,7 +96,7 @@ async def _remove(
     return True
 
 
-def read_note(file: Path) -> str:
+def read_text_or_empty(file: Path) -> str:
     try:
         return file.read_text(encoding="utf-8")
     except (OSError, ValueError):

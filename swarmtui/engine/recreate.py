@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from swarmtui.engine.leftovers import read_note
+from swarmtui.engine.leftovers import read_text_or_empty
 from swarmtui.objects.identifiers import new_id
 from swarmtui.storage.files import replace_file
 
@@ -24,7 +24,7 @@ def request_recreate(directory: Path, service: str) -> None:
 
 
 def recreate_token(directory: Path, service: str) -> str:
-    return read_note(directory / DIRECTORY_NAME / service)
+    return read_text_or_empty(directory / DIRECTORY_NAME / service)
 
 
 def request_new_volumes(directory: Path, service: str) -> None:
@@ -37,4 +37,4 @@ def request_new_volumes(directory: Path, service: str) -> None:
 
 
 def volumes_token(directory: Path, service: str) -> str:
-    return read_note(directory / VOLUMES_DIRECTORY_NAME / service)
+    return read_text_or_empty(directory / VOLUMES_DIRECTORY_NAME / service)

@@ -14,7 +14,7 @@ def volume_engines(directory: Path) -> list[str]:
         return []
 
 
-def note_volume_engine(directory: Path, address: str) -> None:
+def record_volume_engine(directory: Path, address: str) -> None:
     """Record that the engine at `address` holds volumes of the cluster. Raises OSError."""
     if address not in volume_engines(directory):
         with (directory / VOLUME_ENGINES_NAME).open("a", encoding="utf-8") as file:

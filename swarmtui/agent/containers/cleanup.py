@@ -15,8 +15,8 @@ from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, NODE, RUN
-from swarmtui.engine.leftovers import ENGINE_NAME, read_note
-from swarmtui.engine.volume_engines import note_volume_engine
+from swarmtui.engine.leftovers import ENGINE_NAME, read_text_or_empty
+from swarmtui.engine.volume_engines import record_volume_engine
 from swarmtui.program import command
 from swarmtui.storage.files import replace_file
 
@@ -35,10 +35,10 @@ async def provide_removal(engine: Engine, around: Surroundings, run: str, launch
 
 def note_engine(engine: Engine, around: Surroundings, config: Mapping[str, Any]) -> None:
     """Record the engine's address for `down`. If this raises OSError, do not create the container."""
-    if read_note(around.directory / ENGINE_NAME) != engine.address:
+    if read_text_or_empty(around.directory / ENGINE_NAME) != engine.address:
         replace_file(around.directory / ENGINE_NAME, engine.address.encode(), durable=False)
     if any("Labels" in mount.get("VolumeOptions", {}) for mount in config["HostConfig"]["Mounts"]):
-        note_volume_engine(around.state_directory, engine.address)
+        record_volume_engine(around.state_directory, engine.address)
 
 
 def removal_command(address: str, labels: Mapping[str, str]) -> list[str]:

@@ -172,7 +172,7 @@ async def _have_image(
         told_at = trio.current_time()
         async for said in engine.pull(name, login.header, spec.platform):
             progress.add(said)
-            if trio.current_time() - told_at >= PullProgress.PAUSE_S:
+            if trio.current_time() - told_at >= PullProgress.REPORT_INTERVAL_S:
                 told_at = trio.current_time()
                 tell(progress.text)
         image = await engine.image(name, spec.platform)

@@ -16,11 +16,11 @@ async def run_hooks(engine: Engine, container: str, key: str, hooks: Iterable[Ho
     """Run the hooks in order. Raises EngineRefused at the first failure, and EngineAway."""
     for hook in hooks:
         settings = {"User": hook.user, "Privileged": hook.privileged, "WorkingDir": hook.dir, "Env": list(hook.env)}
-        program = await engine.prepare_program(container, hook.command, settings)
+        program = await engine.create_exec(container, hook.command, settings)
         with trio.move_on_after(HOOK_LIMIT_S) as limit:
-            last_line = await engine.run_program(program)
+            last_line = await engine.run_exec(program)
         if limit.cancelled_caught:
             raise EngineRefused(500, f"{key} hook {hook.command[0]} timed out after {HOOK_LIMIT_S:g} s")
-        if code := await engine.program_exit(program):
+        if code := await engine.exec_exit_code(program):
             text = f"{key} hook {hook.command[0]} exited with code {code}: {last_line}"
             raise EngineRefused(500, text.removesuffix(": "))

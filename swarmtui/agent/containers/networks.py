@@ -14,7 +14,7 @@ from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.agent.containers.create import Made
 from swarmtui.agent.task.environment import Surroundings
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, read_bridges, until_forwarded
+from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, read_bridges, wait_until_forwarded
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, compose_container_name
 from swarmtui.engine.networks import ensure_network, find_network, without_empty
 from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, shared_service
@@ -145,7 +145,7 @@ def _announce(bridge: str, directory: Path, stack: str) -> None:
 
 async def _hosts_file(bridge: str, around: Surroundings, made: Made) -> HostsFile:
     gateway = bridge.partition("/")[0]
-    await until_forwarded(around.state_directory, gateway, made.stack)
+    await wait_until_forwarded(around.state_directory, gateway, made.stack)
     links = made.task.spec.container_spec.links
     hosts = HostsFile(made.directory / "hosts", around.state_directory, gateway, made.stack, links)
     hosts.make(made.config["HostConfig"].get("ExtraHosts") or ())

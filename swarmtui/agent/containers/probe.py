@@ -64,11 +64,11 @@ class _Program:
 
     async def look(self) -> str:
         try:
-            if self._hangs and await self._engine.program_exit(self._hangs) is None:
+            if self._hangs and await self._engine.exec_exit_code(self._hangs) is None:
                 return "the previous health check is still running"
-            self._hangs = await self._engine.prepare_program(self._container(), self._argv)
-            last_line = await self._engine.run_program(self._hangs)
-            code = await self._engine.program_exit(self._hangs)
+            self._hangs = await self._engine.create_exec(self._container(), self._argv)
+            last_line = await self._engine.run_exec(self._hangs)
+            code = await self._engine.exec_exit_code(self._hangs)
         except (EngineAway, EngineRefused) as error:
             return str(error)
         self._hangs = ""

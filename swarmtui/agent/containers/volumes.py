@@ -27,7 +27,7 @@ from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, Owner, own_name, slot
 from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, refuse_if_in_use, volume_labels
 from swarmtui.engine.recreate import volumes_token
 from swarmtui.engine.responses import Json
-from swarmtui.engine.volume_engines import note_volume_engine
+from swarmtui.engine.volume_engines import record_volume_engine
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import bound_device, rewrite_mount
@@ -204,7 +204,7 @@ async def create_volume(engine: Engine, mount: Mount, entry: Json, around: Surro
     The engine reports success even if another client has just taken the name, so the labels are checked after each
     attempt.
     """
-    note_volume_engine(around.state_directory, engine.address)
+    record_volume_engine(around.state_directory, engine.address)
     async with cluster_lock(around):
         for _ in range(CREATE_ATTEMPTS_MAX):
             volume = await find_volume(engine, mount, around.manifest)
