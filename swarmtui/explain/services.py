@@ -18,7 +18,7 @@ from swarmtui.objects.specs import GlobalMode, Placement
 from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.placement.choice import best_node, spread_keys
 from swarmtui.placement.filters import refusal
-from swarmtui.placement.node_usage import NodeUsage, is_active, ledger_of, version_of
+from swarmtui.placement.node_usage import NodeUsage, cluster_usage, is_active, version_of
 from swarmtui.placement.rebalance import plan_moves, sample_of, why_no_rebalance
 
 HEADINGS = ("NODE", "OWN", "ALL", "WHY")
@@ -92,7 +92,7 @@ def _describe_outcome(service: Service, own: Sequence[Task], is_short: bool, now
 def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
     """Return a row per node: why it was chosen, and whether it would get another task."""
     sample, had = sample_of(service), placement_counts(facts, service.id)
-    pages = list(ledger_of(facts.nodes.values(), facts.tasks.values()).pages.values())
+    pages = list(cluster_usage(facts.nodes.values(), facts.tasks.values()).nodes.values())
     best = best_node(sample, pages, facts.now)
     is_global = any(task.service_id == service.id and not task.slot for task in facts.tasks.values())
     rows: list[tuple[str, ...]] = []

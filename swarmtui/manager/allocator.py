@@ -15,7 +15,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.store import Change
 
 
-def allocated(wall: float) -> TaskStatus:
+def pending_status(wall: float) -> TaskStatus:
     """Return the status of a task that is ready to be scheduled."""
     return TaskStatus(TaskState.PENDING, timestamp=wall, message="pending task scheduling")
 
@@ -26,16 +26,16 @@ class Allocator(Reconciler):
     name: ClassVar[str] = "allocator"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE})
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         task = change.after
         if isinstance(task, Task) and task.status.state is TaskState.NEW:
-            self.mark([task.id])
+            self.mark_dirty([task.id])
 
-    def look_at_everything(self, moment: Moment) -> None:
-        self.mark(task.id for task in self.store.tasks() if task.status.state is TaskState.NEW)
+    def rescan(self, moment: Moment) -> None:
+        self.mark_dirty(task.id for task in self.store.tasks() if task.status.state is TaskState.NEW)
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         task = self.store.get(Task, key)
         if task is None or task.status.state is not TaskState.NEW or task.desired_state > TaskState.COMPLETE:
             return None
-        return Decision((key,), (Advance(task_id=key, status=allocated(moment.wall)),))
+        return Decision((key,), (Advance(task_id=key, status=pending_status(moment.wall)),))

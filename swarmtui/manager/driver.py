@@ -11,8 +11,8 @@ from collections.abc import Iterator
 
 import attrs
 
-from swarmtui.manager.reconciler import Decision, Loop, Moment, Narration
-from swarmtui.manager.sizes import TRANSACTION_WEIGHT_MAX, weight
+from swarmtui.manager.reconciler import ControlLoop, Decision, Moment, Narration
+from swarmtui.manager.sizes import ESTIMATED_BYTES_MAX, estimate_bytes
 from swarmtui.objects.operations import OPERATIONS_MAX, Operation, Require, Transaction, Verdict
 
 IN_FLIGHT_MAX = 16
@@ -29,7 +29,7 @@ class Batch:
 
 
 class Driver:
-    def __init__(self, reconciler: Loop) -> None:
+    def __init__(self, reconciler: ControlLoop) -> None:
         self.reconciler = reconciler
         self.tables = reconciler.tables
         self._in_flight = 0
@@ -51,44 +51,44 @@ class Driver:
                 decisions.append(decision)
         for group in self._group(decisions):
             self._in_flight += 1
-            yield Batch(self, tuple(group), Transaction(operations=_operations(group)))
+            yield Batch(self, tuple(group), Transaction(operations=_merge_operations(group)))
 
-    def settled(self, batch: Batch, verdict: Verdict | None, moment: Moment) -> list[Narration]:
-        """Pass a batch's outcome to the loop (see `Loop.settled`), and return the narrations to log."""
+    def on_outcome(self, batch: Batch, verdict: Verdict | None, moment: Moment) -> list[Narration]:
+        """Pass a batch's outcome to the loop (see `ControlLoop.on_outcome`), and return the narrations to log."""
         self._in_flight -= 1
         done = verdict is Verdict.DONE
-        says: list[Narration] = []
+        narrations: list[Narration] = []
         for decision in batch.decisions:
             self._alone.difference_update(decision.keys)
             if done:
-                says.extend(decision.says)
+                narrations.extend(decision.narrations)
             elif len(batch.decisions) > 1:
                 self._alone.update(decision.keys)
-            self.reconciler.settled(decision, verdict, moment)
-        return says
+            self.reconciler.on_outcome(decision, verdict, moment)
+        return narrations
 
     def _group(self, decisions: list[Decision]) -> list[list[Decision]]:
         groups: list[list[Decision]] = []
         open_group: list[Decision] = []
-        operations = load = 0
+        operations = size = 0
         for decision in decisions:
             if decision.alone or not self._alone.isdisjoint(decision.keys):
                 groups.append([decision])
                 continue
-            own_load = sum(map(weight, decision.operations))
+            own_size = sum(map(estimate_bytes, decision.operations))
             count = len(decision.operations)
-            if open_group and (operations + count > OPERATIONS_MAX or load + own_load > TRANSACTION_WEIGHT_MAX):
+            if open_group and (operations + count > OPERATIONS_MAX or size + own_size > ESTIMATED_BYTES_MAX):
                 groups.append(open_group)
-                open_group, operations, load = [], 0, 0
+                open_group, operations, size = [], 0, 0
             open_group.append(decision)
             operations += count
-            load += own_load
+            size += own_size
         if open_group:
             groups.append(open_group)
         return groups
 
 
-def _operations(decisions: list[Decision]) -> tuple[Operation, ...]:
+def _merge_operations(decisions: list[Decision]) -> tuple[Operation, ...]:
     """Concatenate the decisions' operations, without duplicate guards."""
     guards: set[Require] = set()
     operations: list[Operation] = []

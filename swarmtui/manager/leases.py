@@ -28,22 +28,22 @@ class LeaseKeeper(Reconciler):
     def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
         super().__init__(store, new_id)
         self._silence = SilenceClock()
-        self._silent: dict[str, float] = {}  # expired leases, with the seconds since their last renewal
+        self._expired: dict[str, float] = {}  # expired leases, with the seconds since their last renewal
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         if isinstance(change.after, Lease):
-            self._listen(change.after, moment)
+            self._restart_ttl(change.after, moment)
         else:
             self._silence.forget(change.id)
-            self._silent.pop(change.id, None)
+            self._expired.pop(change.id, None)
 
-    def look_at_everything(self, moment: Moment) -> None:
+    def rescan(self, moment: Moment) -> None:
         for lease in self.store.all(Lease):
-            self._listen(lease, moment)
+            self._restart_ttl(lease, moment)
 
-    def _listen(self, lease: Lease, moment: Moment) -> None:
-        self._silent.pop(lease.id, None)
-        self._silence.listen(lease.id, moment.now, lease.ttl_s)
+    def _restart_ttl(self, lease: Lease, moment: Moment) -> None:
+        self._expired.pop(lease.id, None)
+        self._silence.start(lease.id, moment.now, lease.ttl_s)
 
     def gap(self, now: float) -> None:
         """Restart every TTL, because this process was suspended."""
@@ -53,9 +53,9 @@ class LeaseKeeper(Reconciler):
         deadline = self._silence.deadline
         if deadline is not None and deadline <= moment.now and is_shutting_down(self.store):
             self._silence.gap(moment.now)
-        for id, silent_s in self._silence.expired(moment.now):
-            self._silent[id] = silent_s
-            self.mark([id])
+        for id, silent_s in self._silence.pop_expired(moment.now):
+            self._expired[id] = silent_s
+            self.mark_dirty([id])
         return super().step(moment)
 
     @property
@@ -64,9 +64,9 @@ class LeaseKeeper(Reconciler):
         return min(times, default=None)
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
-        lease, silent_s = self.store.get(Lease, key), self._silent.get(key)
+        lease, silent_s = self.store.get(Lease, key), self._expired.get(key)
         if lease is None or silent_s is None:
             return None
         text = f"lease of {lease.name} expired: not renewed for {silent_s:.1f} s"
-        says = (Narration("lock", text, object=lease.id),)
-        return Decision((key,), (Remove(Lease.TABLE, key, version=lease.version),), says)
+        narrations = (Narration("lock", text, object=lease.id),)
+        return Decision((key,), (Remove(Lease.TABLE, key, version=lease.version),), narrations)

@@ -25,10 +25,10 @@ from swarmtui.stretched_clock import NODE_CLOCK
 RETRY_S = 0.1
 """The delay before retrying after a refusal or an unknown outcome."""
 
-TURN_S = 0.005
+TIME_SLICE_S = 0.005
 """The longest time that the control loops run before other tasks get a turn."""
 
-MESSAGES_A_TURN_MAX = 500
+MESSAGE_BATCH_MAX = 500
 
 PROBE_TIMEOUT_S = 1.0
 """A probe that times out is not evidence of death. It is repeated later."""
@@ -49,11 +49,11 @@ async def run_manager(
     a new cluster. See `Manager` for the other arguments.
     """
     if manifest is not None:
-        await _be_born(leadership, manifest)
-    await _Running(leadership, sessions, gaps, trust_refusals_from, members).run()
+        await _create_initial_records(leadership, manifest)
+    await _ManagerRunner(leadership, sessions, gaps, trust_refusals_from, members).run()
 
 
-async def _be_born(leadership: Leadership, manifest: Manifest) -> None:
+async def _create_initial_records(leadership: Leadership, manifest: Manifest) -> None:
     """Create the cluster's initial records, unless they exist. The store is read again after every attempt."""
     while transactions := genesis(leadership.store, manifest):
         try:
@@ -64,24 +64,24 @@ async def _be_born(leadership: Leadership, manifest: Manifest) -> None:
         except ProposalRefused:
             await trio.sleep(RETRY_S)
         except OutcomeUnknown:
-            await _decide_everything_before(leadership)
+            await _await_earlier_outcomes(leadership)
 
 
-async def _decide_everything_before(leadership: Leadership) -> None:
+async def _await_earlier_outcomes(leadership: Leadership) -> None:
     """Wait until the outcome of every earlier proposal is known.
 
     The log is applied in order, so it is enough to wait for the result of one more transaction that writes nothing.
     """
-    nothing = Transaction((Require(Task.TABLE, leadership.new_id()),))
+    barrier = Transaction((Require(Task.TABLE, leadership.new_id()),))
     while True:
         try:
-            await leadership.propose(nothing)
+            await leadership.propose(barrier)
             return
         except (ProposalRefused, OutcomeUnknown):
             await trio.sleep(RETRY_S)
 
 
-class _Running:
+class _ManagerRunner:
     """Performs the I/O for one `Manager`."""
 
     def __init__(
@@ -96,13 +96,13 @@ class _Running:
         self._members = members
         self._sessions = sessions
         self._gaps = gaps
-        self._bell = trio.Event()
+        self._wakeup = trio.Event()
         self._manager = Manager(
             leadership.store,
             term=leadership.term,
             new_id=leadership.new_id,
             moment=self._moment(),
-            wake=self._ring,
+            wake=self._wake,
             trust_refusals_from=trust_refusals_from,
             members=members,
         )
@@ -110,17 +110,17 @@ class _Running:
     def _moment(self) -> Moment:
         return Moment(self._leadership.now(), self._leadership.wall())
 
-    def _ring(self) -> None:
-        self._bell.set()
+    def _wake(self) -> None:
+        self._wakeup.set()
 
     async def run(self) -> None:
         if self._members is not None:
             self._members.watch(self._members_changed)
         try:
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._listen, nursery)
-                nursery.start_soon(self._notice_gaps)
-                await self._look_for_ever(nursery)
+                nursery.start_soon(self._receive_messages, nursery)
+                nursery.start_soon(self._receive_gaps)
+                await self._reconcile_forever(nursery)
         finally:
             if self._members is not None:
                 self._members.watch(None)
@@ -128,43 +128,43 @@ class _Running:
 
     def _members_changed(self) -> None:
         self._manager.members_changed(self._moment())
-        self._ring()
+        self._wake()
 
-    async def _look_for_ever(self, nursery: trio.Nursery) -> None:
+    async def _reconcile_forever(self, nursery: trio.Nursery) -> None:
         while True:
-            self._bell = trio.Event()
-            await self._look(nursery)
-            self._carry_out(nursery)
+            self._wakeup = trio.Event()
+            await self._reconcile(nursery)
+            self._perform_effects(nursery)
             deadline = self._manager.deadline
             if deadline is None:
-                await self._bell.wait()
+                await self._wakeup.wait()
                 continue
             with NODE_CLOCK.move_on_after(max(0.0, deadline - self._leadership.now())):
-                await self._bell.wait()
+                await self._wakeup.wait()
 
-    async def _look(self, nursery: trio.Nursery) -> None:
+    async def _reconcile(self, nursery: trio.Nursery) -> None:
         """Step the control loops and propose their batches.
 
         With 10,000 tasks this takes a second, so it yields regularly to let heartbeats through.
         """
         began = self._leadership.now()
-        for batch in self._manager.look_in_portions(self._moment()):
+        for batch in self._manager.reconcile_incrementally(self._moment()):
             if batch is not None:
                 nursery.start_soon(self._propose, batch)
-            if self._leadership.now() - began > TURN_S / NODE_CLOCK.factor:
+            if self._leadership.now() - began > TIME_SLICE_S / NODE_CLOCK.factor:
                 await trio.lowlevel.checkpoint()
                 began = self._leadership.now()
 
-    def _carry_out(self, nursery: trio.Nursery) -> None:
+    def _perform_effects(self, nursery: trio.Nursery) -> None:
         """Perform the dispatcher's effects and the membership requests, and log the narrations."""
         for effect in self._manager.effects(self._moment()):
-            self._do(effect, nursery)
-        for request in self._manager.requests():
+            self._perform(effect, nursery)
+        for request in self._manager.take_membership_requests():
             nursery.start_soon(self._change_members, request)
-        for said in self._manager.says():
-            self._leadership.narrate(said.kind, said.text, object=said.object, data=dict(said.data))
+        for narration in self._manager.take_narrations():
+            self._leadership.narrate(narration.kind, narration.text, object=narration.object, data=dict(narration.data))
 
-    def _do(self, effect: Effect, nursery: trio.Nursery) -> None:
+    def _perform(self, effect: Effect, nursery: trio.Nursery) -> None:
         match effect:
             case Send(key, message):
                 self._sessions.send(key, message)
@@ -181,52 +181,52 @@ class _Running:
         except ProposalRefused:
             await trio.sleep(RETRY_S)
         except OutcomeUnknown:
-            await _decide_everything_before(self._leadership)
-        self._manager.settled(batch, verdict, self._moment())
-        self._ring()
+            await _await_earlier_outcomes(self._leadership)
+        self._manager.on_outcome(batch, verdict, self._moment())
+        self._wake()
 
     async def _change_members(self, request: MembershipRequest) -> None:
         assert self._members is not None
         refusal = await self._members.change(request)
-        self._manager.answered(refusal, self._moment())
-        self._ring()
+        self._manager.on_membership_result(refusal, self._moment())
+        self._wake()
 
     async def _confirm(self, keys: tuple[SessionKey, ...]) -> None:
-        await _until_allowed(self._leadership.confirmed)
-        self._manager.dispatcher.confirmed(keys)
-        self._ring()
+        await _retry_until_accepted(self._leadership.confirmed)
+        self._manager.dispatcher.on_leadership_confirmed(keys)
+        self._wake()
 
     async def _probe(self, node_id: str, address: str) -> None:
         refused = False
         with trio.move_on_after(PROBE_TIMEOUT_S):
             refused = await self._sessions.probe(node_id, address)
-        self._manager.health.probed(node_id, refused, self._moment())
-        self._ring()
+        self._manager.health.on_probe_result(node_id, refused, self._moment())
+        self._wake()
 
-    async def _listen(self, nursery: trio.Nursery) -> None:
+    async def _receive_messages(self, nursery: trio.Nursery) -> None:
         """Feed the agents' messages to the manager, in batches so that heartbeats do not queue up behind reports."""
         incoming = self._sessions.incoming
         async for first in incoming:
-            waiting = min(incoming.statistics().current_buffer_used, MESSAGES_A_TURN_MAX)
+            waiting = min(incoming.statistics().current_buffer_used, MESSAGE_BATCH_MAX)
             moment, answer_now = self._moment(), False
             for key, message in [first, *(incoming.receive_nowait() for _ in range(waiting))]:
                 if self._manager.feed(key, message, moment):
-                    self._ring()
+                    self._wake()
                 else:
                     answer_now = True
             if answer_now:
-                self._carry_out(nursery)
+                self._perform_effects(nursery)
 
-    async def _notice_gaps(self) -> None:
+    async def _receive_gaps(self) -> None:
         async for now in self._gaps:
             self._manager.gap(now)
-            self._ring()
+            self._wake()
 
 
-async def _until_allowed(ask: Callable[[], Awaitable[None]]) -> None:
+async def _retry_until_accepted(attempt: Callable[[], Awaitable[None]]) -> None:
     while True:
         try:
-            await ask()
+            await attempt()
             return
         except (ProposalRefused, OutcomeUnknown):
             await trio.sleep(RETRY_S)

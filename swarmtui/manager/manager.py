@@ -1,9 +1,10 @@
 """Combines a leader's control loops. It does no I/O: `loop` drives it in trio, and the simulator in virtual time.
 
-- `look` returns the transactions to propose, and `settled` receives the outcome of each.
+- `reconcile` returns the transactions to propose, and `on_outcome` receives the outcome of each.
 - `feed` receives the agents' messages, and `effects` returns the messages, probes and confirmations to perform.
-- `requests` returns changes to the Raft membership, and `answered` receives the result of each.
-- `deadline` is when to call `look` again even if nothing else happens.
+- `take_membership_requests` returns changes to the Raft membership, and `on_membership_result` receives the result of
+  each.
+- `deadline` is when to call `reconcile` again even if nothing else happens.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from collections.abc import Callable, Iterator
 
 from swarmtui.manager.allocator import Allocator
 from swarmtui.manager.dispatcher.dispatcher import Dispatcher, Effect
-from swarmtui.manager.dispatcher.node_health import Health
+from swarmtui.manager.dispatcher.node_health import NodeHealthMonitor
 from swarmtui.manager.dispatcher.reports import Reports
 from swarmtui.manager.driver import Batch, Driver
 from swarmtui.manager.leadership import SessionBroken, SessionKey
@@ -26,7 +27,7 @@ from swarmtui.manager.orchestrator.jobs import JobOrchestrator
 from swarmtui.manager.orchestrator.reaper import Reaper
 from swarmtui.manager.orchestrator.released_tasks import Releaser
 from swarmtui.manager.orchestrator.replicated import ReplicatedOrchestrator
-from swarmtui.manager.reconciler import Loop, Moment, Narration
+from swarmtui.manager.reconciler import ControlLoop, Moment, Narration
 from swarmtui.manager.roles import RoleManager
 from swarmtui.manager.scheduler import Scheduler
 from swarmtui.objects.dispatch import DispatchMessage
@@ -37,7 +38,7 @@ from swarmtui.store import Resync, Store
 class Manager:
     """All control loops of one leadership.
 
-    `wake` is called when the store changes; the caller should then call `look` soon. Before the monotonic time
+    `wake` is called when the store changes; the caller should then call `reconcile` soon. Before the monotonic time
     `trust_refusals_from`, a node that has not yet registered is not marked Down for refusing connections: after a
     cluster start, it may not be listening yet. Without `members`, roles are not managed.
     """
@@ -53,12 +54,12 @@ class Manager:
         trust_refusals_from: float = 0.0,
         members: MembersView | None = None,
     ) -> None:
-        self.health = Health(store, moment, trust_refusals_from=trust_refusals_from)
+        self.health = NodeHealthMonitor(store, moment, trust_refusals_from=trust_refusals_from)
         self._reports = Reports(store)
         self._leases = LeaseKeeper(store, new_id)
         self.dispatcher = Dispatcher(store, term, self.health, self._reports)
         self.roles = RoleManager(store, new_id, members) if members is not None else None
-        self.reconcilers: tuple[Loop, ...] = (
+        self.reconcilers: tuple[ControlLoop, ...] = (
             self._reports,
             self.health,
             ReplicatedOrchestrator(store, new_id),
@@ -75,81 +76,83 @@ class Manager:
             *((self.roles,) if self.roles is not None else ()),
         )
         self._drivers = tuple(Driver(reconciler) for reconciler in self.reconcilers)
-        self._says: list[Narration] = []
+        self._narrations: list[Narration] = []
         tables = frozenset().union(*(reconciler.tables for reconciler in self.reconcilers))
         self._watch = store.watch(tables=tables)
         self._watch.wake = wake
-        self._unread: list[Loop] = []
-        self._look_at_everything()
+        self._needing_rescan: list[ControlLoop] = []
+        self._schedule_rescan()
 
     def close(self) -> None:
         """Stop watching the store."""
         self._watch.close()
 
-    def look(self, moment: Moment) -> list[Batch]:
+    def reconcile(self, moment: Moment) -> list[Batch]:
         """Process the store's changes and return the batches to propose."""
-        return [batch for batch in self.look_in_portions(moment) if batch is not None]
+        return [batch for batch in self.reconcile_incrementally(moment) if batch is not None]
 
-    def look_in_portions(self, moment: Moment) -> Iterator[Batch | None]:
-        """Like `look`, but also yield None wherever the caller may pause. Exhaust the iterator before calling again."""
-        self.take_in(moment)
-        while self._unread:
-            self._unread.pop(0).look_at_everything(moment)
+    def reconcile_incrementally(self, moment: Moment) -> Iterator[Batch | None]:
+        """Like `reconcile`, but also yield None wherever the caller may pause. Exhaust the iterator before calling
+        again.
+        """
+        self._deliver_changes(moment)
+        while self._needing_rescan:
+            self._needing_rescan.pop(0).rescan(moment)
             yield None
         for driver in self._drivers:
             yield from driver.step(moment)
             yield None
 
-    def take_in(self, moment: Moment) -> None:
+    def _deliver_changes(self, moment: Moment) -> None:
         """Pass the store's new changes to the loops that watch their tables."""
         changes = self._watch.take()
         if isinstance(changes, Resync):
-            self._look_at_everything()
+            self._schedule_rescan()
             return
-        readers = [reconciler for reconciler in self.reconcilers if reconciler not in self._unread]
+        readers = [reconciler for reconciler in self.reconcilers if reconciler not in self._needing_rescan]
         for change in changes:
             for reconciler in readers:
                 if change.table in reconciler.tables:
-                    reconciler.notice(change, moment)
+                    reconciler.on_change(change, moment)
             if change.table in self.dispatcher.tables:
-                self.dispatcher.notice(change)
+                self.dispatcher.on_change(change)
 
-    def settled(self, batch: Batch, verdict: Verdict | None, moment: Moment) -> None:
-        """Handle the outcome of a batch (see `Loop.settled`)."""
-        self.take_in(moment)
-        self._says += batch.driver.settled(batch, verdict, moment)
+    def on_outcome(self, batch: Batch, verdict: Verdict | None, moment: Moment) -> None:
+        """Handle the outcome of a batch (see `ControlLoop.on_outcome`)."""
+        self._deliver_changes(moment)
+        self._narrations += batch.driver.on_outcome(batch, verdict, moment)
 
     def feed(self, key: SessionKey, message: DispatchMessage | SessionBroken, moment: Moment) -> bool:
-        """Handle a session's message and return whether `look` must be called. Call `effects` in either case."""
+        """Handle a session's message and return whether `reconcile` must be called. Call `effects` in either case."""
         return self.dispatcher.feed(key, message, moment)
 
     def effects(self, moment: Moment) -> list[Effect]:
         """Return the messages, probes and leadership confirmations that are due."""
         return self.dispatcher.drain(moment)
 
-    def says(self) -> list[Narration]:
+    def take_narrations(self) -> list[Narration]:
         """Return and clear the narrations to log."""
-        says = self._says + self.dispatcher.says
-        self._says = []
-        self.dispatcher.says.clear()
+        narrations = self._narrations + self.dispatcher.narrations
+        self._narrations = []
+        self.dispatcher.narrations.clear()
         if self.roles is not None:
-            says += self.roles.says
-            self.roles.says.clear()
-        return says
+            narrations += self.roles.narrations
+            self.roles.narrations.clear()
+        return narrations
 
-    def requests(self) -> list[MembershipRequest]:
-        """Return and clear the membership changes to request from Raft. Pass each result to `answered`."""
-        return self.roles.requests() if self.roles is not None else []
+    def take_membership_requests(self) -> list[MembershipRequest]:
+        """Return and clear the membership changes to request from Raft. Pass each result to `on_membership_result`."""
+        return self.roles.take_membership_requests() if self.roles is not None else []
 
-    def answered(self, refusal: Refusal | None, moment: Moment) -> None:
+    def on_membership_result(self, refusal: Refusal | None, moment: Moment) -> None:
         """Handle the result of the last membership request; `refusal` is None if Raft accepted it."""
         if self.roles is not None:
-            self.roles.answered(refusal, moment)
+            self.roles.on_membership_result(refusal, moment)
 
     def members_changed(self, moment: Moment) -> None:
         """Reconcile all roles, because the Raft membership or a node's readiness to join may have changed."""
         if self.roles is not None:
-            self.roles.look_at_everything(moment)
+            self.roles.rescan(moment)
 
     def gap(self, now: float) -> None:
         """Restart all heartbeat and lease timeouts, because this process was suspended."""
@@ -162,7 +165,7 @@ class Manager:
         deadlines = (self.dispatcher.deadline, *(driver.deadline for driver in self._drivers))
         return min((when for when in deadlines if when is not None), default=None)
 
-    def _look_at_everything(self) -> None:
-        """Make every loop rescan the store at the next `look`. Until then the loops receive no changes."""
-        self._unread = list(self.reconcilers)
-        self.dispatcher.look_at_everything()
+    def _schedule_rescan(self) -> None:
+        """Make every loop rescan the store at the next `reconcile`. Until then the loops receive no changes."""
+        self._needing_rescan = list(self.reconcilers)
+        self.dispatcher.rescan()

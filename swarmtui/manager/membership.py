@@ -103,7 +103,7 @@ class MembersView(Protocol):
 class MembershipPort(MembersView, Protocol):
     """Read and write access to the Raft membership."""
 
-    def watch(self, ring: Callable[[], None] | None) -> None:
+    def watch(self, callback: Callable[[], None] | None) -> None:
         """Set the callback for possible changes of membership or readiness. None removes it."""
         ...
 

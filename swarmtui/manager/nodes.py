@@ -55,14 +55,14 @@ class Orphaner(Reconciler):
         super().__init__(store, new_id)
         self._down_since: dict[str, float] = {}
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         node = change.after or change.before
         if node is not None:
-            self.mark([node.id])
+            self.mark_dirty([node.id])
 
-    def look_at_everything(self, moment: Moment) -> None:
-        self.mark(node.id for node in self.store.all(Node))
-        self.mark(task.node_id for task in self.store.tasks() if task.node_id)
+    def rescan(self, moment: Moment) -> None:
+        self.mark_dirty(node.id for node in self.store.all(Node))
+        self.mark_dirty(task.node_id for task in self.store.tasks() if task.node_id)
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         node = self.store.get(Node, key)
@@ -72,7 +72,7 @@ class Orphaner(Reconciler):
                 return None
             since = self._down_since.setdefault(key, moment.now)
             if moment.now < since + ORPHANED_AFTER_S:
-                self.look_again_at(key, since + ORPHANED_AFTER_S)
+                self.requeue_at(key, since + ORPHANED_AFTER_S)
                 return None
         lost = [
             task
@@ -86,6 +86,8 @@ class Orphaner(Reconciler):
         return Decision(
             keys=(key,),
             operations=tuple(operation for task in lost[:ENDS_MAX] for operation in end_task(task, status)),
-            says=(Narration("node", f"{len(lost)} task{'' if len(lost) == 1 else 's'} orphaned: {error}", object=key),),
+            narrations=(
+                Narration("node", f"{len(lost)} task{'' if len(lost) == 1 else 's'} orphaned: {error}", object=key),
+            ),
             more=len(lost) > ENDS_MAX,
         )

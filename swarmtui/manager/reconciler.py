@@ -4,8 +4,8 @@ A loop organises its work by *key*, such as a service ID or a node ID. A key is 
 changed, *due* when its deadline has passed, and *pending* while a transaction about it has no outcome. A pending key is
 skipped, and reconciled afterwards if it became dirty meanwhile.
 
-Long computations are generators that yield None every `PORTION` items, so that the caller can pause and let heartbeats
-through. A change that arrives during a pause makes its key dirty again.
+Long computations are generators that yield None every `BATCH_SIZE` items, so that the caller can pause and let
+heartbeats through. A change that arrives during a pause makes its key dirty again.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ from swarmtui.objects.operations import Operation, Verdict
 from swarmtui.objects.records import Cluster
 from swarmtui.store import Change, Store
 
-PORTION = 200  # keys, or slots of one service, between two pauses
-OPERATIONS_UNDECIDED_MAX = 300  # per loop; applying more at once would delay the managers' heartbeats
+BATCH_SIZE = 200  # keys, or slots of one service, between two pauses
+PENDING_OPERATIONS_MAX = 300  # per loop; applying more at once would delay the managers' heartbeats
 RETRY_FIRST_S = 0.02
 RETRY_MAX_S = 1.0
 
@@ -50,7 +50,7 @@ class Narration:
 
 @attrs.frozen
 class Decision:
-    """Operations on `keys` that are applied atomically. `says` is logged once they have been applied.
+    """Operations on `keys` that are applied atomically. `narrations` is logged once they have been applied.
 
     `more` means that not all the work fitted into one transaction, so the keys are reconciled again afterwards. `alone`
     means that the decision must not share a transaction with others.
@@ -58,7 +58,7 @@ class Decision:
 
     keys: tuple[str, ...]
     operations: tuple[Operation, ...]
-    says: tuple[Narration, ...] = ()
+    narrations: tuple[Narration, ...] = ()
     more: bool = False
     alone: bool = False
 
@@ -72,7 +72,7 @@ def cluster_of(store: Store) -> Cluster:
 _DEFAULT_CLUSTER = Cluster(id="", name="")
 
 
-class Loop(abc.ABC):
+class ControlLoop(abc.ABC):
     """A control loop. It tracks which keys are dirty, due and pending; subclasses decide what to do about them."""
 
     name: ClassVar[str]
@@ -82,61 +82,61 @@ class Loop(abc.ABC):
         self.store = store
         self.new_id = new_id
         self._dirty: dict[str, None] = {}
-        self._undecided: set[str] = set()
-        self._operations_undecided = 0
+        self._pending_keys: set[str] = set()
+        self._pending_operations = 0
         self._deadlines: dict[str, float] = {}
         self._failures: dict[str, int] = {}
 
     @abc.abstractmethod
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         """Mark the keys that a change in one of `tables` affects. The store already includes the change."""
 
     @abc.abstractmethod
-    def look_at_everything(self, moment: Moment) -> None:
+    def rescan(self, moment: Moment) -> None:
         """Find all work by reading the store. Called at the start, and whenever changes were missed."""
 
-    def mark(self, keys: Iterable[str]) -> None:
+    def mark_dirty(self, keys: Iterable[str]) -> None:
         """Mark keys as dirty. Their order must be deterministic, so that a simulation can be replayed from its seed."""
         for key in keys:
             self._dirty[key] = None
 
-    def look_again_at(self, key: str, when: float) -> None:
+    def requeue_at(self, key: str, when: float) -> None:
         """Reconcile `key` again no later than the monotonic time `when`."""
         self._deadlines[key] = min(when, self._deadlines.get(key, when))
 
     @property
     def deadline(self) -> float | None:
         """When `step` must run even if nothing changes."""
-        return min((when for key, when in self._deadlines.items() if key not in self._undecided), default=None)
+        return min((when for key, when in self._deadlines.items() if key not in self._pending_keys), default=None)
 
     @abc.abstractmethod
     def step(self, moment: Moment) -> Iterable[Decision | None]:
         """Yield the decisions to propose, and None wherever the caller may pause. Their keys are pending until
-        `settled`.
+        `on_outcome`.
         """
 
     def take_dirty(self, moment: Moment) -> list[str]:
         """Remove and return the keys that are dirty or due, except the pending ones."""
         if self._deadlines:
-            self.mark([key for key, when in self._deadlines.items() if when <= moment.now])
-        keys = [key for key in self._dirty if key not in self._undecided]
+            self.mark_dirty([key for key, when in self._deadlines.items() if when <= moment.now])
+        keys = [key for key in self._dirty if key not in self._pending_keys]
         for key in keys:
             del self._dirty[key]
             self._deadlines.pop(key, None)
         return keys
 
-    def proposing(self, decision: Decision) -> Decision:
+    def track_pending(self, decision: Decision) -> Decision:
         """Mark the decision's keys as pending, and return it."""
-        self._undecided.update(decision.keys)
-        self._operations_undecided += len(decision.operations)
+        self._pending_keys.update(decision.keys)
+        self._pending_operations += len(decision.operations)
         return decision
 
     @property
     def is_full(self) -> bool:
         """Whether so many operations are pending that further keys must wait for an outcome."""
-        return self._operations_undecided >= OPERATIONS_UNDECIDED_MAX
+        return self._pending_operations >= PENDING_OPERATIONS_MAX
 
-    def settled(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
+    def on_outcome(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
         """Handle a decision's outcome, which the store already reflects.
 
         `verdict` is None if the proposal was refused, or if its result was lost but it can no longer be applied later.
@@ -144,8 +144,8 @@ class Loop(abc.ABC):
         backoff.
         """
         done = verdict is Verdict.DONE
-        self._undecided.difference_update(decision.keys)
-        self._operations_undecided -= len(decision.operations)
+        self._pending_keys.difference_update(decision.keys)
+        self._pending_operations -= len(decision.operations)
         for key in decision.keys:
             if done:
                 self._failures.pop(key, None)
@@ -157,23 +157,23 @@ class Loop(abc.ABC):
                 self._dirty[key] = None
             else:
                 wait_s = min(RETRY_FIRST_S * 2 ** min(failures, 10), RETRY_MAX_S)
-                self.look_again_at(key, moment.now + wait_s)
+                self.requeue_at(key, moment.now + wait_s)
 
 
-Deciding = Generator[None, None, Decision | None]
+IncrementalDecision = Generator[None, None, Decision | None]
 """A generator that yields wherever the caller may pause, and returns a decision."""
 
 
-class Reconciler(Loop):
-    """A control loop that reconciles one key at a time. Subclasses override `decide`, or `deciding` if it can take
-    long.
+class Reconciler(ControlLoop):
+    """A control loop that reconciles one key at a time. Subclasses override `decide`, or `decide_incrementally` if it
+    can take long.
     """
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         """Read the key's current state from the store, and return what to do about it, if anything."""
         raise NotImplementedError
 
-    def deciding(self, key: str, moment: Moment) -> Deciding:
+    def decide_incrementally(self, key: str, moment: Moment) -> IncrementalDecision:
         """Like `decide`, but yield wherever the caller may pause."""
         yield from ()
         return self.decide(key, moment)
@@ -182,10 +182,10 @@ class Reconciler(Loop):
         keys = self.take_dirty(moment)
         for number, key in enumerate(keys, start=1):
             if self.is_full:
-                self.mark(keys[number - 1 :])
+                self.mark_dirty(keys[number - 1 :])
                 return
-            decision = yield from self.deciding(key, moment)
+            decision = yield from self.decide_incrementally(key, moment)
             if decision is not None:
-                yield self.proposing(decision)
-            if number % PORTION == 0:
+                yield self.track_pending(decision)
+            if number % BATCH_SIZE == 0:
                 yield None

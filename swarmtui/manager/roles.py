@@ -40,13 +40,13 @@ RETRY_FIRST_S = 0.1
 RETRY_MAX_S = 5.0  # the same as in swarmkit's role manager
 HANDOVER_PAUSE_FIRST_S = 5.0  # after the second failed handover; doubles with each further one
 HANDOVER_PAUSE_MAX_S = 30.0
-LOOK_S = 1.0  # how often to recheck a change in progress or a node that is not ready
-SOON = frozenset({"own-term", "in-flight", "transfer", "leader-leaves", "wrong-term", "not-leader"})
+POLL_INTERVAL_S = 1.0  # how often to recheck a change in progress or a node that is not ready
+TRANSIENT_RULES = frozenset({"own-term", "in-flight", "transfer", "leader-leaves", "wrong-term", "not-leader"})
 """Refusals that resolve by themselves. All others last until the cluster changes."""
 
 
 @attrs.define
-class _Refused:
+class _RefusalHistory:
     """The recent refusals of requests about one node."""
 
     reason: str
@@ -63,76 +63,76 @@ class RoleManager(Reconciler):
     def __init__(self, store: Store, new_id: Callable[[], str], members: MembersView) -> None:
         super().__init__(store, new_id)
         self._members = members
-        self._asked: tuple[str, MembershipRequest] | None = None
+        self._in_flight: tuple[str, MembershipRequest] | None = None
         self._unsent: list[MembershipRequest] = []
-        self._refused: dict[str, _Refused] = {}
+        self._refused: dict[str, _RefusalHistory] = {}
         self._not_before: dict[str, float] = {}
         self._waiting_for: dict[str, str] = {}  # the last wait logged for each node, to avoid repeating it
-        self.says: list[Narration] = []
+        self.narrations: list[Narration] = []
 
     # ---- inputs
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         match change.after or change.before:
             case Node() as node:
-                self.mark([node.id])
+                self.mark_dirty([node.id])
             case Cluster():
-                self.look_at_everything(moment)
+                self.rescan(moment)
 
-    def look_at_everything(self, moment: Moment) -> None:
-        self.mark(node.id for node in self.store.all(Node))
-        self.mark(one.node_id for one in self._members.memberships().current)
+    def rescan(self, moment: Moment) -> None:
+        self.mark_dirty(node.id for node in self.store.all(Node))
+        self.mark_dirty(one.node_id for one in self._members.memberships().current)
 
-    def requests(self) -> list[MembershipRequest]:
-        """Return and clear the membership changes to request from Raft. Pass each result to `answered`."""
+    def take_membership_requests(self) -> list[MembershipRequest]:
+        """Return and clear the membership changes to request from Raft. Pass each result to `on_membership_result`."""
         unsent, self._unsent = self._unsent, []
         return unsent
 
-    def answered(self, refusal: Refusal | None, moment: Moment) -> None:
+    def on_membership_result(self, refusal: Refusal | None, moment: Moment) -> None:
         """Handle the result of the last request; `refusal` is None if Raft accepted it."""
-        if self._asked is None:
+        if self._in_flight is None:
             return
-        (key, request), self._asked = self._asked, None
+        (key, request), self._in_flight = self._in_flight, None
         membership = request.membership
         if refusal is None:
             self._refused.pop(key, None)
             self._not_before.pop(key, None)
-            self._say(str(request), membership, address=membership.address, member=membership.id)
+            self._narrate(str(request), membership, address=membership.address, member=membership.id)
         else:
-            self._note_refusal(key, request, refusal, moment)
-        self.look_at_everything(moment)  # other nodes may be waiting for their turn
-        self.look_again_at(key, moment.now + LOOK_S)
+            self._on_refusal(key, request, refusal, moment)
+        self.rescan(moment)  # other nodes may be waiting for their turn
+        self.requeue_at(key, moment.now + POLL_INTERVAL_S)
 
-    def _note_refusal(self, key: str, request: MembershipRequest, refusal: Refusal, moment: Moment) -> None:
-        refused = self._refused.setdefault(key, _Refused(""))
+    def _on_refusal(self, key: str, request: MembershipRequest, refusal: Refusal, moment: Moment) -> None:
+        refused = self._refused.setdefault(key, _RefusalHistory(""))
         if refusal.rule == "leader-leaves":
             refused.handovers += 1
             if refused.handovers > 1:
-                self._hand_over_later(key, request, refusal, moment)
+                self._postpone_handover(key, request, refusal, moment)
                 return
-        is_told = refusal.reason == refused.reason or (refused.handovers and refusal.rule == "transfer")
-        if not is_told and refusal.rule not in ("in-flight", "own-term"):
-            waits = "; retrying" if refusal.rule in SOON else "; retrying until it succeeds or is cancelled"
-            self._say(
+        is_logged = refusal.reason == refused.reason or (refused.handovers and refusal.rule == "transfer")
+        if not is_logged and refusal.rule not in ("in-flight", "own-term"):
+            waits = "; retrying" if refusal.rule in TRANSIENT_RULES else "; retrying until it succeeds or is cancelled"
+            self._narrate(
                 f"postponed: {request}: {refusal.reason}{waits}",
                 request.membership,
                 rule=refusal.rule,
                 reason=refusal.reason,
             )
             refused.reason = refusal.reason
-        refused.times = 0 if refusal.rule in SOON else refused.times + 1
-        self._ask_again(key, min(RETRY_FIRST_S * 2 ** min(refused.times, 10), RETRY_MAX_S), moment)
+        refused.times = 0 if refusal.rule in TRANSIENT_RULES else refused.times + 1
+        self._retry_after(key, min(RETRY_FIRST_S * 2 ** min(refused.times, 10), RETRY_MAX_S), moment)
 
-    def _hand_over_later(self, key: str, request: MembershipRequest, refusal: Refusal, moment: Moment) -> None:
+    def _postpone_handover(self, key: str, request: MembershipRequest, refusal: Refusal, moment: Moment) -> None:
         handovers = self._refused[key].handovers
         wait_s = min(HANDOVER_PAUSE_FIRST_S * 2 ** min(handovers - 2, 10), HANDOVER_PAUSE_MAX_S)
-        said = f"postponed: {request}: {refusal.reason}; no manager has taken over yet, retrying in {wait_s:g} s"
-        self._say(said, request.membership, rule=refusal.rule, reason=refusal.reason)
-        self._ask_again(key, wait_s, moment)
+        text = f"postponed: {request}: {refusal.reason}; no manager has taken over yet, retrying in {wait_s:g} s"
+        self._narrate(text, request.membership, rule=refusal.rule, reason=refusal.reason)
+        self._retry_after(key, wait_s, moment)
 
-    def _ask_again(self, key: str, wait_s: float, moment: Moment) -> None:
+    def _retry_after(self, key: str, wait_s: float, moment: Moment) -> None:
         self._not_before[key] = moment.now + wait_s
-        self.look_again_at(key, moment.now + wait_s)
+        self.requeue_at(key, moment.now + wait_s)
 
     # ---- decisions
 
@@ -141,7 +141,7 @@ class RoleManager(Reconciler):
             return None
         node = self.store.get(Node, key)
         if node is None:
-            self._give_up(key, self._members.memberships().of_node(key), moment)
+            self._remove_member(key, self._members.memberships().of_node(key), moment)
             return None
         if node.spec.role is NodeRole.MANAGER:
             return self._promote(node, moment)
@@ -153,26 +153,26 @@ class RoleManager(Reconciler):
         if node.role is NodeRole.WORKER:
             promoted = attrs.evolve(node, role=NodeRole.MANAGER, promotions=node.promotions + 1)
             text = f"{node.name} is promoted: it joins as member {promoted.member_id} once it connects as a manager"
-            return self._record(node, promoted, text)
+            return self._write_role(node, promoted, text)
         if own is not None:
             self._waiting_for.pop(node.id, None)
-            self._keep_place(node, own, moment)
+            self._sync_name_and_address(node, own, moment)
             return None
         if node.member_id in memberships.removed:
             again = f"swarmtui node demote {node.name} && swarmtui node promote {node.name}"
             text = f"{node.name} was removed from the Raft cluster; to rejoin: {again}"
-            self._wait(node, text, moment)
+            self._log_wait(node, text, moment)
             return None
         if not self._members.is_ready(node.id):
-            self._wait(node, f"waiting for {node.name} to connect as a manager before it joins", moment)
+            self._log_wait(node, f"waiting for {node.name} to connect as a manager before it joins", moment)
         elif not node.status.address:
-            self._wait(node, f"{node.name} has not reported its address yet", moment)
+            self._log_wait(node, f"{node.name} has not reported its address yet", moment)
         else:
             membership = Membership(node.member_id, node.name, node.status.address, votes=False)
             self._request(node.id, AddMember(membership), moment)
         return None
 
-    def _keep_place(self, node: Node, membership: Membership, moment: Moment) -> None:
+    def _sync_name_and_address(self, node: Node, membership: Membership, moment: Moment) -> None:
         """Request a change if the member's name or address differs from the node's."""
         wanted = attrs.evolve(membership, name=node.name, address=node.status.address or membership.address)
         if wanted != membership:
@@ -185,39 +185,39 @@ class RoleManager(Reconciler):
         memberships = self._members.memberships()
         own = memberships.of_node(node.id)
         if own:
-            self._give_up(node.id, own, moment)
+            self._remove_member(node.id, own, moment)
             return None
         if node.role is NodeRole.WORKER:
             self._refused.pop(node.id, None)
             return None
         if not memberships.settled:
-            self.look_again_at(node.id, moment.now + LOOK_S)
+            self.requeue_at(node.id, moment.now + POLL_INTERVAL_S)
             return None
         text = f"{node.name} is demoted: member {node.member_id} was removed, and the node is now a worker"
-        return self._record(node, attrs.evolve(node, role=NodeRole.WORKER), text)
+        return self._write_role(node, attrs.evolve(node, role=NodeRole.WORKER), text)
 
-    def _record(self, node: Node, wanted: Node, text: str) -> Decision:
-        said = Narration("node", text, object=node.id, data={"member": wanted.member_id, "role": str(wanted.role)})
-        return Decision((node.id,), (Update(wanted, version=node.version),), says=(said,))
+    def _write_role(self, node: Node, wanted: Node, text: str) -> Decision:
+        narration = Narration("node", text, object=node.id, data={"member": wanted.member_id, "role": str(wanted.role)})
+        return Decision((node.id,), (Update(wanted, version=node.version),), narrations=(narration,))
 
-    def _give_up(self, key: str, memberships: list[Membership], moment: Moment) -> None:
+    def _remove_member(self, key: str, memberships: list[Membership], moment: Moment) -> None:
         if memberships:
             self._request(key, RemoveMember(memberships[0]), moment)
 
     def _request(self, key: str, request: MembershipRequest, moment: Moment) -> None:
         not_before = self._not_before.get(key, moment.now)
         if moment.now < not_before:
-            self.look_again_at(key, not_before)
-        elif self._asked is None:
-            self._asked = key, request
+            self.requeue_at(key, not_before)
+        elif self._in_flight is None:
+            self._in_flight = key, request
             self._unsent.append(request)
-        # Otherwise another request is in flight, and `answered` marks this key dirty again.
+        # Otherwise another request is in flight, and `on_membership_result` marks this key dirty again.
 
-    def _wait(self, node: Node, text: str, moment: Moment) -> None:
+    def _log_wait(self, node: Node, text: str, moment: Moment) -> None:
         if self._waiting_for.get(node.id) != text:
             self._waiting_for[node.id] = text
-            self.says.append(Narration("node", text, object=node.id, data={"member": node.member_id}))
-        self.look_again_at(node.id, moment.now + LOOK_S)
+            self.narrations.append(Narration("node", text, object=node.id, data={"member": node.member_id}))
+        self.requeue_at(node.id, moment.now + POLL_INTERVAL_S)
 
-    def _say(self, text: str, membership: Membership, **data: str) -> None:
-        self.says.append(Narration("node", text, object=membership.node_id, data=data))
+    def _narrate(self, text: str, membership: Membership, **data: str) -> None:
+        self.narrations.append(Narration("node", text, object=membership.node_id, data=data))

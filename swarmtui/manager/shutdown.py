@@ -18,7 +18,7 @@ def is_shutting_down(store: Store) -> bool:
     return cluster_of(store).shutting_down
 
 
-def as_ordered(status: TaskStatus) -> TaskStatus:
+def as_shutdown(status: TaskStatus) -> TaskStatus:
     """Turn any exit during a cluster shutdown into SHUTDOWN, so that `up` restarts the task without a delay or an
     attempt.
     """

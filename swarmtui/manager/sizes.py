@@ -11,15 +11,15 @@ from swarmtui.objects.specs import TaskSpec
 OPERATION_BYTES = 400
 """An operation's size without its variable-length strings."""
 
-TRANSACTION_WEIGHT_MAX = TRANSACTION_BYTES_MAX // 2
+ESTIMATED_BYTES_MAX = TRANSACTION_BYTES_MAX // 2
 """Half the real limit, because the estimate may be too low by a factor of two."""
 
 
-def weight(operation: Operation) -> int:
+def estimate_bytes(operation: Operation) -> int:
     """Estimate the operation's encoded size in bytes. The estimate is an upper bound for ASCII text."""
     match operation:
         case Create(Task() as task):
-            return OPERATION_BYTES + _task_spec_weight(task.spec)
+            return OPERATION_BYTES + _estimate_spec_bytes(task.spec)
         case Create(Node() as node) | Update(Node() as node):
             return OPERATION_BYTES + sum(len(key) + len(value) for key, value in node.spec.labels.items()) * 2
         case Advance(status=status) if status is not None:
@@ -30,11 +30,11 @@ def weight(operation: Operation) -> int:
 
 def tasks_per_transaction(spec: TaskSpec, operations_each: int) -> int:
     """Return how many tasks of this spec one transaction can create, if each takes `operations_each` operations."""
-    by_weight = TRANSACTION_WEIGHT_MAX // (OPERATION_BYTES * operations_each + _task_spec_weight(spec))
-    return max(1, min((OPERATIONS_MAX - 10) // operations_each, by_weight))
+    by_size = ESTIMATED_BYTES_MAX // (OPERATION_BYTES * operations_each + _estimate_spec_bytes(spec))
+    return max(1, min((OPERATIONS_MAX - 10) // operations_each, by_size))
 
 
-def _task_spec_weight(spec: TaskSpec) -> int:
+def _estimate_spec_bytes(spec: TaskSpec) -> int:
     container = spec.container_spec
     labels = sum(len(key) + len(value) for key, value in container.labels.items())
     texts: Iterable[str] = (*container.args, *container.env, *spec.placement.constraints, *spec.placement.preferences)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from swarmtui.manager.allocator import allocated
+from swarmtui.manager.allocator import pending_status
 from swarmtui.objects.compose_containers import keeps_container
 from swarmtui.objects.jobs import status_of
 from swarmtui.objects.matching import is_clean
@@ -22,7 +22,7 @@ ENDED_BY_ITSELF = frozenset({TaskState.COMPLETE, TaskState.FAILED, TaskState.REJ
 """Terminal states that the cluster did not ask for. SHUTDOWN is a requested stop, and ORPHANED an unknown fate."""
 
 
-HEALTHY_AGAIN_S = 10.0
+FAILURE_RESET_S = 10.0
 """A task that was healthy for this long resets its slot's count of consecutive failures."""
 
 
@@ -44,9 +44,9 @@ def ended_by_itself(task: Task) -> bool:
     return task.status.state in ENDED_BY_ITSELF and not died_with_its_node(task)
 
 
-def failures_with(task: Task) -> int:
+def consecutive_failures(task: Task) -> int:
     """Count the slot's consecutive failures, including this task's."""
-    return 1 if task.status.healthy_s >= HEALTHY_AGAIN_S else task.failures + 1
+    return 1 if task.status.healthy_s >= FAILURE_RESET_S else task.failures + 1
 
 
 def was_assigned(task: Task) -> bool:
@@ -97,7 +97,7 @@ def new_task(
     last_port = failures = restarts = 0
     for task in sorted(history, key=creation_order):
         last_port = task.status.port or task.port_hint or last_port
-        failures = failures_with(task) if ended_by_itself(task) and is_clean(task, service) else 0
+        failures = consecutive_failures(task) if ended_by_itself(task) and is_clean(task, service) else 0
         restarts = task.restarts + ended_by_itself(task) if is_clean(task, service) else 0
     return Task(
         id=id,
@@ -113,18 +113,18 @@ def new_task(
         restarts=restarts,
         image_id=service.image_id,
         job_iteration=status_of(service).iteration,
-        status=allocated(wall),
+        status=pending_status(wall),
         desired_state=desired,
     )
 
 
-def want(task: Task, desired: TaskState) -> tuple[Advance, ...]:
+def set_desired(task: Task, desired: TaskState) -> tuple[Advance, ...]:
     """Return the operation that raises the task's desired state, or () if it is already that high."""
     return (Advance(task_id=task.id, desired_state=desired),) if task.desired_state < desired else ()
 
 
-def want_all(tasks: Sequence[Task], desired: TaskState) -> tuple[Advance, ...]:
-    return tuple(operation for task in tasks for operation in want(task, desired))
+def set_all_desired(tasks: Sequence[Task], desired: TaskState) -> tuple[Advance, ...]:
+    return tuple(operation for task in tasks for operation in set_desired(task, desired))
 
 
 def why_ended(task: Task) -> str:

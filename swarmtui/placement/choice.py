@@ -18,28 +18,30 @@ def spread_keys(task: Task) -> list[str]:
     return [preference.removeprefix(SPREAD_PREFIX) for preference in task.spec.placement.preferences]
 
 
-def choose(count: int, sample: Task, pages: Sequence[NodeUsage], now: float, put: Callable[[NodeUsage], None]) -> None:
+def choose_nodes(
+    count: int, sample: Task, nodes: Sequence[NodeUsage], now: float, put: Callable[[NodeUsage], None]
+) -> None:
     """Choose nodes for up to `count` tasks like `sample`. `put` is called with each choice and must count the task
     there.
     """
     version = version_of(sample)
     place(
         count,
-        pages,
-        fits=lambda page: refusal(page, sample) is None,
-        rank=lambda page: (page.penalty(version, now), page.active_of(sample.service_id), page.active),
-        load=lambda page: page.active_of(sample.service_id),
-        levels=[_level(key) for key in spread_keys(sample)],
+        nodes,
+        fits=lambda usage: refusal(usage, sample) is None,
+        rank=lambda usage: (usage.penalty(version, now), usage.active_of(sample.service_id), usage.active),
+        load=lambda usage: usage.active_of(sample.service_id),
+        levels=[_spread_value(key) for key in spread_keys(sample)],
         put=put,
     )
 
 
-def best_node(sample: Task, pages: Sequence[NodeUsage], now: float) -> NodeUsage | None:
+def best_node(sample: Task, nodes: Sequence[NodeUsage], now: float) -> NodeUsage | None:
     """Return the node that would get one more task like `sample`, or None if it fits nowhere."""
     chosen: list[NodeUsage] = []
-    choose(1, sample, pages, now, chosen.append)
+    choose_nodes(1, sample, nodes, now, chosen.append)
     return next(iter(chosen), None)
 
 
-def _level(key: str) -> Callable[[NodeUsage], str]:
-    return lambda page: value_of(page.node, key) or ""
+def _spread_value(key: str) -> Callable[[NodeUsage], str]:
+    return lambda usage: value_of(usage.node, key) or ""

@@ -28,23 +28,23 @@ def is_available(node: Node) -> bool:
     return node.status.state is NodeState.READY and node.spec.availability is Availability.ACTIVE
 
 
-def _is_ready(ledger: NodeUsage, task: Task) -> bool:
-    return is_available(ledger.node)
+def _is_ready(usage: NodeUsage, task: Task) -> bool:
+    return is_available(usage.node)
 
 
-def _has_resources(ledger: NodeUsage, task: Task) -> bool:
+def _has_resources(usage: NodeUsage, task: Task) -> bool:
     wanted = task.spec.resources.reservations
-    free = ledger.free
+    free = usage.free
     return wanted.nano_cpus <= max(free.nano_cpus, 0) and wanted.memory_bytes <= max(free.memory_bytes, 0)
 
 
-def _meets_constraints(ledger: NodeUsage, task: Task) -> bool:
-    return satisfies(ledger.node, task.spec.placement)
+def _meets_constraints(usage: NodeUsage, task: Task) -> bool:
+    return satisfies(usage.node, task.spec.placement)
 
 
-def _below_max_replicas(ledger: NodeUsage, task: Task) -> bool:
+def _below_max_replicas(usage: NodeUsage, task: Task) -> bool:
     limit = task.spec.placement.max_replicas
-    return not limit or ledger.active_of(task.service_id) < limit
+    return not limit or usage.active_of(task.service_id) < limit
 
 
 FILTERS = (
@@ -70,10 +70,10 @@ FILTERS = (
 )
 
 
-def refusal(ledger: NodeUsage, task: Task) -> Filter | None:
+def refusal(usage: NodeUsage, task: Task) -> Filter | None:
     """Return the first filter that the node fails, or None if the task fits."""
     for candidate in FILTERS:
-        if not candidate.passes(ledger, task):
+        if not candidate.passes(usage, task):
             return candidate
     return None
 

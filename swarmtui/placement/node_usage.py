@@ -15,7 +15,7 @@ from swarmtui.objects.records import Node, Task
 from swarmtui.objects.specs import Resources
 from swarmtui.objects.states import TaskState
 
-FAILURES_COUNTED_S = 300.0
+FAILURE_WINDOW_S = 300.0
 FAILURES_TOLERATED = 5
 FAILURES_KEPT_MAX = 50
 
@@ -93,7 +93,7 @@ class NodeUsage:
         times = self._failures.get(version)
         if times is None:
             return 0
-        while times and times[0] < now - FAILURES_COUNTED_S:
+        while times and times[0] < now - FAILURE_WINDOW_S:
             times.popleft()
         if not times:
             del self._failures[version]
@@ -101,52 +101,52 @@ class NodeUsage:
 
 
 @attrs.define(eq=False)
-class Ledger:
+class ClusterUsage:
     """The usage of every node, and the node on which each task is counted."""
 
-    pages: dict[str, NodeUsage] = attrs.field(factory=dict)
-    _page_of: dict[str, str] = attrs.field(factory=dict)
+    nodes: dict[str, NodeUsage] = attrs.field(factory=dict)
+    _node_of_task: dict[str, str] = attrs.field(factory=dict)
 
     def put_node(self, node: Node) -> None:
-        page = self.pages.get(node.id)
-        if page is None:
-            self.pages[node.id] = NodeUsage(node)
+        usage = self.nodes.get(node.id)
+        if usage is None:
+            self.nodes[node.id] = NodeUsage(node)
         else:
-            page.node = node
+            usage.node = node
 
     def drop_node(self, node_id: str) -> None:
-        page = self.pages.pop(node_id, None)
-        if page is not None:
-            for task_id in page.tasks:
-                self._page_of.pop(task_id, None)
+        usage = self.nodes.pop(node_id, None)
+        if usage is not None:
+            for task_id in usage.tasks:
+                self._node_of_task.pop(task_id, None)
 
     def put(self, task: Task) -> None:
         """Count a task on its node. A task that has ended or has no node is no longer counted."""
-        known = self._page_of.get(task.id)
+        known = self._node_of_task.get(task.id)
         if known is not None and known != task.node_id:
             self.drop(task.id)
-        page = self.pages.get(task.node_id)
-        if page is None:
+        usage = self.nodes.get(task.node_id)
+        if usage is None:
             return
-        page.put(task)
-        if task.id in page.tasks:
-            self._page_of[task.id] = task.node_id
+        usage.put(task)
+        if task.id in usage.tasks:
+            self._node_of_task[task.id] = task.node_id
         else:
-            self._page_of.pop(task.id, None)
+            self._node_of_task.pop(task.id, None)
 
     def drop(self, task_id: str) -> None:
-        page = self.pages.get(self._page_of.pop(task_id, ""))
-        if page is not None:
-            page.drop(task_id)
+        usage = self.nodes.get(self._node_of_task.pop(task_id, ""))
+        if usage is not None:
+            usage.drop(task_id)
 
 
-def ledger_of(nodes: Iterable[Node], tasks: Iterable[Task]) -> Ledger:
+def cluster_usage(nodes: Iterable[Node], tasks: Iterable[Task]) -> ClusterUsage:
     """Build the usage from stored records. Failures come from the task history, so their times are wall-clock times."""
-    ledger = Ledger()
+    cluster = ClusterUsage()
     for node in nodes:
-        ledger.put_node(node)
+        cluster.put_node(node)
     for task in sorted(tasks, key=lambda task: task.status.timestamp):
-        ledger.put(task)
-        if has_failed(task) and (page := ledger.pages.get(task.node_id)) is not None:
-            page.note_failure(version_of(task), task.status.timestamp)
-    return ledger
+        cluster.put(task)
+        if has_failed(task) and (usage := cluster.nodes.get(task.node_id)) is not None:
+            usage.note_failure(version_of(task), task.status.timestamp)
+    return cluster

@@ -18,7 +18,7 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import TaskState
 from swarmtui.placement.choice import best_node, spread_keys
 from swarmtui.placement.filters import is_available
-from swarmtui.placement.node_usage import Ledger, ledger_of
+from swarmtui.placement.node_usage import ClusterUsage, cluster_usage
 
 MOVES_MAX = 1000  # per rebalance, because the moves are stored in the service's record
 
@@ -37,14 +37,19 @@ def plan_moves(
     service: Service, nodes: Iterable[Node], tasks: Sequence[Task], now: float, most: int = MOVES_MAX
 ) -> tuple[Move, ...]:
     """Plan the moves that even out a service. `tasks` must include all services' tasks. Tasks on a paused node stay."""
-    ledger = ledger_of(nodes, tasks)
+    usage = cluster_usage(nodes, tasks)
     movable: dict[str, list[Task]] = {}
     for task in sorted((task for task in tasks if task.service_id == service.id), key=lambda task: task.slot):
-        page = ledger.pages.get(task.node_id)
+        node_usage = usage.nodes.get(task.node_id)
         runs = task.status.state is task.desired_state is TaskState.RUNNING
-        if runs and page is not None and is_available(page.node) and is_clean(task, service, page.node):
+        if (
+            runs
+            and node_usage is not None
+            and is_available(node_usage.node)
+            and is_clean(task, service, node_usage.node)
+        ):
             movable.setdefault(task.node_id, []).append(task)
-    balance = _Balance(sample_of(service), ledger, now)
+    balance = _Balance(sample_of(service), usage, now)
     moves: list[Move] = []
     moved = True
     while moved:  # one move can make another worthwhile
@@ -75,14 +80,14 @@ def sample_of(service: Service) -> Task:
 class _Balance:
     """Counts one service's tasks on each node, and in each group of nodes that it is spread over."""
 
-    def __init__(self, sample: Task, ledger: Ledger, now: float) -> None:
-        self._sample, self._ledger, self._now = sample, ledger, now
+    def __init__(self, sample: Task, usage: ClusterUsage, now: float) -> None:
+        self._sample, self._usage, self._now = sample, usage, now
         self._groups: dict[str, list[tuple[str, ...]]] = {}
         self._counts: Counter[tuple[str, ...]] = Counter()
-        for node_id, page in ledger.pages.items():
-            path = (*(value_of(page.node, key) or "" for key in spread_keys(sample)), node_id)
+        for node_id, node_usage in usage.nodes.items():
+            path = (*(value_of(node_usage.node, key) or "" for key in spread_keys(sample)), node_id)
             self._groups[node_id] = [path[: depth + 1] for depth in range(len(path))]
-            self._count(node_id, page.active_of(sample.service_id))
+            self._count(node_id, node_usage.active_of(sample.service_id))
 
     def _count(self, node_id: str, more: int) -> None:
         for group in self._groups[node_id]:
@@ -94,12 +99,12 @@ class _Balance:
 
     def move(self, task: Task) -> Move | None:
         """Move the task to a better node in these counts and return the move, or None if there is no better node."""
-        self._ledger.drop(task.id)
+        self._usage.drop(task.id)
         self._count(task.node_id, -1)
-        best = best_node(self._sample, list(self._ledger.pages.values()), self._now)
+        best = best_node(self._sample, list(self._usage.nodes.values()), self._now)
         target = task.node_id
         if best is not None and self.loads(best.node.id) < self.loads(task.node_id):
             target = best.node.id
-        self._ledger.put(attrs.evolve(task, node_id=target))
+        self._usage.put(attrs.evolve(task, node_id=target))
         self._count(target, 1)
         return None if target == task.node_id else Move(task.slot, task.id, target)

@@ -90,7 +90,7 @@ def place(
     the service; it balances the branches and includes nodes that do not fit. Each of `levels` returns a node's value
     for one preference.
     """
-    root = _grow(list(enumerate(nodes)), levels, rank, load)
+    root = _build_tree(list(enumerate(nodes)), levels, rank, load)
     for placed in range(count):
         node = root.take(fits)
         if node is None:
@@ -99,7 +99,7 @@ def place(
     return count
 
 
-def _grow(
+def _build_tree(
     nodes: Iterable[tuple[int, N]],
     levels: Sequence[Callable[[N], str]],
     rank: Callable[[N], Rank],
@@ -114,4 +114,4 @@ def _grow(
     by_value: dict[str, list[tuple[int, N]]] = {}
     for order, node in members:
         by_value.setdefault(levels[0](node), []).append((order, node))
-    return _Branch({value: _grow(found, levels[1:], rank, load) for value, found in by_value.items()}, total)
+    return _Branch({value: _build_tree(found, levels[1:], rank, load) for value, found in by_value.items()}, total)

@@ -95,15 +95,15 @@ class Leading:
         """Run one round of the manager: submit its proposals, carry out its effects and schedule the next round."""
         if not self.goes_on:
             return
-        for batch in self.manager.look(self.moment):
+        for batch in self.manager.reconcile(self.moment):
             self.transitions.proposed(batch.driver.reconciler.name, batch.transaction)
             self.node.requests.write(batch.transaction, partial(self._decided, batch), term=self.term)
         for effect in self.manager.effects(self.moment):
             self._do(effect)
-        for request in self.manager.requests():
+        for request in self.manager.take_membership_requests():
             if self.memberships is not None:
                 self.memberships.ask(request)
-        self.manager.says()
+        self.manager.take_narrations()
         deadlines = [when for when in (self.manager.deadline, self.manager.health.deadline) if when is not None]
         if deadlines and self.goes_on:
             self._look_at(self.cluster.now + max(1e-3, self.node.clock.wait_for(min(deadlines))))
@@ -117,7 +117,7 @@ class Leading:
 
     def _settled(self, batch: Batch, result: Result | None) -> None:
         if self.goes_on:
-            self.manager.settled(batch, None if result is None else result.verdict, self.moment)
+            self.manager.on_outcome(batch, None if result is None else result.verdict, self.moment)
             self.look_soon()
 
     def meet(self) -> None:
@@ -154,7 +154,7 @@ class Leading:
         if why:
             self.cluster.after(RETRY_S, self._confirm, keys)
         elif self.goes_on:
-            self.manager.dispatcher.confirmed(keys)
+            self.manager.dispatcher.on_leadership_confirmed(keys)
             self.look_soon()
 
     def _probe(self, node_id: str) -> None:
@@ -167,7 +167,7 @@ class Leading:
 
     def _probed(self, node_id: str, refused: bool) -> None:
         if self.goes_on:
-            self.manager.health.probed(node_id, refused, self.moment)
+            self.manager.health.on_probe_result(node_id, refused, self.moment)
             self.look_soon()
 
 
@@ -200,6 +200,6 @@ class LeaderMembers:
     def _answered(self, refused: Refused | None) -> None:
         if self.leading.goes_on:
             refusal = None if refused is None else Refusal(refused.rule, refused.reason)
-            self.leading.manager.answered(refusal, self.leading.moment)
+            self.leading.manager.on_membership_result(refusal, self.leading.moment)
             self.leading.cluster.counts["memberships changed" if refused is None else "memberships refused"] += 1
             self.leading.look_soon()

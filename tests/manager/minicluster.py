@@ -411,13 +411,13 @@ class MiniCluster:
     def round(self) -> bool:
         """Everything that can happen without time going on, once."""
         busy = False
-        for batch in self.manager.look(self.moment):
+        for batch in self.manager.reconcile(self.moment):
             self.in_flight.append(batch)
             busy = True
         while self.in_flight and self.random.random() >= self.lag:
             batch = self.in_flight.popleft()
             result = self.commit(batch.transaction)
-            self.manager.settled(batch, result.verdict, self.moment)
+            self.manager.on_outcome(batch, result.verdict, self.moment)
             busy = True
         busy |= bool(self.in_flight)
         for effect in self.manager.effects(self.moment):
@@ -428,10 +428,10 @@ class MiniCluster:
                     if agent is not None and agent.session == key.session and agent.alive:
                         agent.inbox.append(message)
                 case Confirm(keys):
-                    self.manager.dispatcher.confirmed(keys)
+                    self.manager.dispatcher.on_leadership_confirmed(keys)
                 case Probe(node_id, _):
-                    self.manager.health.probed(node_id, not self.agents[node_id].alive, self.moment)
-        self.said += [said.text for said in self.manager.says()]
+                    self.manager.health.on_probe_result(node_id, not self.agents[node_id].alive, self.moment)
+        self.said += [said.text for said in self.manager.take_narrations()]
         for agent in self.agents.values():
             busy |= agent.act()
         while self.mailbox:

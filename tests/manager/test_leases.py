@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.manager.dispatcher.silence_clock import OVERSLEPT_S, SECOND_LOOK_S
+from swarmtui.manager.dispatcher.silence_clock import OVERSLEPT_S, RECHECK_DELAY_S
 from swarmtui.objects.operations import Create, Put, Remove, Update
 from swarmtui.objects.records import KeyValue, Lease
 
@@ -37,7 +37,7 @@ def is_held(cluster: MiniCluster) -> bool:
 def test_a_lease_that_is_not_renewed_ends_and_takes_its_keys(cluster: MiniCluster) -> None:
     cluster.run(HOLDER.ttl_s - 0.1)
     assert is_held(cluster)
-    cluster.run(0.2 + SECOND_LOOK_S)
+    cluster.run(0.2 + RECHECK_DELAY_S)
     assert not is_held(cluster)
     assert any("lease of ticker expired: not renewed for 5." in text for text in cluster.said)
 
@@ -52,9 +52,9 @@ def test_a_lease_that_is_renewed_lasts(cluster: MiniCluster) -> None:
 def test_a_renewal_that_comes_before_the_end_is_decided_wins(cluster: MiniCluster) -> None:
     cluster.run(HOLDER.ttl_s - 0.01)
     batches = []
-    for wait_s in (0.02, SECOND_LOOK_S + 0.01):
+    for wait_s in (0.02, RECHECK_DELAY_S + 0.01):
         cluster.now += wait_s
-        batches += cluster.manager.look(cluster.moment)
+        batches += cluster.manager.reconcile(cluster.moment)
     seen = cluster.store.index
     cluster.apply(Update(HOLDER, version=seen))
     cluster.in_flight.extend(batches)

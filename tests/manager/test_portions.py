@@ -5,14 +5,14 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.manager.reconciler import PORTION
+from swarmtui.manager.reconciler import BATCH_SIZE
 from swarmtui.manager.tasks import new_task
 from swarmtui.objects.operations import OPERATIONS_MAX, Create
 from swarmtui.objects.records import Service, TaskStatus
 from swarmtui.objects.states import TaskState
 from tests.manager.minicluster import MiniCluster
 
-MANY = 10 * PORTION
+MANY = 10 * BATCH_SIZE
 
 
 @pytest.fixture
@@ -36,18 +36,18 @@ def running(service: Service, slot: int):
 
 
 def test_a_new_leader_pauses_at_each_portion_of_what_it_finds(large: MiniCluster):
-    looked = list(large.manager.look_in_portions(large.moment))
-    assert looked.count(None) > 2 * MANY // PORTION
+    looked = list(large.manager.reconcile_incrementally(large.moment))
+    assert looked.count(None) > 2 * MANY // BATCH_SIZE
     assert not any(looked)
 
 
 def test_what_changes_in_a_pause_is_looked_at_again(large: MiniCluster):
     """The service is scaled down while its tasks are counted: what was decided by then is refused, and decided anew."""
-    look = large.manager.look_in_portions(large.moment)
+    steps = large.manager.reconcile_incrementally(large.moment)
     for _ in range(20):
-        next(look)
+        next(steps)
     large.scale("web", 3)
-    large.in_flight.extend(batch for batch in look if batch is not None)
+    large.in_flight.extend(batch for batch in steps if batch is not None)
     large.run(10.0)
     assert len([task for task in large.store.tasks() if task.desired_state <= TaskState.RUNNING]) == 3
 
@@ -58,7 +58,7 @@ def test_many_services_at_once_do_not_flood_the_log():
     cluster.settle()
     for number in range(20):
         cluster.service(f"s{number}", 40)
-    batches = cluster.manager.look(cluster.moment)
+    batches = cluster.manager.reconcile(cluster.moment)
     assert sum(len(batch.transaction.operations) for batch in batches) < 3 * OPERATIONS_MAX
     cluster.in_flight.extend(batches)
     cluster.run(1.0)
@@ -68,7 +68,7 @@ def test_many_services_at_once_do_not_flood_the_log():
 def test_orders_beyond_their_rate_wait_and_all_arrive(monkeypatch: pytest.MonkeyPatch):
     cluster = MiniCluster(20)
     cluster.run(1.0)
-    monkeypatch.setattr("swarmtui.manager.dispatcher.dispatcher.ORDERS_AHEAD_S", 0.06)
+    monkeypatch.setattr("swarmtui.manager.dispatcher.dispatcher.ASSIGNMENT_BURST_S", 0.06)
     cluster.service("web", 20)
     cluster.run(0.02)
     assert 0 < len(cluster.running()) < 20

@@ -261,5 +261,5 @@ def test_after_a_quiet_time_every_service_is_as_wanted(seed: int, start_first: b
     chaos.count()
     cluster = chaos.cluster
     for reconciler in cluster.manager.reconcilers:
-        reconciler.look_at_everything(cluster.moment)
-    assert cluster.manager.look(cluster.moment) == []
+        reconciler.rescan(cluster.moment)
+    assert cluster.manager.reconcile(cluster.moment) == []

@@ -20,10 +20,10 @@ from swarmtui.manager.reconciler import Moment
 from swarmtui.manager.roles import (
     HANDOVER_PAUSE_FIRST_S,
     HANDOVER_PAUSE_MAX_S,
-    LOOK_S,
+    POLL_INTERVAL_S,
     RETRY_FIRST_S,
     RETRY_MAX_S,
-    SOON,
+    TRANSIENT_RULES,
     RoleManager,
 )
 from swarmtui.objects import codec
@@ -76,7 +76,7 @@ class World:
             self.write(Create(Node(id=name, spec=NodeSpec(name=name, role=role), role=role, status=status)))
         self.roles = RoleManager(self.store, lambda: "", self.table)
         self.watch = self.store.watch()
-        self.roles.look_at_everything(self.moment)
+        self.roles.rescan(self.moment)
 
     @property
     def moment(self) -> Moment:
@@ -100,10 +100,10 @@ class World:
         """Looks once, writes what is decided, and returns what is wished of the consensus."""
         for change in self.watch.take():
             if change.table in self.roles.tables:
-                self.roles.notice(change, self.moment)
+                self.roles.on_change(change, self.moment)
         for decision in self.roles.step(self.moment):
-            self.roles.settled(decision, self.write(*decision.operations), self.moment)
-        return self.roles.requests()
+            self.roles.on_outcome(decision, self.write(*decision.operations), self.moment)
+        return self.roles.take_membership_requests()
 
     def settle(self) -> list[MembershipRequest]:
         """Until nothing more happens; every request is granted. Returns them."""
@@ -114,14 +114,14 @@ class World:
             for request in requests:
                 self.table.grant(request)
                 granted.append(request)
-                self.roles.answered(None, self.moment)
+                self.roles.on_membership_result(None, self.moment)
             if not requests and self.store.index == version:
                 return granted
         raise AssertionError("it never settles")
 
-    def says(self) -> list[str]:
-        said = [narration.text for narration in self.roles.says]
-        self.roles.says.clear()
+    def narrations(self) -> list[str]:
+        said = [narration.text for narration in self.roles.narrations]
+        self.roles.narrations.clear()
         return said
 
 
@@ -140,9 +140,9 @@ def test_a_promoted_worker_becomes_a_new_member_when_it_speaks_as_a_manager(worl
     world.want("w", NodeRole.MANAGER)
     assert world.settle() == []
     assert (world.node("w").role, world.node("w").member_id) == (NodeRole.MANAGER, "w.1")
-    assert any("to connect as a manager before it joins" in text for text in world.says())
+    assert any("to connect as a manager before it joins" in text for text in world.narrations())
     world.table.ready.add("w")
-    world.roles.look_at_everything(world.moment)
+    world.roles.rescan(world.moment)
     assert world.settle() == [AddMember(Membership("w.1", "w", "h:w", votes=False))]
 
 
@@ -154,11 +154,11 @@ def test_a_demoted_manager_keeps_its_role_until_its_seat_is_gone_for_good(world:
     assert world.node("n3").role is NodeRole.MANAGER
     world.table.grant(request)
     world.table.settled = False  # in force, not committed
-    world.roles.answered(None, world.moment)
+    world.roles.on_membership_result(None, world.moment)
     world.step()
     assert world.node("n3").role is NodeRole.MANAGER
     world.table.settled = True
-    world.now += LOOK_S
+    world.now += POLL_INTERVAL_S
     world.step()
     assert world.node("n3").role is NodeRole.WORKER
 
@@ -180,9 +180,9 @@ def test_what_raft_refuses_is_told_once_and_tried_again_later_and_later(world: W
     for _ in range(200):
         for _request in world.step():
             asked.append(world.now)
-            world.roles.answered(QUORUM, world.moment)
+            world.roles.on_membership_result(QUORUM, world.moment)
         world.now += RETRY_FIRST_S
-    said = [text for text in world.says() if "postponed" in text]
+    said = [text for text in world.narrations() if "postponed" in text]
     assert len(said) == 1
     assert "after this change 2 voters decide, 2 of them are needed" in said[0]
     pauses = [later - earlier for earlier, later in itertools.pairwise(asked)]
@@ -216,14 +216,14 @@ def test_an_heir_that_never_takes_over_is_asked_later_and_later(world: World):
     consensus = HandsOverInVain()
     for _ in range(2000):
         for _request in world.step():
-            world.roles.answered(consensus.answer(world.now), world.moment)
+            world.roles.on_membership_result(consensus.answer(world.now), world.moment)
         world.now += RETRY_FIRST_S
     first, *pauses = [later - earlier for earlier, later in itertools.pairwise(consensus.begun)]
     assert first < 2 * consensus.transfer_s  # it may have been bad luck
     step_s = 2 * RETRY_FIRST_S
     assert pauses[:3] == pytest.approx([HANDOVER_PAUSE_FIRST_S * factor for factor in (1, 2, 4)], abs=step_s)
     assert pauses[3:] == pytest.approx([HANDOVER_PAUSE_MAX_S] * len(pauses[3:]), abs=step_s)
-    said = world.says()
+    said = world.narrations()
     assert said[0].endswith("ask again there; retrying")
     assert said[1].endswith("ask again there; no manager has taken over yet, retrying in 5 s")
     assert said[2].endswith("ask again there; no manager has taken over yet, retrying in 10 s")
@@ -235,7 +235,7 @@ def test_a_leader_that_may_stay_after_all_and_is_to_leave_again_is_not_held_up_b
     consensus = HandsOverInVain()
     for _ in range(100):
         for _request in world.step():
-            world.roles.answered(consensus.answer(world.now), world.moment)
+            world.roles.on_membership_result(consensus.answer(world.now), world.moment)
         world.now += RETRY_FIRST_S
     world.want("n1", NodeRole.MANAGER)
     assert world.settle() == []
@@ -246,7 +246,7 @@ def test_a_leader_that_may_stay_after_all_and_is_to_leave_again_is_not_held_up_b
 def test_a_wish_that_is_taken_back_is_forgotten(world: World):
     world.want("n3", NodeRole.WORKER)
     assert world.step()
-    world.roles.answered(QUORUM, world.moment)
+    world.roles.on_membership_result(QUORUM, world.moment)
     world.want("n3", NodeRole.MANAGER)
     world.now += RETRY_MAX_S
     assert world.settle() == []
@@ -260,7 +260,7 @@ def test_one_wish_is_under_way_at_a_time(world: World):
     assert len(first) == 1
     assert world.step() == []
     world.table.grant(first[0])
-    world.roles.answered(None, world.moment)
+    world.roles.on_membership_result(None, world.moment)
     assert len(world.settle()) == 1
     assert set(world.table.current) == {"n1"}
 
@@ -282,10 +282,10 @@ def test_who_was_put_out_is_not_taken_back_by_itself_but_by_demoting_and_promoti
     """After a new epoch: its log holds what the others gave up, and only a person may throw that away."""
     world.table.grant(RemoveMember(world.table.current["n3"]))
     world.table.ready.add("n3")
-    world.roles.look_at_everything(world.moment)
+    world.roles.rescan(world.moment)
     assert world.settle() == []
     assert any(
-        "was removed from the Raft cluster" in text and "swarmtui node demote n3" in text for text in world.says()
+        "was removed from the Raft cluster" in text and "swarmtui node demote n3" in text for text in world.narrations()
     )
     world.want("n3", NodeRole.WORKER)
     world.settle()
@@ -305,4 +305,4 @@ def test_while_the_cluster_is_shutting_down_nobody_changes(world: World):
 
 
 def test_the_refusals_that_pass_by_themselves_are_ones_that_raft_gives() -> None:
-    assert {name.partition("/")[0] for name in REASONS} >= SOON
+    assert {name.partition("/")[0] for name in REASONS} >= TRANSIENT_RULES

@@ -160,7 +160,7 @@ def test_a_drain_that_is_committed_first_conflicts_with_the_assignment(cluster: 
         isinstance(op, Require) and op.id == "n1" for b in cluster.in_flight for op in b.transaction.operations
     ):
         batch = cluster.in_flight.popleft()
-        cluster.manager.settled(batch, cluster.commit(batch.transaction).verdict, cluster.moment)
+        cluster.manager.on_outcome(batch, cluster.commit(batch.transaction).verdict, cluster.moment)
         cluster.round()
     cluster.drain("n1")
     cluster.lag = 0.0

@@ -94,7 +94,7 @@ MUTATIONS = (
         name="simulated-worker-with-a-membership",
         rule="a member is removed before its node is recorded as a worker",
         file="swarmtui/manager/roles.py",
-        old="        if own:\n            self._give_up(node.id, own, moment)\n            return None\n",
+        old="        if own:\n            self._remove_member(node.id, own, moment)\n            return None\n",
         new="",
         tests=("tests/sim/test_scheduling.py",),
     ),
@@ -103,7 +103,7 @@ MUTATIONS = (
         rule="a node that is promoted joins when it is ready",
         file="swarmtui/manager/roles.py",
         old="            self._request(node.id, AddMember(membership), moment)",
-        new="            self._wait(node, str(membership), moment)",
+        new="            self._log_wait(node, str(membership), moment)",
         tests=("tests/sim/test_scheduling.py",),
     ),
     Mutation(

@@ -107,7 +107,7 @@ def test_a_member_that_is_forgotten_before_it_left_is_noticed(monkeypatch: pytes
     def too_early(roles: RoleManager, node: Node, moment: Moment) -> Decision | None:
         if node.role is NodeRole.WORKER:
             return None
-        return roles._record(node, attrs.evolve(node, role=NodeRole.WORKER), "at once")
+        return roles._write_role(node, attrs.evolve(node, role=NodeRole.WORKER), "at once")
 
     monkeypatch.setattr(RoleManager, "_demote", too_early)
     with pytest.raises(SimulationFailure):

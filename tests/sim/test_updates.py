@@ -53,7 +53,7 @@ def test_verdicts_of_every_kind_are_true(seeds):
     ("place", "planted", "rule"),
     [
         ("slots.Slots._monitor_s", 0.5, "completed means"),
-        ("update_and_rollback._failure", lambda *_: None, "completed means|a verdict|no old task"),
+        ("update_and_rollback._task_that_fails_update", lambda *_: None, "completed means|a verdict|no old task"),
         ("update_outcomes.ended_by_itself", lambda task: task.status.state.is_terminal, "fails no good update"),
     ],
 )

@@ -32,7 +32,7 @@ PROBE_MAX_S = 0.5
 
 
 @attrs.define(eq=False)
-class _Missing:
+class _MissingNode:
     """A node that has no session, and the schedule for probing it."""
 
     since: float
@@ -43,7 +43,7 @@ class _Missing:
     probing: bool = False
 
 
-class Health(Reconciler):
+class NodeHealthMonitor(Reconciler):
     """Writes each node's status to the store. Keys are node IDs.
 
     A verdict (Down or Disconnected) takes precedence. Without one, a node that has a session is Ready.
@@ -55,39 +55,39 @@ class Health(Reconciler):
     def __init__(self, store: Store, moment: Moment, *, trust_refusals_from: float = 0.0) -> None:
         super().__init__(store, lambda: "")
         self.silence = SilenceClock()
-        self.dismissed: list[str] = []
+        self.timed_out: list[str] = []
         """Nodes whose heartbeat timed out. The dispatcher ends their sessions and clears the list."""
         self._registered: dict[str, Register] = {}
-        self._missing: dict[str, _Missing] = {}
+        self._missing: dict[str, _MissingNode] = {}
         self._verdicts: dict[str, tuple[NodeState, str]] = {}
         self._trust_refusals_from = max(trust_refusals_from, moment.now)
 
     # ---- inputs
 
-    def registered(self, register: Register, moment: Moment) -> None:
+    def on_registered(self, register: Register, moment: Moment) -> None:
         """Record that a node opened a session."""
         node_id = register.node_id
         self._registered[node_id] = register
         self._missing.pop(node_id, None)
         self._verdicts.pop(node_id, None)
-        self.silence.listen(node_id, moment.now, cluster_of(self.store).node_timeout_s)
-        self.mark([node_id])
+        self.silence.start(node_id, moment.now, cluster_of(self.store).node_timeout_s)
+        self.mark_dirty([node_id])
 
-    def broken(self, node_id: str, reason: str, moment: Moment) -> None:
+    def on_session_ended(self, node_id: str, reason: str, moment: Moment) -> None:
         """Start probing a node whose session ended. Its heartbeat timeout keeps running."""
         if self._registered.pop(node_id, None) is None:
             return
-        self._missing[node_id] = _Missing(moment.now, reason, trusted_from=moment.now, probe_at=moment.now)
-        self.look_again_at(node_id, moment.now + UNKNOWN_AFTER_S)
+        self._missing[node_id] = _MissingNode(moment.now, reason, trusted_from=moment.now, probe_at=moment.now)
+        self.requeue_at(node_id, moment.now + UNKNOWN_AFTER_S)
 
-    def stopping(self, node_id: str) -> None:
+    def on_node_stopping(self, node_id: str) -> None:
         """Mark a node that is being stopped as Disconnected, so that no new tasks are placed on it."""
         node = self.store.get(Node, node_id)
         if node is not None and node.status.state is NodeState.READY and not is_shutting_down(self.store):
             self._verdicts[node_id] = (NodeState.DISCONNECTED, "it is being stopped")
-            self.mark([node_id])
+            self.mark_dirty([node_id])
 
-    def probed(self, node_id: str, refused: bool, moment: Moment) -> None:
+    def on_probe_result(self, node_id: str, refused: bool, moment: Moment) -> None:
         """Handle a probe's result: mark the node Down if it refused the connection, or else probe again with
         backoff.
         """
@@ -95,24 +95,24 @@ class Health(Reconciler):
         if missing is None:
             return
         missing.probing = False
-        if refused and moment.now >= missing.trusted_from and self._may_judge():
+        if refused and moment.now >= missing.trusted_from and self._refusal_means_down():
             why = f"its session ended ({missing.reason}) and" if missing.reason else "it has no session and"
-            self._judge(node_id, NodeState.DOWN, f"{why} it refuses connections")
+            self._set_verdict(node_id, NodeState.DOWN, f"{why} it refuses connections")
             return
         missing.probe_at = max(moment.now + missing.pause_s, missing.trusted_from if refused else moment.now)
         missing.pause_s = min(missing.pause_s * 2, PROBE_MAX_S)
 
-    def _may_judge(self) -> bool:
+    def _refusal_means_down(self) -> bool:
         cluster = cluster_of(self.store)
         return cluster.death_is_down and not cluster.shutting_down
 
-    def _judge(self, node_id: str, state: NodeState, why: str) -> None:
+    def _set_verdict(self, node_id: str, state: NodeState, why: str) -> None:
         self._verdicts[node_id] = (state, why)
         if state is NodeState.DOWN:
             self._missing.pop(node_id, None)
             self._registered.pop(node_id, None)
             self.silence.forget(node_id)
-        self.mark([node_id])
+        self.mark_dirty([node_id])
 
     def gap(self, now: float) -> None:
         """Restart all timeouts, because this process was suspended."""
@@ -122,10 +122,10 @@ class Health(Reconciler):
 
     # ---- decisions
 
-    def probes(self, now: float) -> list[tuple[str, str]]:
-        """Return the ID and address of each node to probe now. The caller passes each result to `probed`."""
+    def take_due_probes(self, now: float) -> list[tuple[str, str]]:
+        """Return the ID and address of each node to probe now. The caller passes each result to `on_probe_result`."""
         due: list[tuple[str, str]] = []
-        if not self._may_judge():
+        if not self._refusal_means_down():
             return due
         for node_id, missing in self._missing.items():
             node = self.store.get(Node, node_id)
@@ -139,17 +139,17 @@ class Health(Reconciler):
         return due
 
     def step(self, moment: Moment) -> Iterator[Decision | None]:
-        self._judge_silence(moment)
+        self._expire_heartbeats(moment)
         return super().step(moment)
 
-    def _judge_silence(self, moment: Moment) -> None:
+    def _expire_heartbeats(self, moment: Moment) -> None:
         if is_shutting_down(self.store):
             if self.silence.deadline is not None and self.silence.deadline <= moment.now:
                 self.silence.gap(moment.now)
             return
-        for node_id, silent_s in self.silence.expired(moment.now):
-            self._judge(node_id, NodeState.DOWN, f"no heartbeat for {silent_s:.1f} s")
-            self.dismissed.append(node_id)
+        for node_id, silent_s in self.silence.pop_expired(moment.now):
+            self._set_verdict(node_id, NodeState.DOWN, f"no heartbeat for {silent_s:.1f} s")
+            self.timed_out.append(node_id)
 
     @property
     def deadline(self) -> float | None:
@@ -160,13 +160,13 @@ class Health(Reconciler):
                 for missing in self._missing.values()
                 if missing.probe_at is not None and not missing.probing
             ]
-            if self._may_judge()
+            if self._refusal_means_down()
             else []
         )
         times = [when for when in (own, self.silence.deadline, *probes) if when is not None]
         return min(times, default=None)
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         match change.after or change.before:
             case Node() as node if change.after is None:
                 self._missing.pop(node.id, None)
@@ -174,32 +174,32 @@ class Health(Reconciler):
                 self._verdicts.pop(node.id, None)
                 self.silence.forget(node.id)
             case Node() as node if change.before is None and node.id not in self._registered:
-                self._await([node], moment)
+                self._expect_registration([node], moment)
             case Cluster():
                 timeout_s = cluster_of(self.store).node_timeout_s
                 for node_id in self._registered:
-                    self.silence.listen(node_id, moment.now, timeout_s)
+                    self.silence.start(node_id, moment.now, timeout_s)
 
-    def look_at_everything(self, moment: Moment) -> None:
+    def rescan(self, moment: Moment) -> None:
         nodes = self.store.all(Node)
-        self._await([node for node in nodes if not self._is_known(node.id)], moment)
-        self.mark(node.id for node in nodes)
+        self._expect_registration([node for node in nodes if not self._is_known(node.id)], moment)
+        self.mark_dirty(node.id for node in nodes)
 
     def _is_known(self, node_id: str) -> bool:
         return node_id in self._registered or node_id in self._missing or node_id in self._verdicts
 
-    def _await(self, nodes: Iterable[Node], moment: Moment) -> None:
+    def _expect_registration(self, nodes: Iterable[Node], moment: Moment) -> None:
         """Start the longer initial timeout for nodes that have not registered, and probe those that were connected."""
-        allowance_s = NEW_LEADER_PATIENCE * cluster_of(self.store).node_timeout_s
+        timeout_s = NEW_LEADER_PATIENCE * cluster_of(self.store).node_timeout_s
         for node in nodes:
             if node.status.state is NodeState.DOWN:
                 continue
-            self.silence.listen(node.id, moment.now, allowance_s)
+            self.silence.start(node.id, moment.now, timeout_s)
             was_there = node.status.state is not NodeState.UNKNOWN
             trusted_from = self._trust_refusals_from
-            self._missing[node.id] = _Missing(moment.now, "", trusted_from, moment.now if was_there else None)
+            self._missing[node.id] = _MissingNode(moment.now, "", trusted_from, moment.now if was_there else None)
             if was_there:
-                self.look_again_at(node.id, moment.now + UNKNOWN_AFTER_S)
+                self.requeue_at(node.id, moment.now + UNKNOWN_AFTER_S)
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         node = self.store.get(Node, key)
@@ -231,7 +231,7 @@ class Health(Reconciler):
             return None
         unknown_at = missing.since + UNKNOWN_AFTER_S
         if moment.now < unknown_at:
-            self.look_again_at(node.id, unknown_at)
+            self.requeue_at(node.id, unknown_at)
             return None
         why = f"its session ended: {missing.reason}" if missing.reason else "no heartbeat since the leader changed"
         status = NodeStatus(NodeState.UNKNOWN, why, node.status.address)

@@ -12,15 +12,15 @@ from typing import ClassVar
 import attrs
 
 from swarmtui.manager.leadership import SessionKey
-from swarmtui.manager.reconciler import Decision, Loop, Moment
-from swarmtui.manager.shutdown import as_ordered, is_shutting_down
+from swarmtui.manager.reconciler import ControlLoop, Decision, Moment
+from swarmtui.manager.shutdown import as_shutdown, is_shutting_down
 from swarmtui.objects.dispatch import StatusReport
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Verdict
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.store import Change, Store
 
-GATHER_S = 0.004
+BATCH_INTERVAL_S = 0.004
 """The minimum interval between batches. The first batch after an idle period is not delayed."""
 
 BATCHES_IN_FLIGHT_MAX = 2
@@ -29,23 +29,23 @@ TEXT_LENGTH_MAX = 1000  # in characters, for a status's message and for its erro
 
 
 @attrs.define(eq=False)
-class _Receipt:
-    """An unacknowledged report. `open` counts its statuses that are not stored yet."""
+class _PendingReport:
+    """An unacknowledged report. `unstored` counts its statuses that are not stored yet."""
 
     key: SessionKey
     serial: int
-    open: int
+    unstored: int
 
 
 @attrs.define(eq=False)
-class _Waiting:
+class _PendingStatus:
     """A task's latest unstored status, and the reports that are waiting for it to be stored."""
 
     status: TaskStatus
-    receipts: list[_Receipt]
+    reports: list[_PendingReport]
 
 
-class Reports(Loop):
+class Reports(ControlLoop):
     """Batches reported statuses into transactions. Each batch in flight has a key `batch|n`."""
 
     name: ClassVar[str] = "reports"
@@ -53,39 +53,39 @@ class Reports(Loop):
 
     def __init__(self, store: Store) -> None:
         super().__init__(store, lambda: "")
-        self._waiting: dict[str, _Waiting] = {}
-        self._flying: dict[str, dict[str, _Waiting]] = {}
+        self._waiting: dict[str, _PendingStatus] = {}
+        self._in_flight: dict[str, dict[str, _PendingStatus]] = {}
         self._batches = 0
         self._not_before = 0.0
-        self._alone = False  # after an invalid batch, statuses are written singly to find the bad one
-        self.received: list[tuple[SessionKey, int]] = []
+        self._write_singly = False  # after an invalid batch, statuses are written singly to find the bad one
+        self.to_acknowledge: list[tuple[SessionKey, int]] = []
         """The session and serial number of each report to acknowledge. The dispatcher clears the list."""
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         """Do nothing: this loop watches no tables."""
 
-    def look_at_everything(self, moment: Moment) -> None:
+    def rescan(self, moment: Moment) -> None:
         """Do nothing: all its work comes from agents."""
 
-    def take_in(self, key: SessionKey, report: StatusReport) -> None:
+    def enqueue(self, key: SessionKey, report: StatusReport) -> None:
         """Queue a report's new statuses for the next batch."""
-        receipt = _Receipt(key, report.serial, 1)
-        ordered = is_shutting_down(self.store)
+        pending = _PendingReport(key, report.serial, 1)
+        shutting_down = is_shutting_down(self.store)
         for task_id, reported in report.statuses:
-            status = as_ordered(reported) if ordered else reported
-            if not self._is_news(task_id, status, key.node_id):
+            status = as_shutdown(reported) if shutting_down else reported
+            if not self._should_store(task_id, status, key.node_id):
                 continue
-            receipt.open += 1
+            pending.unstored += 1
             known = self._waiting.get(task_id)
             if known is None:
-                self._waiting[task_id] = _Waiting(_clipped(status), [receipt])
+                self._waiting[task_id] = _PendingStatus(_truncate_texts(status), [pending])
             else:
-                known.receipts.append(receipt)
+                known.reports.append(pending)
                 if _is_later(status, known.status):
-                    known.status = _clipped(status)
-        self._close(receipt)
+                    known.status = _truncate_texts(status)
+        self._count_stored(pending)
 
-    def _is_news(self, task_id: str, status: TaskStatus, node_id: str) -> bool:
+    def _should_store(self, task_id: str, status: TaskStatus, node_id: str) -> bool:
         task = self.store.get(Task, task_id)
         if task is None or task.node_id != node_id:
             return False
@@ -95,35 +95,35 @@ class Reports(Loop):
             return False  # a restarted agent reports how the task ended again, possibly as another state
         return _is_later(status, task.status)
 
-    def _close(self, receipt: _Receipt) -> None:
-        receipt.open -= 1
-        if receipt.open == 0:
-            self.received.append((receipt.key, receipt.serial))
+    def _count_stored(self, pending: _PendingReport) -> None:
+        pending.unstored -= 1
+        if pending.unstored == 0:
+            self.to_acknowledge.append((pending.key, pending.serial))
 
     @property
     def deadline(self) -> float | None:
-        if not self._waiting or len(self._flying) >= BATCHES_IN_FLIGHT_MAX:
+        if not self._waiting or len(self._in_flight) >= BATCHES_IN_FLIGHT_MAX:
             return None
         return self._not_before
 
     def step(self, moment: Moment) -> list[Decision]:
         decisions: list[Decision] = []
-        while self._waiting and len(self._flying) < BATCHES_IN_FLIGHT_MAX and moment.now >= self._not_before:
-            batch = self._take(1 if self._alone else OPERATIONS_MAX)
+        while self._waiting and len(self._in_flight) < BATCHES_IN_FLIGHT_MAX and moment.now >= self._not_before:
+            batch = self._take_batch(1 if self._write_singly else OPERATIONS_MAX)
             if not batch:
                 continue
             self._batches += 1
             key = f"batch|{self._batches}"
-            self._flying[key] = batch
+            self._in_flight[key] = batch
             operations = tuple(Advance(task_id, status=waiting.status) for task_id, waiting in batch.items())
             decisions.append(Decision((key,), operations, alone=True))
         if decisions:
-            self._not_before = moment.now + GATHER_S
+            self._not_before = moment.now + BATCH_INTERVAL_S
         return decisions
 
-    def _take(self, count: int) -> dict[str, _Waiting]:
+    def _take_batch(self, count: int) -> dict[str, _PendingStatus]:
         """Take up to `count` statuses off the queue. Those that are no longer newer than the store count as written."""
-        batch: dict[str, _Waiting] = {}
+        batch: dict[str, _PendingStatus] = {}
         while self._waiting and len(batch) < count:
             task_id = next(iter(self._waiting))
             waiting = self._waiting.pop(task_id)
@@ -133,29 +133,29 @@ class Reports(Loop):
                     waiting.status = attrs.evolve(waiting.status, passed_monitor=True)
                 batch[task_id] = waiting
             else:
-                self._written(waiting)
+                self._mark_stored(waiting)
         return batch
 
-    def _written(self, waiting: _Waiting) -> None:
-        for receipt in waiting.receipts:
-            self._close(receipt)
+    def _mark_stored(self, waiting: _PendingStatus) -> None:
+        for pending in waiting.reports:
+            self._count_stored(pending)
 
-    def settled(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
+    def on_outcome(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
         """Acknowledge a stored batch, or requeue a failed one."""
-        batch = self._flying.pop(decision.keys[0])
+        batch = self._in_flight.pop(decision.keys[0])
         if verdict is Verdict.DONE or (verdict is Verdict.INVALID and len(batch) == 1):
-            self._alone = self._alone and bool(self._waiting) and verdict is Verdict.INVALID
+            self._write_singly = self._write_singly and bool(self._waiting) and verdict is Verdict.INVALID
             for waiting in batch.values():
-                self._written(waiting)  # this drops an invalid status, which would otherwise be retried forever
+                self._mark_stored(waiting)  # this drops an invalid status, which would otherwise be retried forever
             return
-        self._alone = verdict is Verdict.INVALID
-        self._not_before = moment.now + (GATHER_S if verdict is not None else RETRY_S)
+        self._write_singly = verdict is Verdict.INVALID
+        self._not_before = moment.now + (BATCH_INTERVAL_S if verdict is not None else RETRY_S)
         for task_id, waiting in batch.items():
             newer = self._waiting.get(task_id)
             if newer is None:
                 self._waiting[task_id] = waiting
                 continue
-            newer.receipts += waiting.receipts
+            newer.reports += waiting.reports
             if _is_later(waiting.status, newer.status):
                 newer.status = waiting.status
 
@@ -165,7 +165,7 @@ def _is_later(status: TaskStatus, than: TaskStatus) -> bool:
     return status.state > than.state or (status.state == than.state and status.timestamp > than.timestamp)
 
 
-def _clipped(status: TaskStatus) -> TaskStatus:
+def _truncate_texts(status: TaskStatus) -> TaskStatus:
     if len(status.message) <= TEXT_LENGTH_MAX and len(status.error) <= TEXT_LENGTH_MAX:
         return status
     return attrs.evolve(status, message=status.message[:TEXT_LENGTH_MAX], error=status.error[-TEXT_LENGTH_MAX:])

@@ -30,14 +30,14 @@ REGISTRATIONS_WITHIN_S = 8.0
 class Session:
     key: SessionKey
     register: Register
-    going_on: set[str] = attrs.field(factory=set)  # IDs of the tasks reported as alive in this session
+    live_task_ids: set[str] = attrs.field(factory=set)  # IDs of the tasks reported as alive in this session
     confirmed: bool = False  # a quorum has confirmed this leader since the session was opened
     complete_due: bool = True
     managers_due: bool = False  # the managers' addresses have changed since they were sent
     _changed: dict[str, Task] = attrs.field(factory=dict)
     _removed: dict[str, None] = attrs.field(factory=dict)
 
-    def note(self, before: Task | None, after: Task | None) -> None:
+    def on_task_change(self, before: Task | None, after: Task | None) -> None:
         """Queue a change to one of this node's tasks, if the agent needs to know of it."""
         if self.complete_due:
             return
@@ -50,7 +50,7 @@ class Session:
         ):
             self._changed[after.id] = after
 
-    def orders(self, store: Store, term: int) -> Assignment | None:
+    def next_assignment(self, store: Store, term: int) -> Assignment | None:
         """Return the next assignment to send, if any, and clear the queued changes."""
         if self.complete_due:
             if not self.confirmed:

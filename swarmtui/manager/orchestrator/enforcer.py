@@ -28,40 +28,40 @@ class Enforcer(Reconciler):
     name: ClassVar[str] = "enforcer"
     tables: ClassVar[frozenset[str]] = frozenset({Node.TABLE})
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         if isinstance(change.after, Node) and (
-            not isinstance(change.before, Node) or _placement_facts(change.before) != _placement_facts(change.after)
+            not isinstance(change.before, Node) or _placement_fields(change.before) != _placement_fields(change.after)
         ):
-            self.mark([change.after.id])
+            self.mark_dirty([change.after.id])
 
-    def look_at_everything(self, moment: Moment) -> None:
-        self.mark(node.id for node in self.store.all(Node))
+    def rescan(self, moment: Moment) -> None:
+        self.mark_dirty(node.id for node in self.store.all(Node))
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         node = self.store.get(Node, key)
         if node is None or node.spec.availability is not Availability.ACTIVE or cluster_of(self.store).shutting_down:
             return None
-        victims = self._victims(node)
+        victims = self._tasks_to_evict(node)
         if not victims:
             return None
         operations: list[Advance | Require] = [Require(Node.TABLE, node.id, version=node.version)]
-        says: list[Narration] = []
+        narrations: list[Narration] = []
         for task, error in victims[:ENDS_MAX]:
             status = TaskStatus(
                 TaskState.REJECTED, timestamp=moment.wall, message="rejected by the manager", error=error
             )
             operations += end_task(task, status)
             text = f"{task_name(task, node)} evicted from {node.name}: {error}"
-            says.append(Narration("task", text, object=task.id, data={"name": task.name, "node": node.id}))
-        return Decision((key,), tuple(operations), tuple(says), more=len(victims) > ENDS_MAX)
+            narrations.append(Narration("task", text, object=task.id, data={"name": task.name, "node": node.id}))
+        return Decision((key,), tuple(operations), tuple(narrations), more=len(victims) > ENDS_MAX)
 
-    def _victims(self, node: Node) -> list[tuple[Task, str]]:
+    def _tasks_to_evict(self, node: Node) -> list[tuple[Task, str]]:
         total = node.description.resources
         nano_cpus = memory_bytes = 0
         victims: list[tuple[Task, str]] = []
         services: dict[str, Service | None] = {}
         for task in sorted(self.store.tasks(node_id=node.id), key=creation_order):
-            if not _is_held(task):
+            if not _is_placed_and_live(task):
                 continue
             if task.service_id not in services:
                 services[task.service_id] = self.store.get(Service, task.service_id)
@@ -78,7 +78,7 @@ class Enforcer(Reconciler):
         return victims
 
 
-def _is_held(task: Task) -> bool:
+def _is_placed_and_live(task: Task) -> bool:
     """Whether the task is assigned, has not ended and is meant to keep running."""
     return (
         TaskState.ASSIGNED <= task.desired_state <= TaskState.COMPLETE
@@ -86,7 +86,7 @@ def _is_held(task: Task) -> bool:
     )
 
 
-def _placement_facts(node: Node) -> tuple[object, ...]:
+def _placement_fields(node: Node) -> tuple[object, ...]:
     """Return the node's fields that constraints and reservations depend on."""
     return (
         node.spec.availability,

@@ -17,8 +17,8 @@ from swarmtui.manager.nodes import is_invalid, is_paused
 from swarmtui.manager.orchestrator.replicated import Orchestrator
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
-from swarmtui.manager.reconciler import Deciding, Moment, cluster_of
-from swarmtui.manager.tasks import has_ended, want_all
+from swarmtui.manager.reconciler import IncrementalDecision, Moment, cluster_of
+from swarmtui.manager.tasks import has_ended, set_all_desired
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.operations import Create
 from swarmtui.objects.records import Node, Service
@@ -29,11 +29,11 @@ from swarmtui.objects.states import TaskState
 class GlobalOrchestrator(Orchestrator):
     name: ClassVar[str] = "global"
 
-    def notice_node(self, before: object, after: object, node_id: str) -> None:
-        if has_other_suitability(before, after):
-            self.mark(service.id for service in self.store.all(Service) if isinstance(service.mode, GlobalMode))
+    def on_node_change(self, before: object, after: object, node_id: str) -> None:
+        if suitability_changed(before, after):
+            self.mark_dirty(service.id for service in self.store.all(Service) if isinstance(service.mode, GlobalMode))
 
-    def deciding(self, key: str, moment: Moment) -> Deciding:
+    def decide_incrementally(self, key: str, moment: Moment) -> IncrementalDecision:
         service = self.store.get(Service, key)
         if service is None or not isinstance(service.mode, GlobalMode) or cluster_of(self.store).shutting_down:
             return None
@@ -49,7 +49,7 @@ class GlobalOrchestrator(Orchestrator):
         nodes = {node.id: node for node in self.store.all(Node)}
         for node in sorted(nodes.values(), key=lambda node: (node.name, node.id)):
             slot = grouped.get((0, node.id)) or Slot(0, node.id, (), (), (), None)
-            step = on_node(slots, slot, node)
+            step = step_for_node(slots, slot, node)
             if step is None:
                 step = slots.restart(slot)
                 is_idle = not step.operations and step.deadline is None
@@ -64,18 +64,18 @@ class GlobalOrchestrator(Orchestrator):
         return self.decision(service, steps, self._updater.plan(slots, present, restarting))
 
 
-def on_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
+def step_for_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
     """Return the step that the node's state requires, or None if the node has its task and may keep it."""
     if is_invalid(node) or not satisfies(node, slots.service.spec.task_template.placement):
-        return slots.leave(slot)
+        return slots.vacate(slot)
     if is_paused(node):
-        return Step(want_all([task for task in slot.runnable if has_ended(task)], TaskState.SHUTDOWN))
+        return Step(set_all_desired([task for task in slot.runnable if has_ended(task)], TaskState.SHUTDOWN))
     if not slot.occupied:
         return Step((Create(slots.next_task(slot)),))
     return None
 
 
-def has_other_suitability(before: object, after: object) -> bool:
+def suitability_changed(before: object, after: object) -> bool:
     """Whether a change to a node may affect which global tasks it should run."""
     return not isinstance(before, Node) or not isinstance(after, Node) or _suitability(before) != _suitability(after)
 

@@ -20,12 +20,12 @@ class ImagePinner(Reconciler):
     name: ClassVar[str] = "pins"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE})
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         if isinstance(task := change.after, Task) and _runs_other_image(task, self.store.get(Service, task.service_id)):
-            self.mark([task.service_id])
+            self.mark_dirty([task.service_id])
 
-    def look_at_everything(self, moment: Moment) -> None:
-        self.mark(service.id for service in self.store.all(Service) if service.spec.task_template.is_container)
+    def rescan(self, moment: Moment) -> None:
+        self.mark_dirty(service.id for service in self.store.all(Service) if service.spec.task_template.is_container)
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         service = self.store.get(Service, key)
@@ -36,8 +36,8 @@ class ImagePinner(Reconciler):
         pinned = attrs.evolve(recorded(service), image_id=newest.status.image_id)
         name = service.spec.task_template.container_spec.image
         text = f"service {service.name}: its image {service.image_id} is gone, so it runs the current {name}"
-        says = (Narration("service", text, service.id, {"name": service.name}),) if service.image_id else ()
-        return Decision((key,), (Update(pinned, version=service.version),), says)
+        narrations = (Narration("service", text, service.id, {"name": service.name}),) if service.image_id else ()
+        return Decision((key,), (Update(pinned, version=service.version),), narrations)
 
 
 def _runs_other_image(task: Task, service: Service | None) -> bool:

@@ -19,12 +19,12 @@ import attrs
 
 from swarmtui.manager.nodes import is_down
 from swarmtui.manager.orchestrator import timetable
-from swarmtui.manager.orchestrator.global_ import has_other_suitability, on_node
+from swarmtui.manager.orchestrator.global_ import step_for_node, suitability_changed
 from swarmtui.manager.orchestrator.replicated import Orchestrator
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
-from swarmtui.manager.reconciler import Deciding, Decision, Moment, Narration, cluster_of
-from swarmtui.manager.tasks import is_runnable, is_stopped, want
+from swarmtui.manager.reconciler import Decision, IncrementalDecision, Moment, Narration, cluster_of
+from swarmtui.manager.tasks import is_runnable, is_stopped, set_desired
 from swarmtui.objects.jobs import is_run_ordered, run_of, status_of, work_digest
 from swarmtui.objects.operations import OPERATIONS_MAX, Create
 from swarmtui.objects.records import JobStatus, Node, Service, Task
@@ -37,17 +37,17 @@ Grouped = Mapping[tuple[int, str], Slot]
 class JobOrchestrator(Orchestrator):
     name: ClassVar[str] = "jobs"
 
-    def notice_node(self, before: object, after: object, node_id: str) -> None:
-        if has_other_suitability(before, after) or is_down(self.store.get(Node, node_id)):
+    def on_node_change(self, before: object, after: object, node_id: str) -> None:
+        if suitability_changed(before, after) or is_down(self.store.get(Node, node_id)):
             self._mark_jobs()
 
-    def look_at_everything(self, moment: Moment) -> None:
+    def rescan(self, moment: Moment) -> None:
         self._mark_jobs()
 
     def _mark_jobs(self) -> None:
-        self.mark(service.id for service in self.store.all(Service) if service.is_job)
+        self.mark_dirty(service.id for service in self.store.all(Service) if service.is_job)
 
-    def deciding(self, key: str, moment: Moment) -> Deciding:
+    def decide_incrementally(self, key: str, moment: Moment) -> IncrementalDecision:
         service = self.store.get(Service, key)
         if service is None or not isinstance(service.mode, JobMode) or cluster_of(self.store).shutting_down:
             return None
@@ -55,41 +55,43 @@ class JobOrchestrator(Orchestrator):
             return None
         mode, status = service.mode, status_of(service)
         if service.stopped:
-            halted = self._ended(service, moment) if status.is_running else status
-            return self._write(service, timetable.unplanned(halted)) or self.stop_all(service)
+            halted = self._final_status(service, moment) if status.is_running else status
+            return self._write_status(service, timetable.unplanned(halted)) or self.stop_all(service)
         if is_run_ordered(service):
-            return self._begin(service, mode, moment, ordered_by=service.spec_version)
-        steps, is_busy = yield from self._steps(service, moment)
+            return self._begin_run(service, mode, moment, ordered_by=service.spec_version)
+        steps, is_busy = yield from self._plan_steps(service, moment)
         if status.is_running and not is_busy:
             run = run_of(service, self.store.tasks(service_id=key))
-            return self._write(service, self._ended(service, moment), f"run {status.iteration} finished: {run}")
+            return self._write_status(
+                service, self._final_status(service, moment), f"run {status.iteration} finished: {run}"
+            )
         if is_busy and not status.is_running:
-            return self._write(service, attrs.evolve(status, ended_at=0.0), f"run {status.iteration} resumed")
-        return self._keep_time(service, mode, moment) or self.decision(service, steps, UpdatePlan())
+            return self._write_status(service, attrs.evolve(status, ended_at=0.0), f"run {status.iteration} resumed")
+        return self._follow_schedule(service, mode, moment) or self.decision(service, steps, UpdatePlan())
 
     # ---- runs
 
-    def _keep_time(self, service: Service, mode: JobMode, moment: Moment) -> Decision | None:
+    def _follow_schedule(self, service: Service, mode: JobMode, moment: Moment) -> Decision | None:
         status, text = status_of(service), ""
         if timetable.is_due(status, mode, moment.wall):
             if not status.is_running:
-                return self._begin(service, mode, moment)
+                return self._begin_run(service, mode, moment)
             text = f"scheduled run skipped: run {status.iteration} has not finished"
-        status = _up_to_date(service, mode, moment)
+        status = _refreshed_status(service, mode, moment)
         if mode.schedule:
-            self.look_again_at(service.id, moment.now + timetable.look_in_s(status, moment.wall))
-        return self._write(service, status, text)
+            self.requeue_at(service.id, moment.now + timetable.next_poll_in_s(status, moment.wall))
+        return self._write_status(service, status, text)
 
-    def _begin(self, service: Service, mode: JobMode, moment: Moment, ordered_by: int = 0) -> Decision | None:
-        status = _up_to_date(service, mode, moment)
+    def _begin_run(self, service: Service, mode: JobMode, moment: Moment, ordered_by: int = 0) -> Decision | None:
+        status = _refreshed_status(service, mode, moment)
         status = attrs.evolve(
             status, iteration=status.iteration + 1, started_at=moment.wall, ended_at=0.0, ordered_by=ordered_by
         )
         how = "" if ordered_by else " on schedule"
         is_update = status.iteration > 1 and not mode.schedule
-        return self._write(service, status, f"run {status.iteration} started{how}", is_update=is_update)
+        return self._write_status(service, status, f"run {status.iteration} started{how}", is_update=is_update)
 
-    def _ended(self, service: Service, moment: Moment) -> JobStatus:
+    def _final_status(self, service: Service, moment: Moment) -> JobStatus:
         run = run_of(service, self.store.tasks(service_id=service.id))
         return attrs.evolve(
             status_of(service),
@@ -100,7 +102,7 @@ class JobOrchestrator(Orchestrator):
             error=run.error,
         )
 
-    def _write(
+    def _write_status(
         self, service: Service, status: JobStatus, text: str = "", *, is_update: bool = False
     ) -> Decision | None:
         """Return the decision to store a job's status, or None if it is unchanged. `is_update` also restarts dependent
@@ -108,40 +110,40 @@ class JobOrchestrator(Orchestrator):
         """
         if status == status_of(service):
             return None
-        said = Narration("service", f"job {service.name}: {text}", service.id, {"name": service.name})
+        narration = Narration("service", f"job {service.name}: {text}", service.id, {"name": service.name})
         plan = UpdatePlan(service=attrs.evolve(service, job_status=status), begins=is_update)
-        return self.decision(service, [Step(says=(said,))] if text else [], plan)
+        return self.decision(service, [Step(narrations=(narration,))] if text else [], plan)
 
     # ---- tasks
 
-    def _steps(self, service: Service, moment: Moment) -> Generator[None, None, tuple[list[Step], bool]]:
+    def _plan_steps(self, service: Service, moment: Moment) -> Generator[None, None, tuple[list[Step], bool]]:
         """Return the steps that the job's slots need, and whether the run has work left."""
         mode, status, slots = service.mode, status_of(service), self.slots(service, moment)
         tasks = list(self.store.tasks(service_id=service.id))
         takes_new_nodes = isinstance(mode, GlobalJobMode) and not mode.schedule
         current = status.iteration if status.is_running or takes_new_nodes else None
-        steps = [Step(want(task, TaskState.REMOVE)) for task in tasks if _has_no_slot(task, slots)]
+        steps = [Step(set_desired(task, TaskState.REMOVE)) for task in tasks if _has_no_slot(task, slots)]
         if not steps:
             past = (task for task in tasks if task.job_iteration != current)
-            steps = [Step(want(task, TaskState.SHUTDOWN)) for task in past if _may_run(task, slots)]
+            steps = [Step(set_desired(task, TaskState.SHUTDOWN)) for task in past if _may_run(task, slots)]
         if steps or current is None:
             return steps, status.is_running
         grouped = yield from slots.group(task for task in tasks if task.job_iteration == current)
         if isinstance(mode, ReplicatedJobMode):
-            steps = _in_turn(slots, grouped, mode)
+            steps = _replicated_steps(slots, grouped, mode)
         else:
-            steps = self._on_every_node(slots, grouped)
+            steps = self._global_steps(slots, grouped)
         return steps, any(step.operations for step in steps) or any(map(is_runnable, tasks))
 
-    def _on_every_node(self, slots: Slots, grouped: Grouped) -> list[Step]:
+    def _global_steps(self, slots: Slots, grouped: Grouped) -> list[Step]:
         steps = []
         for node in sorted(self.store.all(Node), key=lambda node: (node.name, node.id)):
             slot = grouped.get((0, node.id)) or Slot(0, node.id, (), (), (), None)
-            steps.append(on_node(slots, slot, node) or slots.restart(slot))
+            steps.append(step_for_node(slots, slot, node) or slots.restart(slot))
         return steps
 
 
-def _in_turn(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -> list[Step]:
+def _replicated_steps(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -> list[Step]:
     """Restart the active slots and fill the lowest unused ones, up to the concurrency limit."""
     steps = [slots.restart(slot) for slot in grouped.values() if slot.runnable]
     begun = {slot.number for slot in grouped.values() if slot.tasks}
@@ -164,7 +166,7 @@ def _may_run(task: Task, slots: Slots) -> bool:
     return is_runnable(task) or not is_stopped(task, is_down(slots.node(task.node_id)))
 
 
-def _up_to_date(service: Service, mode: JobMode, moment: Moment) -> JobStatus:
+def _refreshed_status(service: Service, mode: JobMode, moment: Moment) -> JobStatus:
     """Return the job's status, updated for the current spec and time."""
     status = timetable.planned(status_of(service), mode, moment.wall)
     if status.spec_version == service.spec_version:

@@ -15,10 +15,10 @@ import attrs
 
 from swarmtui.manager.nodes import is_down, is_drained
 from swarmtui.manager.orchestrator.restart import Cause, may_restart
-from swarmtui.manager.orchestrator.slots import NOTHING, Slot, Slots, Step
+from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Narration
-from swarmtui.manager.tasks import ended_by_itself, want, want_all, why_ended
+from swarmtui.manager.tasks import ended_by_itself, set_all_desired, set_desired, why_ended
 from swarmtui.objects.fixed_ports import why_stop_first
 from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, is_unhealthy
 from swarmtui.objects.operations import Create
@@ -42,12 +42,12 @@ def drain_step(slots: Slots, slot: Slot) -> Step | None:
         return None
     if not successors:
         if _is_exhausted(slots, slot, node.spec_version):
-            return NOTHING
-        return _begin(slots, slot, UpdateOrder.START_FIRST, node.name, Cause.DRAINED.value)
+            return NO_STEP
+        return _begin_move(slots, slot, UpdateOrder.START_FIRST, node.name, Cause.DRAINED.value)
     if any(map(slots.is_lost, successors)):
         return slots.restart(attrs.evolve(slot, runnable=successors))
     if outdated := [task for task in successors if not slots.is_clean(task)]:
-        return Step(want_all(outdated, TaskState.SHUTDOWN))
+        return Step(set_all_desired(outdated, TaskState.SHUTDOWN))
     return _hand_over(slots, old, successors[-1])
 
 
@@ -63,13 +63,13 @@ def _is_exhausted(slots: Slots, slot: Slot, drained_at: int) -> bool:
 
 
 def _hand_over(slots: Slots, old: Task, new: Task) -> Step:
-    return _wait_for(slots, new) or Step(want(old, TaskState.SHUTDOWN))
+    return _wait_until_healthy(slots, new) or Step(set_desired(old, TaskState.SHUTDOWN))
 
 
-def _wait_for(slots: Slots, task: Task, delay_s: float = 0.0) -> Step | None:
+def _wait_until_healthy(slots: Slots, task: Task, delay_s: float = 0.0) -> Step | None:
     """Return a step that only waits, or None once the task is healthy and has run for `delay_s`."""
     if task.status.state is not TaskState.RUNNING or is_unhealthy(task):
-        return NOTHING
+        return NO_STEP
     needed_s = delay_s if check_of(task.spec.container_spec) is not None else max(delay_s, HEALTHY_AFTER_S)
     age_s = slots.moment.wall - task.status.timestamp
     if abs(age_s) >= needed_s:  # a large negative age means that the clock was set back since the task started
@@ -77,7 +77,7 @@ def _wait_for(slots: Slots, task: Task, delay_s: float = 0.0) -> Step | None:
     return Step(deadline=slots.moment.now + needed_s - age_s)
 
 
-def _begin(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: str, node_hint: str = "") -> Step:
+def _begin_move(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: str, node_hint: str = "") -> Step:
     old = slot.runnable[-1]
     start_first = order is UpdateOrder.START_FIRST and not why_stop_first(slots.service.spec)
     new = attrs.evolve(slots.next_task(slot, at_once=start_first), node_hint=node_hint)
@@ -85,7 +85,7 @@ def _begin(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: st
         "; the new task starts first" if start_first else ""
     )
     data = {"name": old.name, "service": old.service_id, "node": old.node_id, "cause": cause}
-    stop = () if start_first else want(old, TaskState.SHUTDOWN)
+    stop = () if start_first else set_desired(old, TaskState.SHUTDOWN)
     return Step((*stop, Create(new)), (Narration("task", text, object=old.id, data=data),))
 
 
@@ -98,7 +98,7 @@ class Rebalance:
     steps: Mapping[int, Step] = {}
     ends: str = ""
 
-    def added_to(self, plan: UpdatePlan, slots: Slots) -> UpdatePlan:
+    def merge_into(self, plan: UpdatePlan, slots: Slots) -> UpdatePlan:
         """Merge the end of the rebalance into the updater's plan, because a transaction may write the service only
         once.
         """
@@ -106,8 +106,8 @@ class Rebalance:
             return plan
         service = attrs.evolve(plan.service or slots.service, moves=())
         data = {"name": service.name, "cause": REBALANCED}
-        said = Narration("service", f"rebalance of {service.name} {self.ends}", object=service.id, data=data)
-        return attrs.evolve(plan, service=service, steps=(*plan.steps, Step(says=(said,))))
+        narration = Narration("service", f"rebalance of {service.name} {self.ends}", object=service.id, data=data)
+        return attrs.evolve(plan, service=service, steps=(*plan.steps, Step(narrations=(narration,))))
 
 
 def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
@@ -121,25 +121,25 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
     for move in slots.service.moves:
         if (slot := by_number.get(move.slot)) is None:
             continue
-        if trouble := _trouble(slots, slot):
-            return Rebalance(ends=f"aborted: {trouble}")
+        if reason := _why_abort(slots, slot):
+            return Rebalance(ends=f"aborted: {reason}")
         old, new = slot.runnable[0], slot.runnable[-1]
         if new.id == move.task_id:
             if (target := slots.node(move.node_id)) is not None and is_available(target):
                 waiting.append((slot, move))
         elif old is not new:
             steps[slot.number] = _hand_over(slots, old, new)
-        elif (step := _wait_for(slots, new, config.delay_ns / SECOND_NS)) is not None:
+        elif (step := _wait_until_healthy(slots, new, config.delay_ns / SECOND_NS)) is not None:
             steps[slot.number] = step
     free = max(0, config.parallelism - len(steps)) if config.parallelism else len(waiting)
     steps |= {
-        slot.number: _begin(slots, slot, config.order, slots.service.name, REBALANCED, move.node_id)
+        slot.number: _begin_move(slots, slot, config.order, slots.service.name, REBALANCED, move.node_id)
         for slot, move in waiting[:free]
     }
     return Rebalance(steps, "" if steps else "finished")
 
 
-def _trouble(slots: Slots, slot: Slot) -> str:
+def _why_abort(slots: Slots, slot: Slot) -> str:
     for task in slot.runnable:
         if slots.is_lost(task):
             return f"{task.name} exited: {why_ended(task)}" if ended_by_itself(task) else f"{task.name} lost its node"

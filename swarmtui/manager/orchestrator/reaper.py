@@ -34,51 +34,57 @@ class Reaper(Reconciler):
     name: ClassVar[str] = "reaper"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE, Service.TABLE, Cluster.TABLE})
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         match change.after or change.before:
             case Task() as task if change.after is not None:
                 if is_removable(task):
-                    self.mark([_task_key(task)])
+                    self.mark_dirty([_task_key(task)])
                 elif _adds_history(change.before, task):
-                    self.mark([_slot_key(task)])
+                    self.mark_dirty([_slot_key(task)])
             case Service() as service:
                 before = change.before
-                if not isinstance(before, Service) or _attempts(before) != _attempts(service) or change.after is None:
-                    self._look_at(list(self.store.tasks(service_id=service.id)))
+                if (
+                    not isinstance(before, Service)
+                    or _max_attempts(before) != _max_attempts(service)
+                    or change.after is None
+                ):
+                    self._mark_tasks(list(self.store.tasks(service_id=service.id)))
                 elif is_under_way(before) and not is_under_way(service):
-                    self._look_at([task for task in self.store.tasks(service_id=service.id) if _is_history(task)])
+                    self._mark_tasks([task for task in self.store.tasks(service_id=service.id) if _is_history(task)])
             case Cluster() as cluster:
                 before = change.before
                 if not isinstance(before, Cluster) or before.task_history_limit != cluster.task_history_limit:
-                    self.look_at_everything(moment)
+                    self.rescan(moment)
 
-    def look_at_everything(self, moment: Moment) -> None:
-        self._look_at(list(self.store.tasks()))
+    def rescan(self, moment: Moment) -> None:
+        self._mark_tasks(list(self.store.tasks()))
 
-    def _look_at(self, tasks: list[Task]) -> None:
-        self.mark(_task_key(task) for task in tasks if is_removable(task) or task.status.state is TaskState.ORPHANED)
-        self.mark({_slot_key(task): None for task in tasks})
+    def _mark_tasks(self, tasks: list[Task]) -> None:
+        self.mark_dirty(
+            _task_key(task) for task in tasks if is_removable(task) or task.status.state is TaskState.ORPHANED
+        )
+        self.mark_dirty({_slot_key(task): None for task in tasks})
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         kind, _, rest = key.partition("|")
-        victims = self._single(rest) if kind == TASK else self._overflow(rest)
+        victims = self._deletable_task(rest) if kind == TASK else self._excess_history(rest)
         if not victims:
             return None
         operations = tuple(Remove(Task.TABLE, task.id, version=task.version) for task in victims[:OPERATIONS_MAX])
         return Decision((key,), operations, more=len(victims) > OPERATIONS_MAX)
 
-    def _single(self, task_id: str) -> list[Task]:
+    def _deletable_task(self, task_id: str) -> list[Task]:
         task = self.store.get(Task, task_id)
         if task is None:
             return []
         is_orphan = task.status.state is TaskState.ORPHANED and self.store.get(Service, task.service_id) is None
         return [task] if is_orphan or is_removable(task) else []
 
-    def _overflow(self, rest: str) -> list[Task]:
+    def _excess_history(self, rest: str) -> list[Task]:
         service_id, number, node_id = rest.split("|")
         slot: SlotKey = (service_id, int(number), node_id)
         service = self.store.get(Service, service_id)
-        limit = self._limit(service)
+        limit = self._history_limit(service)
         tasks = slot_tasks(self.store, slot)
         if limit < 0 or len(tasks) <= limit:
             return []
@@ -91,7 +97,9 @@ class Reaper(Reconciler):
         staying = next(filter(is_runnable, by_age), None)
         if service is not None and staying is not None and is_drained(self.store.get(Node, staying.node_id)):
             # A start-first drain counts its failed attempts by these tasks. Without them it would retry forever.
-            tried = [task for task in history if task.spec_version > staying.spec_version][-_attempts(service) - 1 :]
+            tried = [task for task in history if task.spec_version > staying.spec_version][
+                -_max_attempts(service) - 1 :
+            ]
             history = [task for task in history if task not in tried]
         return history[: len(tasks) - limit]
 
@@ -102,9 +110,9 @@ class Reaper(Reconciler):
             monitored_tasks(staying, since, lambda task: is_clean(task, service, self.store.get(Node, task.node_id)))
         )
 
-    def _limit(self, service: Service | None) -> int:
+    def _history_limit(self, service: Service | None) -> int:
         limit = cluster_of(self.store).task_history_limit
-        attempts = _attempts(service) if service is not None else 0
+        attempts = _max_attempts(service) if service is not None else 0
         return max(limit, attempts + 1) if limit >= 0 and attempts else limit
 
 
@@ -125,7 +133,7 @@ def _adds_history(before: object, task: Task) -> bool:
     return not isinstance(before, Task) or (_is_history(task) and not _is_history(before))
 
 
-def _attempts(service: Service) -> int:
+def _max_attempts(service: Service) -> int:
     return service.spec.task_template.restart_policy.max_attempts
 
 

@@ -16,7 +16,7 @@ from collections.abc import Callable
 from typing import ClassVar
 
 from swarmtui.manager.nodes import is_down
-from swarmtui.manager.orchestrator.restart import Cause, cause_of, delay_s
+from swarmtui.manager.orchestrator.restart import Cause, delay_s, restart_cause
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, is_stopped, slot_key, slot_tasks
 from swarmtui.objects.dependencies import Known, unmet, wait_s
@@ -39,34 +39,34 @@ class Releaser(Reconciler):
 
     def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
         super().__init__(store, new_id)
-        self._seen: dict[str, tuple[float, float]] = {}  # task ID -> (first seen, earliest release)
+        self._timings: dict[str, tuple[float, float]] = {}  # task ID -> (first seen, earliest release)
         self._waiting: dict[SlotKey, set[str]] = {}  # IDs of each slot's waiting tasks
-        self._held: dict[str, dict[str, None]] = {}  # service name -> IDs of the tasks that wait for that service
+        self._blocked_by: dict[str, dict[str, None]] = {}  # service name -> IDs of the tasks that wait for that service
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         match change.after or change.before:
             case Task() as task:
-                self._notice_task(task, change.after is None)
-                if task.service_name in self._held and _came_further(change.before, change.after):
-                    self._look_at_held(task.service_name)
+                self._on_task_change(task, change.after is None)
+                if task.service_name in self._blocked_by and _may_unblock_dependents(change.before, change.after):
+                    self._recheck_dependents(task.service_name)
             case Service() as service:
-                self._look_at_held(service.name)
+                self._recheck_dependents(service.name)
                 if isinstance(change.before, Service) and change.before.spec.depends_on != service.spec.depends_on:
-                    self.mark(task.id for task in self.store.tasks(service_id=service.id) if _is_waiting(task))
+                    self.mark_dirty(task.id for task in self.store.tasks(service_id=service.id) if _is_waiting(task))
             case Node() as node:
                 was_down = isinstance(change.before, Node) and is_down(change.before)
                 if change.after is None or (is_down(node) and not was_down):
                     for task in self.store.tasks(node_id=node.id):
-                        self.mark(sorted(self._waiting.get(slot_key(task), ())))
+                        self.mark_dirty(sorted(self._waiting.get(slot_key(task), ())))
             case Cluster():
-                self.mark(self._seen)
+                self.mark_dirty(self._timings)
 
-    def _notice_task(self, task: Task, removed: bool) -> None:
+    def _on_task_change(self, task: Task, removed: bool) -> None:
         slot = slot_key(task)
         if not removed and _is_waiting(task):
             if task.id not in self._waiting.setdefault(slot, set()):
                 self._waiting[slot].add(task.id)
-                self.mark([task.id])
+                self.mark_dirty([task.id])
             return
         waiting = self._waiting.get(slot)
         if waiting is None:
@@ -74,26 +74,28 @@ class Releaser(Reconciler):
         if task.id in waiting:
             self._forget(task.id, slot)
         elif removed or has_ended(task):
-            self.mark(waiting)
+            self.mark_dirty(waiting)
 
-    def _look_at_held(self, name: str) -> None:
-        """Recheck the tasks that depend on this service. Those that are still blocked are added to `_held` again."""
-        self.mark(self._held.pop(name, ()))
+    def _recheck_dependents(self, name: str) -> None:
+        """Recheck the tasks that depend on this service. Those that are still blocked are added to `_blocked_by`
+        again.
+        """
+        self.mark_dirty(self._blocked_by.pop(name, ()))
 
     def _forget(self, task_id: str, slot: SlotKey) -> None:
-        self._seen.pop(task_id, None)
+        self._timings.pop(task_id, None)
         waiting = self._waiting.get(slot)
         if waiting is not None:
             waiting.discard(task_id)
             if not waiting:
                 del self._waiting[slot]
 
-    def look_at_everything(self, moment: Moment) -> None:
+    def rescan(self, moment: Moment) -> None:
         self._waiting.clear()
         for task in self.store.tasks():
             if _is_waiting(task):
                 self._waiting.setdefault(slot_key(task), set()).add(task.id)
-                self.mark([task.id])
+                self.mark_dirty([task.id])
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         task = self.store.get(Task, key)
@@ -101,35 +103,35 @@ class Releaser(Reconciler):
             return None
         if cluster_of(self.store).shutting_down:
             return None
-        others = self._others(task)
+        others = self._retired_tasks(task)
         first_seen, not_before = self._timing(task, others, moment)
         if moment.now < not_before:
-            self.look_again_at(key, not_before)
+            self.requeue_at(key, not_before)
             return None
-        stopping = [other for other in others if not is_stopped(other, self._is_gone(other))]
+        stopping = [other for other in others if not is_stopped(other, self._lost_its_node(other))]
         grace_s = max((other.spec.container_spec.stop_grace_period_ns / SECOND_NS for other in stopping), default=0.0)
-        patience_ends = first_seen + STOP_WAIT_S + grace_s
-        if stopping and moment.now < patience_ends:
-            self.look_again_at(key, patience_ends)
+        timeout_at = first_seen + STOP_WAIT_S + grace_s
+        if stopping and moment.now < timeout_at:
+            self.requeue_at(key, timeout_at)
             return None
-        if self._is_held(task, moment):
+        if self._is_blocked(task, moment):
             return None
         return Decision((key,), (Advance(task_id=key, desired_state=TaskState.RUNNING),))
 
-    def _is_held(self, task: Task, moment: Moment) -> bool:
+    def _is_blocked(self, task: Task, moment: Moment) -> bool:
         """Whether an unmet dependency blocks the task. If so, arrange to recheck it when a dependency changes."""
         service = self.store.get(Service, task.service_id)
-        held_s, known = 0.0, self._known(moment)
+        blocked_s, known = 0.0, self._dependency_view(moment)
         missing = unmet(service.spec.depends_on, known) if service is not None else ()
         if service is not None and missing:
-            held_s = max(wait_s(dependency, known) for dependency in missing)
+            blocked_s = max(wait_s(dependency, known) for dependency in missing)
             for dependency in (*service.spec.depends_on, *missing):
-                self._held.setdefault(dependency.service, {})[task.id] = None
-        if 0 < held_s < math.inf:
-            self.look_again_at(task.id, moment.now + held_s)
-        return held_s > 0
+                self._blocked_by.setdefault(dependency.service, {})[task.id] = None
+        if 0 < blocked_s < math.inf:
+            self.requeue_at(task.id, moment.now + blocked_s)
+        return blocked_s > 0
 
-    def _known(self, moment: Moment) -> Known:
+    def _dependency_view(self, moment: Moment) -> Known:
         store = self.store
         return Known(
             service=lambda name: store.by_name(Service, name),
@@ -138,14 +140,14 @@ class Releaser(Reconciler):
             wall=moment.wall,
         )
 
-    def _others(self, task: Task) -> list[Task]:
+    def _retired_tasks(self, task: Task) -> list[Task]:
         """Return the slot's other tasks that are no longer meant to run, oldest first."""
         tasks = slot_tasks(self.store, slot_key(task))
         return sorted((other for other in tasks if other.id != task.id and not is_runnable(other)), key=creation_order)
 
     def _timing(self, task: Task, others: list[Task], moment: Moment) -> tuple[float, float]:
         """Return when this leader first saw the task, and when its restart delay ends."""
-        known = self._seen.get(task.id)
+        known = self._timings.get(task.id)
         if known is not None:
             return known
         delay = 0.0
@@ -153,20 +155,20 @@ class Releaser(Reconciler):
         older = [other for other in others if creation_order(other) < creation_order(task)]
         if service is not None and older and is_clean(older[-1], service):  # an outdated task causes no delay
             node = self.store.get(Node, older[-1].node_id) if older[-1].node_id else None
-            cause = cause_of(older[-1], node)
+            cause = restart_cause(older[-1], node)
             if cause is not None:
                 delay = delay_s(cause, older[-1], node, service, cluster_of(self.store))
                 waited_s = moment.wall - older[-1].status.timestamp
                 if cause is Cause.ENDED and waited_s > 0:
                     delay = max(0.0, delay - waited_s)
-        timing = self._seen[task.id] = (moment.now, moment.now + delay)
+        timing = self._timings[task.id] = (moment.now, moment.now + delay)
         return timing
 
-    def _is_gone(self, task: Task) -> bool:
+    def _lost_its_node(self, task: Task) -> bool:
         return bool(task.node_id) and is_down(self.store.get(Node, task.node_id))
 
 
-def _came_further(before: object, after: object) -> bool:
+def _may_unblock_dependents(before: object, after: object) -> bool:
     """Whether a change to a task may satisfy a dependency on its service."""
     if not isinstance(before, Task) or not isinstance(after, Task):
         return True

@@ -17,9 +17,17 @@ from swarmtui.manager.orchestrator.moves import drain_step, rebalance
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan, Updater, idle_plan
 from swarmtui.manager.orchestrator.update_status import is_under_way
-from swarmtui.manager.reconciler import PORTION, Deciding, Decision, Moment, Narration, Reconciler, cluster_of
+from swarmtui.manager.reconciler import (
+    BATCH_SIZE,
+    Decision,
+    IncrementalDecision,
+    Moment,
+    Narration,
+    Reconciler,
+    cluster_of,
+)
 from swarmtui.manager.sizes import tasks_per_transaction
-from swarmtui.manager.tasks import has_ended, is_runnable, slot_key, slot_tasks, want, want_all
+from swarmtui.manager.tasks import has_ended, is_runnable, set_all_desired, set_desired, slot_key, slot_tasks
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Require, Update
 from swarmtui.objects.records import Cluster, Node, Service, Task
@@ -43,29 +51,29 @@ class Orchestrator(Reconciler):
         self._updater = Updater()
         self._ended_since: dict[str, float] = {}
 
-    def notice(self, change: Change, moment: Moment) -> None:
+    def on_change(self, change: Change, moment: Moment) -> None:
         before, after = change.before, change.after
         match after or before:
             case Task() as task:
                 if after is None:
                     self._ended_since.pop(task.id, None)
                 if (
-                    _matters(before, after)
-                    or (_moves_an_update(before, after) and self._is_updated(task.service_id))
+                    _affects_slots(before, after)
+                    or (_affects_update(before, after) and self._is_replacing_tasks(task.service_id))
                     or self._may_end_a_move(task)
                 ):
-                    self.mark([task.service_id])
+                    self.mark_dirty([task.service_id])
             case Service() as service:
                 if after is None or not is_under_way(service):
                     self._updater.forget(service.id)
-                self.mark([service.id])
+                self.mark_dirty([service.id])
             case Node() as node:
-                self.notice_node(before, after, node.id)
+                self.on_node_change(before, after, node.id)
             case Cluster():
-                if _settings(before) != _settings(after):
-                    self.look_at_everything(moment)
+                if _relevant_settings(before) != _relevant_settings(after):
+                    self.rescan(moment)
 
-    def _is_updated(self, service_id: str) -> bool:
+    def _is_replacing_tasks(self, service_id: str) -> bool:
         """Whether the service may be replacing outdated tasks: in an update (even a paused one), a restart or on a
         returning node.
         """
@@ -81,15 +89,15 @@ class Orchestrator(Reconciler):
             return False
         return bool(task.node_hint) or sum(map(is_runnable, slot_tasks(self.store, slot_key(task)))) > 1
 
-    def notice_node(self, before: object, after: object, node_id: str) -> None:
+    def on_node_change(self, before: object, after: object, node_id: str) -> None:
         was = before if isinstance(before, Node) else None
         now = after if isinstance(after, Node) else None
-        if (is_invalid(now) or is_drained(was)) and _standing(was) != _standing(now):
-            self.mark(task.service_id for task in self.store.tasks(node_id=node_id))
+        if (is_invalid(now) or is_drained(was)) and _eviction_fields(was) != _eviction_fields(now):
+            self.mark_dirty(task.service_id for task in self.store.tasks(node_id=node_id))
 
-    def look_at_everything(self, moment: Moment) -> None:
-        self.mark(service.id for service in self.store.all(Service))
-        self.mark(task.service_id for task in self.store.tasks())
+    def rescan(self, moment: Moment) -> None:
+        self.mark_dirty(service.id for service in self.store.all(Service))
+        self.mark_dirty(task.service_id for task in self.store.tasks())
 
     def slots(self, service: Service, moment: Moment) -> Slots:
         return Slots(self.store, service, cluster_of(self.store), moment, self.new_id, self._ended_since)
@@ -97,7 +105,9 @@ class Orchestrator(Reconciler):
     def stop_all(self, service: Service) -> Decision | None:
         """Shut down all tasks of a stopped service. They are not removed, so its slots keep their history."""
         runnable = [task for task in self.store.tasks(service_id=service.id) if is_runnable(task)]
-        return self.decision(service, [Step(want(task, TaskState.SHUTDOWN)) for task in runnable], idle_plan(service))
+        return self.decision(
+            service, [Step(set_desired(task, TaskState.SHUTDOWN)) for task in runnable], idle_plan(service)
+        )
 
     def decision(self, service: Service, steps: Iterable[Step], plan: UpdatePlan) -> Decision | None:
         """Combine as many whole steps as fit into one transaction, which applies only if the service's spec is
@@ -107,24 +117,24 @@ class Orchestrator(Reconciler):
             return Decision((service.id,), (Update(plan.service, version=service.version),))
         steps = (*steps, *plan.steps)
         only_adds = all(len(step.operations) == 1 for step in steps)  # pack tightly: each round rereads all slots
-        each = tasks_per_transaction(service.spec.task_template, 1 if only_adds else OPERATIONS_PER_TASK)
+        creates_max = tasks_per_transaction(service.spec.task_template, 1 if only_adds else OPERATIONS_PER_TASK)
         operations: list[Operation] = []
-        says: list[Narration] = []
+        narrations: list[Narration] = []
         created = 0
         more = False
         for step in steps:
             if step.deadline is not None:
-                self.look_again_at(service.id, step.deadline)
+                self.requeue_at(service.id, step.deadline)
             created += sum(isinstance(operation, Create) for operation in step.operations)
             room = OPERATIONS_MAX - 2 - len(operations)
-            if operations and (len(step.operations) > room or created > each):
+            if operations and (len(step.operations) > room or created > creates_max):
                 more = True
                 break
             more = more or len(step.operations) > room  # only removing a long history takes this many
             operations += step.operations[:room]
-            says += step.says
+            narrations += step.narrations
         if plan.deadline is not None:
-            self.look_again_at(service.id, plan.deadline)
+            self.requeue_at(service.id, plan.deadline)
         if plan.service is not None and (plan.begins or not more):
             operations.append(Update(plan.service, version=service.version))
         elif operations:
@@ -134,7 +144,7 @@ class Orchestrator(Reconciler):
             return None
         if plan.begins:
             operations += self._restart_dependents(service)[: OPERATIONS_MAX - len(operations)]
-        return Decision((service.id,), tuple(operations), tuple(says), more=more)
+        return Decision((service.id,), tuple(operations), tuple(narrations), more=more)
 
     def _restart_dependents(self, service: Service) -> list[Operation]:
         """Return the updates that restart the services that depend on this one with `restart` set.
@@ -157,7 +167,7 @@ class Orchestrator(Reconciler):
 class ReplicatedOrchestrator(Orchestrator):
     name: ClassVar[str] = "replicated"
 
-    def deciding(self, key: str, moment: Moment) -> Deciding:
+    def decide_incrementally(self, key: str, moment: Moment) -> IncrementalDecision:
         """Decide what one service needs: first scaling, then restarts and moves, then its rolling update."""
         if cluster_of(self.store).shutting_down:
             return None
@@ -171,8 +181,8 @@ class ReplicatedOrchestrator(Orchestrator):
         slots = self.slots(service, moment)
         grouped = yield from slots.group(self.store.tasks(service_id=key))
         occupied = [slot for slot in grouped.values() if slot.occupied]
-        kept, too_many = yield from keep(occupied, service.mode.replicas, slots)
-        steps = [slots.remove(slot) for slot in too_many[:OPERATIONS_MAX]]
+        kept, surplus = yield from _split_surplus(occupied, service.mode.replicas, slots)
+        steps = [slots.remove(slot) for slot in surplus[:OPERATIONS_MAX]]
         filled = _free_slots(grouped, service.mode.replicas - len(kept))
         steps += [Step((Create(slots.next_task(slot)),)) for slot in filled.values()]
         steps += [
@@ -183,27 +193,27 @@ class ReplicatedOrchestrator(Orchestrator):
         moves = rebalance(slots, kept)
         present: list[Slot] = []
         restarting = list(filled.values())
-        load = sum(len(step.operations) for step in steps)
+        operation_count = sum(len(step.operations) for step in steps)
         for number, slot in enumerate(kept, start=1):
-            if load >= OPERATIONS_MAX:
+            if operation_count >= OPERATIONS_MAX:
                 return self.decision(
                     service, steps, UpdatePlan()
                 )  # the transaction is full; the remaining slots follow once it is applied
             move = drain_step(slots, slot) or moves.steps.get(slot.number)
             step = move or slots.restart(slot)
-            load += len(step.operations)
+            operation_count += len(step.operations)
             (restarting if move or step.operations else present).append(slot)
             if step.operations or step.deadline is not None:
                 steps.append(step)
-            if number % PORTION == 0:
+            if number % BATCH_SIZE == 0:
                 yield
-        return self.decision(service, steps, moves.added_to(self._updater.plan(slots, present, restarting), slots))
+        return self.decision(service, steps, moves.merge_into(self._updater.plan(slots, present, restarting), slots))
 
     def _remove_all(self, service_id: str) -> Decision | None:
         tasks = [task for task in self.store.tasks(service_id=service_id) if task.desired_state < TaskState.REMOVE]
         if not tasks:
             return None
-        operations = want_all(tasks[:OPERATIONS_MAX], TaskState.REMOVE)
+        operations = set_all_desired(tasks[:OPERATIONS_MAX], TaskState.REMOVE)
         return Decision((service_id,), operations, more=len(tasks) > OPERATIONS_MAX)
 
 
@@ -220,7 +230,9 @@ def _free_slots(grouped: dict[tuple[int, str], Slot], missing: int) -> dict[int,
     return free
 
 
-def keep(occupied: list[Slot], wanted: int, slots: Slots) -> Generator[None, None, tuple[list[Slot], list[Slot]]]:
+def _split_surplus(
+    occupied: list[Slot], wanted: int, slots: Slots
+) -> Generator[None, None, tuple[list[Slot], list[Slot]]]:
     """Split the occupied slots into those to keep and those to remove.
 
     The slots are ordered running first, then by number. Each is then ranked as the n-th on its node, and the lowest
@@ -233,7 +245,7 @@ def keep(occupied: list[Slot], wanted: int, slots: Slots) -> Generator[None, Non
     for number, slot in enumerate(by_number, start=1):
         tasks = [task for task in slot.runnable if not slots.is_lost(task)]
         living.append((any(task.status.state is TaskState.RUNNING for task in tasks), tasks, slot))
-        if number % PORTION == 0:
+        if number % BATCH_SIZE == 0:
             yield
     copies: Counter[str] = Counter()
     ranked: list[tuple[float, int, Slot]] = []
@@ -247,7 +259,7 @@ def keep(occupied: list[Slot], wanted: int, slots: Slots) -> Generator[None, Non
     return sorted(chosen[:wanted], key=lambda slot: slot.number), chosen[wanted:]
 
 
-def _matters(before: object, after: object) -> bool:
+def _affects_slots(before: object, after: object) -> bool:
     """Whether a task was created, deleted, given a new desired state or ended. Other changes only matter to updates and
     moves.
     """
@@ -256,7 +268,7 @@ def _matters(before: object, after: object) -> bool:
     return before.desired_state is not after.desired_state or has_ended(before) is not has_ended(after)
 
 
-def _moves_an_update(before: object, after: object) -> bool:
+def _affects_update(before: object, after: object) -> bool:
     """Whether a task got a node, failed to get one, started running, changed its health or passed its monitor
     period.
     """
@@ -272,11 +284,11 @@ def _moves_an_update(before: object, after: object) -> bool:
     )
 
 
-def _standing(node: Node | None) -> tuple[object, ...]:
+def _eviction_fields(node: Node | None) -> tuple[object, ...]:
     return () if node is None else (is_down(node), is_drained(node), node.spec.drain_order)
 
 
-def _settings(cluster: object) -> tuple[object, ...]:
+def _relevant_settings(cluster: object) -> tuple[object, ...]:
     if not isinstance(cluster, Cluster):
         return ()
     return (cluster.shutting_down, cluster.restart_delay_s, cluster.restart_delay_after_death_s)

@@ -26,10 +26,10 @@ from collections.abc import Iterable
 
 from swarmtui.manager.nodes import is_down, is_drained
 from swarmtui.manager.tasks import (
+    consecutive_failures,
     creation_order,
     died_with_its_node,
     ended_by_itself,
-    failures_with,
     has_ended,
     is_runnable,
 )
@@ -53,10 +53,10 @@ class Cause(enum.Enum):
     DRAINED = "drained"
 
 
-def cause_of(task: Task, node: Node | None) -> Cause | None:
+def restart_cause(task: Task, node: Node | None) -> Cause | None:
     """Return why the task needs a replacement, or None if it does not. `node` is None if it has none or was removed."""
     if has_ended(task):
-        return Cause.ENDED if ended_by_itself(task) else _cause_of_imposed_end(task, node)
+        return Cause.ENDED if ended_by_itself(task) else _cause_of_external_stop(task, node)
     if not task.node_id:
         return None
     if is_down(node):
@@ -64,7 +64,7 @@ def cause_of(task: Task, node: Node | None) -> Cause | None:
     return Cause.DRAINED if is_drained(node) else None
 
 
-def _cause_of_imposed_end(task: Task, node: Node | None) -> Cause:
+def _cause_of_external_stop(task: Task, node: Node | None) -> Cause:
     if task.status.state is TaskState.ORPHANED or died_with_its_node(task):
         return Cause.LOST
     return Cause.DRAINED if is_drained(node) else Cause.STOPPED
@@ -93,7 +93,7 @@ def attempts_before(task: Task, slot_tasks: Iterable[Task], service: Service, cl
     policy = service.spec.task_template.restart_policy
     since, until = float("-inf"), float("inf")
     if policy.window_ns:
-        delayed_s = _delays_s(policy.max_attempts, service, cluster)
+        delayed_s = _total_delay_s(policy.max_attempts, service, cluster)
         since = task.status.timestamp - policy.window_ns / SECOND_NS - delayed_s
         until = task.status.timestamp  # an older task with a later end time ended before the clock was set back
     return sum(
@@ -112,29 +112,29 @@ def delay_s(cause: Cause, task: Task, node: Node | None, service: Service, clust
     """Return the seconds to wait before starting the task's replacement."""
     match cause:
         case Cause.ENDED if not is_drained(node):
-            return _delay_after_failure_s(failures_with(task), service, cluster)
+            return _delay_after_failure_s(consecutive_failures(task), service, cluster)
         case Cause.LOST if cluster.restart_delay_after_death_s > 0:
-            own_s = _own_delay_s(service)
+            own_s = _service_delay_s(service)
             return cluster.restart_delay_after_death_s if own_s is None else own_s
     return 0.0
 
 
 def _delay_after_failure_s(failures: int, service: Service, cluster: Cluster) -> float:
     """Return the restart delay after this many consecutive failures."""
-    own_s = _own_delay_s(service)
+    own_s = _service_delay_s(service)
     if own_s is not None:
         return max(FAILURE_DELAY_MIN_S, own_s)
     first_s = max(FAILURE_DELAY_MIN_S, cluster.restart_delay_s)
     return max(first_s, min(first_s * 2 ** min(failures - 1, DOUBLINGS_MAX), cluster.restart_delay_max_s))
 
 
-def _delays_s(attempts: int, service: Service, cluster: Cluster) -> float:
+def _total_delay_s(attempts: int, service: Service, cluster: Cluster) -> float:
     """Return the sum of the delays of this many attempts."""
     growing = min(attempts, DOUBLINGS_MAX)
     delays = sum(_delay_after_failure_s(number, service, cluster) for number in range(1, growing + 1))
     return delays + (attempts - growing) * _delay_after_failure_s(DOUBLINGS_MAX + 1, service, cluster)
 
 
-def _own_delay_s(service: Service) -> float | None:
+def _service_delay_s(service: Service) -> float | None:
     own_ns = service.spec.task_template.restart_policy.delay_ns
     return None if own_ns is None else own_ns / SECOND_NS

@@ -12,17 +12,17 @@ from functools import cached_property
 import attrs
 
 from swarmtui.manager.nodes import is_down
-from swarmtui.manager.orchestrator.restart import Cause, attempts_before, cause_of, delay_s, may_restart
-from swarmtui.manager.reconciler import PORTION, Moment, Narration
+from swarmtui.manager.orchestrator.restart import Cause, attempts_before, delay_s, may_restart, restart_cause
+from swarmtui.manager.reconciler import BATCH_SIZE, Moment, Narration
 from swarmtui.manager.tasks import (
     creation_order,
     ended_by_itself,
     is_runnable,
     is_stopped,
     new_task,
+    set_all_desired,
+    set_desired,
     task_name,
-    want,
-    want_all,
     why_ended,
 )
 from swarmtui.objects.fixed_ports import runs_alone
@@ -59,7 +59,7 @@ class Slot:
         return bool(self.runnable) or self.finished is not None
 
     @property
-    def everything(self) -> tuple[Task, ...]:
+    def all_tasks(self) -> tuple[Task, ...]:
         return self.tasks + self.leaving
 
 
@@ -68,11 +68,11 @@ class Step:
     """What one slot needs: operations to apply atomically, narrations to log, and when to check the slot again."""
 
     operations: tuple[Operation, ...] = ()
-    says: tuple[Narration, ...] = ()
+    narrations: tuple[Narration, ...] = ()
     deadline: float | None = None
 
 
-NOTHING = Step()
+NO_STEP = Step()
 
 
 class Slots:
@@ -109,7 +109,7 @@ class Slots:
         slots: dict[tuple[int, str], Slot] = {}
         for key, found in by_slot.items():
             slots[key] = self._slot(key, found)
-            if len(slots) % PORTION == 0:
+            if len(slots) % BATCH_SIZE == 0:
                 yield
         self._grouped = slots.values()
         return slots
@@ -125,49 +125,49 @@ class Slots:
         finished = None
         if staying and not runnable:
             newest = staying[-1]
-            cause = cause_of(newest, self.node(newest.node_id)) or Cause.STOPPED
+            cause = restart_cause(newest, self.node(newest.node_id)) or Cause.STOPPED
             if not may_restart(newest, cause, staying, self.service, self.cluster):
                 finished = newest
         leaving = tuple(task for task in found if task.desired_state >= TaskState.REMOVE)
         return Slot(key[0], key[1], staying, leaving, runnable, finished)
 
     def is_lost(self, task: Task) -> bool:
-        return cause_of(task, self.node(task.node_id)) is not None
+        return restart_cause(task, self.node(task.node_id)) is not None
 
     def restart(self, slot: Slot) -> Step:
         """Shut down the slot's runnable tasks that ended or lost their node, and create a replacement if the policy
         allows.
         """
-        needing = [(task, cause) for task in slot.runnable if (cause := cause_of(task, self.node(task.node_id)))]
+        needing = [(task, cause) for task in slot.runnable if (cause := restart_cause(task, self.node(task.node_id)))]
         if not needing:
-            return NOTHING
+            return NO_STEP
         alive = any(not self.is_lost(task) for task in slot.runnable)
         keeps_one = sum(map(is_runnable, slot.tasks)) > len(needing)  # counts a start-first drain's old task
         operations: list[Operation] = []
-        says: list[Narration] = []
+        narrations: list[Narration] = []
         deadline: float | None = None
         replaced = False
         for task, cause in needing:
-            wait_until = self._held_back_until(task, cause)
+            wait_until = self._throttled_until(task, cause)
             if wait_until > self.moment.now:
                 deadline = wait_until if deadline is None else min(deadline, wait_until)
                 continue
-            operations += want(task, TaskState.SHUTDOWN)
+            operations += set_desired(task, TaskState.SHUTDOWN)
             if replaced or (alive and not self._is_new_attempt(task, slot)):
                 continue  # another task already fills the slot
             if not may_restart(task, cause, slot.tasks, self.service, self.cluster):
                 if not (self.service.is_job and task.status.state is TaskState.COMPLETE):
-                    says.append(self._say_finished(task, cause, slot))
+                    narrations.append(self._narrate_finished(task, cause, slot))
                 continue
             delay = (
                 0.0
-                if self._was_held_back(task)
+                if self._was_throttled(task)
                 else delay_s(cause, task, self.node(task.node_id), self.service, self.cluster)
             )
             operations.append(Create(self.next_task(slot, delay_s=delay, beside=keeps_one)))
-            says.append(self._say_restart(task, cause, slot, delay))
+            narrations.append(self._narrate_restart(task, cause, slot, delay))
             replaced = True
-        return Step(tuple(operations), tuple(says), deadline)
+        return Step(tuple(operations), tuple(narrations), deadline)
 
     def _is_new_attempt(self, task: Task, slot: Slot) -> bool:
         """Whether this is the slot's only clean runnable task. In a start-first update it is retried although the old
@@ -178,10 +178,10 @@ class Slots:
     def is_clean(self, task: Task) -> bool:
         return is_clean(task, self.service, self.node(task.node_id))
 
-    def _was_held_back(self, task: Task) -> bool:
+    def _was_throttled(self, task: Task) -> bool:
         return task.id in self._ended_since
 
-    def _held_back_until(self, task: Task, cause: Cause) -> float:
+    def _throttled_until(self, task: Task, cause: Cause) -> float:
         """Return when the task may be replaced.
 
         If it ended while still READY (rejected, for example), so might its replacement. To avoid a tight loop, the
@@ -199,7 +199,7 @@ class Slots:
         and `released_tasks` starts it later. `at_once` skips the wait for the predecessor (start-first). `beside` marks
         a retry while the old task still runs.
         """
-        others_stopped = all(is_stopped(task, is_down(self.node(task.node_id))) for task in slot.everything)
+        others_stopped = all(is_stopped(task, is_down(self.node(task.node_id))) for task in slot.all_tasks)
         free = not self.service.spec.depends_on and (at_once or (others_stopped and not delay_s))
         desired = TaskState.RUNNING if free else TaskState.READY
         task = new_task(
@@ -207,13 +207,13 @@ class Slots:
             self._new_id(),
             slot=slot.number,
             node_id=slot.node_id,
-            history=slot.everything,
+            history=slot.all_tasks,
             desired=desired,
             wall=self.moment.wall,
         )
         task = attrs.evolve(task, data_owner=DataOwner.ANYONE if at_once or beside else self._data_owner)
         by_update = bool(slot.tasks) and self._is_replaced_by_update(slot.tasks[-1])
-        if self.needs_no_verdict or not (by_update or self._is_updating):
+        if self.skips_monitoring or not (by_update or self._is_updating):
             return task
         return attrs.evolve(task, by_update=by_update, monitor_s=self._monitor_s)
 
@@ -229,7 +229,7 @@ class Slots:
         return not self.is_clean(task) or (was_interrupted and self._is_updating)
 
     @cached_property
-    def needs_no_verdict(self) -> bool:
+    def skips_monitoring(self) -> bool:
         """Whether outdated tasks are replaced without monitoring: for a restart, or on a node that missed a completed
         update.
         """
@@ -254,18 +254,20 @@ class Slots:
         least_s = MONITOR_MIN_S if check_of(self.service.spec.task_template.container_spec) else HEALTHY_AFTER_S
         return max(least_s, config_of(self.service).monitor_ns / SECOND_NS)
 
-    def leave(self, slot: Slot) -> Step:
+    def vacate(self, slot: Slot) -> Step:
         """Shut down the slot's tasks without replacement, because its node is Down, drained or no longer suitable."""
-        causes = [(task, cause_of(task, self.node(task.node_id))) for task in slot.runnable]
-        says = [self._say_leaves(task, cause) for task, cause in causes if cause in (Cause.LOST, Cause.DRAINED)]
-        return Step(want_all(slot.runnable, TaskState.SHUTDOWN), tuple(says))
+        causes = [(task, restart_cause(task, self.node(task.node_id))) for task in slot.runnable]
+        narrations = [
+            self._narrate_vacating(task, cause) for task, cause in causes if cause in (Cause.LOST, Cause.DRAINED)
+        ]
+        return Step(set_all_desired(slot.runnable, TaskState.SHUTDOWN), tuple(narrations))
 
     def remove(self, slot: Slot) -> Step:
-        return Step(want_all(slot.tasks, TaskState.REMOVE))
+        return Step(set_all_desired(slot.tasks, TaskState.REMOVE))
 
-    def _say_restart(self, task: Task, cause: Cause, slot: Slot, delay: float) -> Narration:
+    def _narrate_restart(self, task: Task, cause: Cause, slot: Slot, delay: float) -> Narration:
         node = self.node(task.node_id)
-        where = self._where(task)
+        where = self._node_name(task)
         name = task_name(task, node)
         match cause:
             case Cause.ENDED:
@@ -281,16 +283,16 @@ class Slots:
                 text = f"{name} is being replaced: {where} is drained"
         return self._narration(text, task, cause)
 
-    def _say_leaves(self, task: Task, cause: Cause) -> Narration:
+    def _narrate_vacating(self, task: Task, cause: Cause) -> Narration:
         node = self.node(task.node_id)
-        where = self._where(task)
+        where = self._node_name(task)
         if cause is Cause.DRAINED:
             how = f"is stopping: {where} is drained"
         else:
             how = f"is lost: {where} {'is down' if is_down(node) else 'was restarted'}"
         return self._narration(f"{task_name(task, node)} {how}", task, cause)
 
-    def _say_finished(self, task: Task, cause: Cause, slot: Slot) -> Narration:
+    def _narrate_finished(self, task: Task, cause: Cause, slot: Slot) -> Narration:
         policy = self.service.spec.task_template.restart_policy
         why = f"restart condition {policy.condition.value}"
         if policy.max_attempts and self._attempts_before(task, slot) >= policy.max_attempts:
@@ -301,7 +303,7 @@ class Slots:
     def _attempts_before(self, task: Task, slot: Slot) -> int:
         return attempts_before(task, slot.tasks, self.service, self.cluster)
 
-    def _where(self, task: Task) -> str:
+    def _node_name(self, task: Task) -> str:
         node = self.node(task.node_id)
         return node.name if node is not None else task.node_id or "its node"
 

@@ -19,35 +19,35 @@ from swarmtui.objects.specs import JobMode
 
 CORRECTION_S = 3 * 3600.0  # the same threshold as in cron
 FREQUENT_CORRECTION_S = 60.0  # a job that runs every few minutes must not pause for hours
-LOOK_S = 10.0  # the wall clock is polled, because nothing announces a jump
+POLL_INTERVAL_S = 10.0  # the wall clock is polled, because nothing announces a jump
 
 
 def is_due(status: JobStatus, mode: JobMode, wall: float) -> bool:
-    return status.planned_for == _key(mode) and 0 < status.next_at <= wall
+    return status.planned_for == _schedule_key(mode) and 0 < status.next_at <= wall
 
 
 def planned(status: JobStatus, mode: JobMode, wall: float) -> JobStatus:
     """Return the status with `next_at` in the future, or cleared if there is no usable schedule."""
     if not mode.schedule:
         return unplanned(status)
-    if status.planned_for == _key(mode):
-        patience_s = CORRECTION_S if names_time_of_day(mode.schedule) else FREQUENT_CORRECTION_S
-        if status.planned_at - patience_s <= wall < status.next_at:
+    if status.planned_for == _schedule_key(mode):
+        tolerance_s = CORRECTION_S if names_time_of_day(mode.schedule) else FREQUENT_CORRECTION_S
+        if status.planned_at - tolerance_s <= wall < status.next_at:
             return status
     try:
         next_at = next_time(mode.schedule, mode.timezone, wall)
     except ValueError:  # the cluster was restored on a machine that lacks the time zone
         return unplanned(status)
-    return attrs.evolve(status, next_at=next_at, planned_at=wall, planned_for=_key(mode))
+    return attrs.evolve(status, next_at=next_at, planned_at=wall, planned_for=_schedule_key(mode))
 
 
 def unplanned(status: JobStatus) -> JobStatus:
     return attrs.evolve(status, next_at=0.0, planned_at=0.0, planned_for="")
 
 
-def look_in_s(status: JobStatus, wall: float) -> float:
-    return min(LOOK_S, max(0.0, status.next_at - wall)) if status.next_at else LOOK_S
+def next_poll_in_s(status: JobStatus, wall: float) -> float:
+    return min(POLL_INTERVAL_S, max(0.0, status.next_at - wall)) if status.next_at else POLL_INTERVAL_S
 
 
-def _key(mode: JobMode) -> str:
+def _schedule_key(mode: JobMode) -> str:
     return f"{mode.schedule} {mode.timezone}".strip()

@@ -20,7 +20,7 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from swarmtui.manager.orchestrator.slots import NOTHING, Slot, Slots, Step
+from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_outcomes import Outcome, Outcomes, outcome_of, outcomes_of
 from swarmtui.manager.orchestrator.update_slots import (
     Stage,
@@ -30,16 +30,22 @@ from swarmtui.manager.orchestrator.update_slots import (
     has_old_task,
     is_failing,
     is_first_attempt,
-    is_held_back,
     is_outdated,
     is_up,
     new_task_of,
-    replacement,
+    replace_outdated,
     stage_of,
-    surplus_of,
+    tasks_to_shut_down,
+    waits_for_dependency,
 )
-from swarmtui.manager.orchestrator.update_status import after_failure, begun, completed, is_under_way, since_of
-from swarmtui.manager.tasks import has_ended, want_all
+from swarmtui.manager.orchestrator.update_status import (
+    begin_update,
+    complete_update,
+    is_under_way,
+    pause_or_roll_back,
+    start_version,
+)
+from swarmtui.manager.tasks import has_ended, set_all_desired
 from swarmtui.objects.health import HEALTHY_AFTER_S, check_of
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task, UpdateStatus
@@ -94,15 +100,15 @@ class Updater:
         if service.wants_none:
             return idle_plan(service)
         rollout = _Rollout(slots, list(present), restarting, self._finished_at.setdefault(service.id, {}))
-        if slots.needs_no_verdict:
+        if slots.skips_monitoring:
             if rollout.is_all_new:
                 self.forget(service.id)
             return rollout.plan_restart()
         status, outcomes = rollout.status, rollout.outcomes()
         if status is not None and status.state.is_paused:
             return rollout.plan_pause()
-        if status is not None and (failed := _failure(status, rollout.config, outcomes.failed)):
-            return UpdatePlan(service=after_failure(failed, slots, status, rollout.config), fails=True)
+        if status is not None and (failed := _task_that_fails_update(status, rollout.config, outcomes.failed)):
+            return UpdatePlan(service=pause_or_roll_back(failed, slots, status, rollout.config), fails=True)
         return rollout.plan_update(outcomes)
 
 
@@ -122,13 +128,15 @@ class _Rollout:
         taken = [(slot, stage) for slot, stage in stages if stage in (Stage.STARTING, Stage.HANDING_OVER)]
         self._is_mixed = bool(self._replaced) or any(has_old_task(slots, slot) for slot, _ in taken)
         self.is_all_new = not self._next and not self._is_mixed
-        self._finished = [(task, self._finish_time(task)) for task in self._made() if _has_finished(task)]
+        self._finished = [
+            (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_finished(task)
+        ]
         self._is_proven = any(self._proves_version(task, when) for task, when in self._finished)
         self._steps: list[Step] = []
         self._busy: list[Slot] = []
         for slot, stage in taken:
             step = self._hand_over(slot)
-            if step is not NOTHING:
+            if step is not NO_STEP:
                 self._steps.append(step)
             if (stage is Stage.STARTING or step.deadline) and slot.runnable and is_first_attempt(slots, slot):
                 self._busy.append(slot)
@@ -139,40 +147,40 @@ class _Rollout:
         if not self.is_all_new or self._restarting or self._steps:
             return UpdatePlan(tuple(self._steps))
         has_recovered = all(_has_recovered(self._slots, slot) for slot in self._present)
-        return UpdatePlan(service=completed(self._slots) if has_recovered else None)
+        return UpdatePlan(service=complete_update(self._slots) if has_recovered else None)
 
     def plan_restart(self) -> UpdatePlan:
         if self.is_all_new:
             return UpdatePlan(tuple(self._steps))
         slots = self._slots
         busy = {slot for slot in self._busy if had_node(slots, slot)}
-        if self._is_careful:
+        if self._needs_caution:
             busy |= {slot for slot in self._wanted if is_failing(slots, slot)}
         busy |= {slot for slot in self._restarting if any(map(slots.is_clean, slot.runnable))}
-        steps, deadline = self._take_slots(len(busy))
+        steps, deadline = self._start_replacements(len(busy))
         is_first = not any(slots.is_clean(task) for slot in self._wanted for task in slot.tasks[-1:])
         return UpdatePlan(steps, deadline=deadline, begins=is_first)
 
     def plan_update(self, outcomes: Outcomes) -> UpdatePlan:
         slots = self._slots
-        placed = _placed_before(slots.service, self._wanted)
+        placed = _count_placed_slots(slots.service, self._wanted)
         spare = max(0, len(self._wanted) - placed)
         busy = len(self._busy) - min(sum(map(fits_nowhere, self._busy)), spare)
         busy += sum(_is_interrupted(slots, slot) for slot in self._restarting)
         outdated = len(self._next) + len(self._replaced)
         # An update that supersedes another may have nothing to replace but still have tasks to monitor.
         concerned = outdated or len(outcomes.pending) + len(outcomes.failed)
-        beginning = begun(slots, self.status, concerned, placed) if concerned else None
-        is_at_work = bool(not self.is_all_new or busy or self._steps or beginning)
-        if not is_at_work and not _is_undecided(outcomes.pending, spare, len(self._wanted)):
-            return UpdatePlan(service=completed(slots))
-        steps, deadline = self._take_slots(busy)
+        beginning = begin_update(slots, self.status, concerned, placed) if concerned else None
+        is_in_progress = bool(not self.is_all_new or busy or self._steps or beginning)
+        if not is_in_progress and not _awaits_outcomes(outcomes.pending, spare, len(self._wanted)):
+            return UpdatePlan(service=complete_update(slots))
+        steps, deadline = self._start_replacements(busy)
         return UpdatePlan(steps, beginning, deadline, begins=beginning is not None and outdated > 0)
 
     def outcomes(self) -> Outcomes:
         service = self._slots.service
-        is_judged = has_open_update(service) and self.config.failure_action is not FailureAction.CONTINUE
-        return outcomes_of(self._slots, self._wanted, since_of(service)) if is_judged else Outcomes()
+        is_monitored = has_open_update(service) and self.config.failure_action is not FailureAction.CONTINUE
+        return outcomes_of(self._slots, self._wanted, start_version(service)) if is_monitored else Outcomes()
 
     # ---- steps
 
@@ -185,47 +193,49 @@ class _Rollout:
         is_on_trial = self.config.order is UpdateOrder.START_FIRST and not self._is_proven
         if is_on_trial and has_old_task(slots, slot) and (healthy_at := self._healthy_at(new)) > slots.moment.now:
             return Step(deadline=healthy_at)
-        surplus = surplus_of(slots, slot, new, self.config)
-        return Step(want_all(surplus, TaskState.SHUTDOWN)) if surplus else NOTHING
+        surplus = tasks_to_shut_down(slots, slot, new, self.config)
+        return Step(set_all_desired(surplus, TaskState.SHUTDOWN)) if surplus else NO_STEP
 
-    def _take_slots(self, busy: int) -> tuple[tuple[Step, ...], float | None]:
+    def _start_replacements(self, busy: int) -> tuple[tuple[Step, ...], float | None]:
         """Start as many replacements as `parallelism` allows. Return all steps, and when more replacements may
         start.
         """
-        resting = self._resting_until()
-        free = max(0, self.config.parallelism - busy - len(resting)) if self.config.parallelism else len(self._next)
+        delayed = self._delay_deadlines()
+        free = max(0, self.config.parallelism - busy - len(delayed)) if self.config.parallelism else len(self._next)
         # Tasks that wait for a dependency are replaced out of turn: they serve nothing yet, and would otherwise start
         # with the old version.
-        taken = (slot for place, slot in enumerate(self._next) if place < free or is_held_back(self._slots, slot))
-        steps = (*self._steps, *(replacement(self._slots, slot, self.config) for slot in taken))
-        return steps, min(resting, default=None) if len(self._next) > free else None
+        taken = (
+            slot for place, slot in enumerate(self._next) if place < free or waits_for_dependency(self._slots, slot)
+        )
+        steps = (*self._steps, *(replace_outdated(self._slots, slot, self.config) for slot in taken))
+        return steps, min(delayed, default=None) if len(self._next) > free else None
 
     # ---- pace
 
     @property
-    def _is_careful(self) -> bool:
+    def _needs_caution(self) -> bool:
         """Whether a bad version could still do harm: failures are not ignored, and live tasks remain to be replaced."""
         is_risky = any(not has_ended(task) for slot in self._next for task in slot.runnable)
         return is_risky and self.config.failure_action is not FailureAction.CONTINUE
 
-    def _resting_until(self) -> list[float]:
+    def _delay_deadlines(self) -> list[float]:
         """Return when the delay ends for each recently replaced slot. Until then the slot counts against `parallelism`.
 
         Until one new task has proved healthy, the delay is at least `HEALTHY_AFTER_S`. Otherwise a version that crashes
         at once would replace every slot before its failure is noticed.
         """
-        rest_s = self.config.delay_ns / SECOND_NS
-        if self._is_careful and not self._is_proven:
-            rest_s = max(rest_s, HEALTHY_AFTER_S)
-        return [when + rest_s for _, when in self._finished if when + rest_s > self._slots.moment.now]
+        delay_s = self.config.delay_ns / SECOND_NS
+        if self._needs_caution and not self._is_proven:
+            delay_s = max(delay_s, HEALTHY_AFTER_S)
+        return [when + delay_s for _, when in self._finished if when + delay_s > self._slots.moment.now]
 
-    def _made(self) -> list[Task]:
+    def _tasks_created_by_update(self) -> list[Task]:
         """Return the tasks that this update or restart has created to replace outdated ones."""
-        service, since = self._slots.service, since_of(self._slots.service)
+        service, since = self._slots.service, start_version(self._slots.service)
         tasks = (task for slot in self._wanted for task in slot.tasks)
         if is_under_way(service):
             return [task for task in tasks if task.by_update and task.spec_version > since]
-        if self._slots.needs_no_verdict and not self.is_all_new:
+        if self._slots.skips_monitoring and not self.is_all_new:
             return [task for task in tasks if self._slots.is_clean(task)]
         return []
 
@@ -254,14 +264,14 @@ def _has_finished(task: Task) -> bool:
     return task.status.state >= TaskState.RUNNING
 
 
-def _failure(status: UpdateStatus, config: UpdateConfig, failed: Sequence[Task]) -> Task | None:
+def _task_that_fails_update(status: UpdateStatus, config: UpdateConfig, failed: Sequence[Task]) -> Task | None:
     """Return the most recently failed task if the failures exceed `max_failure_ratio`, or else None."""
     if len(failed) / max(status.slots, 1) <= config.max_failure_ratio:
         return None
     return max(failed, key=lambda task: task.status.timestamp)
 
 
-def _is_undecided(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
+def _awaits_outcomes(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
     """Whether the update must wait for pending slots. Up to `spare` may fit no node, but at least one slot must run."""
     return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(fits_nowhere, pending)))
 
@@ -282,7 +292,7 @@ def _is_interrupted(slots: Slots, slot: Slot) -> bool:
     )
 
 
-def _placed_before(service: Service, occupied: Iterable[Slot]) -> int:
+def _count_placed_slots(service: Service, occupied: Iterable[Slot]) -> int:
     """Count the slots that had a node before this update, or before the unfinished update that it supersedes."""
     status = service.update_status
     if status is not None and status.state.is_under_way and status.placed is not None:

@@ -22,7 +22,7 @@ from collections.abc import Callable, Sequence
 import attrs
 
 from swarmtui.manager.nodes import is_down, is_drained
-from swarmtui.manager.orchestrator.restart import Cause, cause_of, may_restart
+from swarmtui.manager.orchestrator.restart import Cause, may_restart, restart_cause
 from swarmtui.manager.orchestrator.slots import Slot, Slots
 from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, why_ended
 from swarmtui.objects.health import fails_health_check
@@ -88,7 +88,7 @@ def outcomes_of(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcomes:
 def _is_lost_for_good(slots: Slots, slot: Slot, task: Task) -> bool:
     if task is not slot.tasks[-1] or any(map(slots.is_clean, slot.runnable)):
         return False
-    cause = cause_of(task, slots.node(task.node_id)) or Cause.STOPPED
+    cause = restart_cause(task, slots.node(task.node_id)) or Cause.STOPPED
     return not may_restart(task, cause, slot.tasks, slots.service, slots.cluster)
 
 

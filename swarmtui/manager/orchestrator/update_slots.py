@@ -14,12 +14,12 @@ from __future__ import annotations
 import enum
 from collections.abc import Sequence
 
-from swarmtui.manager.orchestrator.restart import cause_of, may_restart
+from swarmtui.manager.orchestrator.restart import may_restart, restart_cause
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_outcomes import Outcome, outcome_of
-from swarmtui.manager.orchestrator.update_status import is_under_way, since_of
+from swarmtui.manager.orchestrator.update_status import is_under_way, start_version
 from swarmtui.manager.reconciler import Narration
-from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, task_name, want_all
+from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, set_all_desired, task_name
 from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.records import Task
@@ -37,9 +37,9 @@ class Stage(enum.Enum):
 
 
 def stage_of(slots: Slots, slot: Slot) -> Stage:
-    if _is_settled(slots, slot):
+    if _is_done(slots, slot):
         return Stage.DONE
-    if _is_retried(slots, slot):
+    if _needs_retry(slots, slot):
         return Stage.NEXT
     if (new := new_task_of(slots, slot)) is None:
         return Stage.LEFT_ALONE if _is_exhausted(slots, slot) else Stage.NEXT
@@ -48,21 +48,21 @@ def stage_of(slots: Slots, slot: Slot) -> Stage:
 
 def new_task_of(slots: Slots, slot: Slot) -> Task | None:
     """Return the clean task that should take over the slot, if there is one."""
-    clean = [task for task in _updatable(slot) if slots.is_clean(task)]
-    return _best(clean) if clean else None
+    clean = [task for task in _current_tasks(slot) if slots.is_clean(task)]
+    return _most_advanced(clean) if clean else None
 
 
-def is_held_back(slots: Slots, slot: Slot) -> bool:
+def waits_for_dependency(slots: Slots, slot: Slot) -> bool:
     """Whether the slot's task has not started and may be waiting for a dependency, such as a migration."""
     is_waiting = bool(slot.runnable) and all(task.desired_state is TaskState.READY for task in slot.runnable)
     return is_waiting and bool(slots.service.spec.depends_on)
 
 
 def has_old_task(slots: Slots, slot: Slot) -> bool:
-    return not all(map(slots.is_clean, _updatable(slot)))
+    return not all(map(slots.is_clean, _current_tasks(slot)))
 
 
-def surplus_of(slots: Slots, slot: Slot, new: Task, config: UpdateConfig) -> list[Task]:
+def tasks_to_shut_down(slots: Slots, slot: Slot, new: Task, config: UpdateConfig) -> list[Task]:
     """Return the tasks other than `new` that should be shut down now."""
     keeps_old = config.order is UpdateOrder.START_FIRST and not is_up(new)
     return [task for task in slot.runnable if task is not new and (slots.is_clean(task) or not keeps_old)]
@@ -70,7 +70,7 @@ def surplus_of(slots: Slots, slot: Slot, new: Task, config: UpdateConfig) -> lis
 
 def is_failing(slots: Slots, slot: Slot) -> bool:
     """Whether a clean task has failed in this slot and none is up."""
-    tried = _tried(slots, slot)
+    tried = _attempts_at_version(slots, slot)
     if not tried or any(map(is_up, tried)) or outcome_of(tried[-1]) is Outcome.PASSED:
         return False
     return any(outcome_of(task) is Outcome.FAILED for task in tried)
@@ -88,12 +88,12 @@ def is_up(task: Task) -> bool:
 
 def is_outdated(slots: Slots, slot: Slot) -> bool:
     """Whether the slot has an outdated task. An empty slot counts if the service changed while its node was away."""
-    tasks = _updatable(slot) or (slot.tasks[-1:] if slot.tasks and awaits_update(slots.service) else ())
+    tasks = _current_tasks(slot) or (slot.tasks[-1:] if slot.tasks and awaits_update(slots.service) else ())
     return not all(map(slots.is_clean, tasks))
 
 
 def has_node(slot: Slot) -> bool:
-    return any(task.node_id for task in _updatable(slot))
+    return any(task.node_id for task in _current_tasks(slot))
 
 
 def fits_nowhere(slot: Slot) -> bool:
@@ -101,18 +101,18 @@ def fits_nowhere(slot: Slot) -> bool:
 
 
 def is_first_attempt(slots: Slots, slot: Slot) -> bool:
-    return not any(ended_by_itself(task) or fails_health_check(task) for task in _tried(slots, slot))
+    return not any(ended_by_itself(task) or fails_health_check(task) for task in _attempts_at_version(slots, slot))
 
 
-def replacement(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
+def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
     """Return the step that replaces the slot's outdated tasks with a new one."""
-    start_first = config.order is UpdateOrder.START_FIRST and not is_held_back(slots, slot)
+    start_first = config.order is UpdateOrder.START_FIRST and not waits_for_dependency(slots, slot)
     task = slots.next_task(slot, at_once=start_first)
-    old = _updatable(slot)
+    old = _current_tasks(slot)
     # The slot may also hold a task of a version that never came up. Only the serving task stays.
-    serving = _best(old) if start_first else None
+    serving = _most_advanced(old) if start_first else None
     operations: tuple[Operation, ...] = (
-        *want_all([one for one in old if one is not serving], TaskState.SHUTDOWN),
+        *set_all_desired([one for one in old if one is not serving], TaskState.SHUTDOWN),
         Create(task),
     )
     node = slots.node(old[0].node_id)
@@ -123,11 +123,11 @@ def replacement(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
     return Step(operations, (Narration("task", text, object=task.id, data=data),))
 
 
-def _updatable(slot: Slot) -> tuple[Task, ...]:
+def _current_tasks(slot: Slot) -> tuple[Task, ...]:
     return slot.runnable or ((slot.finished,) if slot.finished is not None else ())
 
 
-def _is_settled(slots: Slots, slot: Slot) -> bool:
+def _is_done(slots: Slots, slot: Slot) -> bool:
     """Whether the slot's only runnable task is clean and running, as in most slots."""
     if len(slot.runnable) != 1:
         return False
@@ -135,11 +135,11 @@ def _is_settled(slots: Slots, slot: Slot) -> bool:
     return task.status.state is TaskState.RUNNING and slots.is_clean(task)
 
 
-def _best(tasks: Sequence[Task]) -> Task:
+def _most_advanced(tasks: Sequence[Task]) -> Task:
     return max(tasks, key=lambda task: (not has_ended(task), task.status.state, -task.spec_version))
 
 
-def _tried(slots: Slots, slot: Slot) -> list[Task]:
+def _attempts_at_version(slots: Slots, slot: Slot) -> list[Task]:
     """Return the slot's clean tasks since its last outdated one. This excludes old tasks that a rollback makes clean
     again.
     """
@@ -153,19 +153,19 @@ def _tried(slots: Slots, slot: Slot) -> list[Task]:
 
 def _is_exhausted(slots: Slots, slot: Slot) -> bool:
     """Whether a clean task has ended in this slot and may not be restarted."""
-    tried = _tried(slots, slot)
+    tried = _attempts_at_version(slots, slot)
     if not tried:
         return False
-    cause = cause_of(tried[-1], slots.node(tried[-1].node_id))
+    cause = restart_cause(tried[-1], slots.node(tried[-1].node_id))
     return cause is not None and not may_restart(tried[-1], cause, slot.tasks, slots.service, slots.cluster)
 
 
-def _is_retried(slots: Slots, slot: Slot) -> bool:
+def _needs_retry(slots: Slots, slot: Slot) -> bool:
     """Whether a resumed update must retry this slot, because its new task failed before the pause and was not
     restarted.
     """
     last = slot.tasks[-1]
-    if not is_under_way(slots.service) or last.version > since_of(slots.service):
+    if not is_under_way(slots.service) or last.version > start_version(slots.service):
         return False
     has_failed = bool(last.monitor_s) and outcome_of(last) is not Outcome.PASSED
     return has_failed and slots.is_clean(last) and not any(map(slots.is_clean, slot.runnable))

@@ -40,7 +40,7 @@ def is_under_way(service: Service) -> bool:
     return service.update_status is not None and service.update_status.state.is_under_way
 
 
-def since_of(service: Service) -> int:
+def start_version(service: Service) -> int:
     """Return the version at which the update began, or will begin. An update that supersedes a running one keeps its
     start.
     """
@@ -49,7 +49,7 @@ def since_of(service: Service) -> int:
     return status.since if status is not None and has_begun else service.version
 
 
-def begun(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int) -> Service | None:
+def begin_update(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int) -> Service | None:
     """Return the service with its update begun and its slots counted, or None if that has already happened.
 
     A user's command may open the update earlier, before the number of outdated slots is known.
@@ -62,12 +62,12 @@ def begun(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int)
     if not status.state.is_rollback:
         status = attrs.evolve(status, started_at=slots.moment.wall)
     counted = attrs.evolve(
-        status, tasks=tasks_digest(service.spec), since=since_of(service), slots=outdated, placed=placed
+        status, tasks=tasks_digest(service.spec), since=start_version(service), slots=outdated, placed=placed
     )
     return attrs.evolve(service, update_status=counted)
 
 
-def completed(slots: Slots) -> Service | None:
+def complete_update(slots: Slots) -> Service | None:
     """Return the service with its update completed, or None if none is open. A superseded rollback completes as an
     update.
     """
@@ -85,7 +85,7 @@ def completed(slots: Slots) -> Service | None:
     return attrs.evolve(service, update_status=over)
 
 
-def after_failure(failed: Task, slots: Slots, status: UpdateStatus, config: UpdateConfig) -> Service:
+def pause_or_roll_back(failed: Task, slots: Slots, status: UpdateStatus, config: UpdateConfig) -> Service:
     """Return the service with its failed update paused or rolling back."""
     service = slots.service
     name = task_name(failed, slots.node(failed.node_id))
@@ -95,5 +95,5 @@ def after_failure(failed: Task, slots: Slots, status: UpdateStatus, config: Upda
         if service.previous_spec is not None:
             return rolled_back(service, slots.moment.wall, f"update rolled back {why}")
         why += "; there is no previous spec to roll back to"
-    state, words = PAUSED[status.state]
-    return attrs.evolve(service, update_status=attrs.evolve(status, state=state, message=f"{words} {why}"))
+    state, prefix = PAUSED[status.state]
+    return attrs.evolve(service, update_status=attrs.evolve(status, state=state, message=f"{prefix} {why}"))

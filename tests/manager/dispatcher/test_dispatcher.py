@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.manager.dispatcher.dispatcher import Confirm, Effect, Send
-from swarmtui.manager.dispatcher.silence_clock import OVERSLEPT_S, SECOND_LOOK_S, SilenceClock
+from swarmtui.manager.dispatcher.silence_clock import OVERSLEPT_S, RECHECK_DELAY_S, SilenceClock
 from swarmtui.manager.leadership import SessionKey
 from swarmtui.objects.dispatch import Assignment, Beat, Register, Registered, ReportReceived, SessionEnded, StatusReport
 from swarmtui.objects.operations import Remove
@@ -32,8 +32,8 @@ class Talker:
         cluster = self.cluster
         effects: list[Effect] = []
         for _ in range(10):
-            for batch in cluster.manager.look(cluster.moment):
-                cluster.manager.settled(batch, cluster.commit(batch.transaction).verdict, cluster.moment)
+            for batch in cluster.manager.reconcile(cluster.moment):
+                cluster.manager.on_outcome(batch, cluster.commit(batch.transaction).verdict, cluster.moment)
             effects += cluster.manager.effects(cluster.moment)
             cluster.now += 0.005
         return effects
@@ -45,7 +45,7 @@ class Talker:
     def register(self) -> None:
         self.say(Register("n1", "mine", self.cluster.description("n1"), "127.0.0.1:7001"))
         self.step()
-        self.cluster.manager.dispatcher.confirmed([KEY])
+        self.cluster.manager.dispatcher.on_leadership_confirmed([KEY])
         self.step()
 
 
@@ -59,11 +59,11 @@ def test_complete_set_only_after_confirmation() -> None:
     assert talker.cluster.store.get(Node, "n1").status.state is NodeState.READY
     talker.cluster.service(replicas=3)
     assert talker.heard(talker.step(), Assignment) == []
-    talker.cluster.manager.dispatcher.confirmed([KEY])
-    (orders,) = talker.heard(talker.step(), Assignment)
-    assert isinstance(orders, Assignment)
-    assert (orders.complete, orders.term, len(orders.tasks)) == (True, 1, 1)
-    assert orders.index == talker.cluster.store.index
+    talker.cluster.manager.dispatcher.on_leadership_confirmed([KEY])
+    (assignment,) = talker.heard(talker.step(), Assignment)
+    assert isinstance(assignment, Assignment)
+    assert (assignment.complete, assignment.term, len(assignment.tasks)) == (True, 1, 1)
+    assert assignment.index == talker.cluster.store.index
 
 
 def test_confirmation_of_an_earlier_session_does_not_count_for_a_later_one() -> None:
@@ -73,7 +73,7 @@ def test_confirmation_of_an_earlier_session_does_not_count_for_a_later_one() -> 
     talker.say(Register("n1", "later", talker.cluster.description("n1"), "127.0.0.1:7001"), later)
     effects = talker.step()
     assert talker.heard(effects, SessionEnded) == [SessionEnded("mine", "the node opened a newer session")]
-    talker.cluster.manager.dispatcher.confirmed([KEY])
+    talker.cluster.manager.dispatcher.on_leadership_confirmed([KEY])
     assert talker.heard(talker.step(), Assignment) == []
 
 
@@ -81,10 +81,10 @@ def test_changes_follow_the_complete_set() -> None:
     talker = Talker()
     talker.register()
     talker.cluster.service(replicas=1, constraints=("node.hostname == n1",))
-    (orders,) = talker.heard(talker.step(), Assignment)
-    assert isinstance(orders, Assignment)
-    (task,) = orders.tasks
-    assert not orders.complete
+    (assignment,) = talker.heard(talker.step(), Assignment)
+    assert isinstance(assignment, Assignment)
+    (task,) = assignment.tasks
+    assert not assignment.complete
     assert task.desired_state is TaskState.RUNNING
     running = TaskStatus(TaskState.RUNNING, WALL + 1000, "running", pid=5)
     talker.say(StatusReport("mine", 1, ((task.id, running),)))
@@ -93,14 +93,14 @@ def test_changes_follow_the_complete_set() -> None:
     assert talker.heard(effects, ReportReceived) == [ReportReceived("mine", 1)]
     assert talker.heard(effects, Assignment) == []  # its own news is not told back
     talker.cluster.scale("web", 0)
-    (orders,) = talker.heard(talker.step(), Assignment)
-    assert isinstance(orders, Assignment)
-    assert [each.desired_state for each in orders.tasks] == [TaskState.REMOVE]
+    (assignment,) = talker.heard(talker.step(), Assignment)
+    assert isinstance(assignment, Assignment)
+    assert [each.desired_state for each in assignment.tasks] == [TaskState.REMOVE]
     stopped = TaskStatus(TaskState.SHUTDOWN, WALL + 1001, "shutdown")
     talker.say(StatusReport("mine", 2, ((task.id, stopped),)))
-    (orders,) = talker.heard(talker.step(), Assignment)
-    assert isinstance(orders, Assignment)
-    assert orders.removed == (task.id,)
+    (assignment,) = talker.heard(talker.step(), Assignment)
+    assert isinstance(assignment, Assignment)
+    assert assignment.removed == (task.id,)
 
 
 def test_a_node_that_reports_how_it_was_stopped_long_ago_is_not_being_stopped_now() -> None:
@@ -108,9 +108,9 @@ def test_a_node_that_reports_how_it_was_stopped_long_ago_is_not_being_stopped_no
     talker = Talker()
     talker.register()
     talker.cluster.service(replicas=1, constraints=("node.hostname == n1",))
-    (orders,) = talker.heard(talker.step(), Assignment)
-    assert isinstance(orders, Assignment)
-    (task,) = orders.tasks
+    (assignment,) = talker.heard(talker.step(), Assignment)
+    assert isinstance(assignment, Assignment)
+    (task,) = assignment.tasks
     stopped = talker.cluster.moment.wall + 1
     talker.cluster.now += 2
     again = SessionKey("n1", "again", "n2")
@@ -190,7 +190,7 @@ def test_refused_registrations(register: Register, reason: str) -> None:
     talker = Talker()
     talker.say(register)
     assert talker.heard(talker.step(), SessionEnded) == [SessionEnded(register.session, reason)]
-    assert any(reason in said.text for said in talker.cluster.manager.says())
+    assert any(reason in said.text for said in talker.cluster.manager.take_narrations())
 
 
 def test_stranger_is_refused_and_too_many_registrations_are() -> None:
@@ -296,30 +296,30 @@ def test_watch_that_lost_changes_leads_to_complete_sets_again(cluster: MiniClust
 
 def test_silence_is_judged_at_the_second_look() -> None:
     clock = SilenceClock()
-    clock.listen("a", 0.0, 3.0)
-    clock.heard("a", 1.0)
+    clock.start("a", 0.0, 3.0)
+    clock.reset("a", 1.0)
     assert clock.deadline == 3.0
-    assert clock.expired(3.0) == []
+    assert clock.pop_expired(3.0) == []
     assert clock.deadline == 4.0
-    assert clock.expired(4.0) == []
-    assert clock.expired(4.0 + SECOND_LOOK_S) == [("a", pytest.approx(3.0 + SECOND_LOOK_S))]
+    assert clock.pop_expired(4.0) == []
+    assert clock.pop_expired(4.0 + RECHECK_DELAY_S) == [("a", pytest.approx(3.0 + RECHECK_DELAY_S))]
     assert clock.deadline is None
 
 
 def test_heard_between_the_looks_is_not_silent() -> None:
     clock = SilenceClock()
-    clock.listen("a", 0.0, 3.0)
-    clock.expired(3.0)
-    clock.heard("a", 3.05)
-    assert clock.expired(3.0 + SECOND_LOOK_S) == []
+    clock.start("a", 0.0, 3.0)
+    clock.pop_expired(3.0)
+    clock.reset("a", 3.05)
+    assert clock.pop_expired(3.0 + RECHECK_DELAY_S) == []
     assert clock.deadline == pytest.approx(6.05)
 
 
 @pytest.mark.parametrize("late_s", [OVERSLEPT_S + 0.01, 60.0])
 def test_who_overslept_judges_nobody(late_s: float) -> None:
     clock = SilenceClock()
-    clock.listen("a", 0.0, 3.0)
-    assert clock.expired(3.0 + late_s) == []
+    clock.start("a", 0.0, 3.0)
+    assert clock.pop_expired(3.0 + late_s) == []
     assert clock.deadline == pytest.approx(6.0 + late_s)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.manager.orchestrator.timetable import LOOK_S
+from swarmtui.manager.orchestrator.timetable import POLL_INTERVAL_S
 from swarmtui.objects.crashing import ends_of
 from swarmtui.objects.jobs import status_of
 from swarmtui.objects.operations import Remove
@@ -185,7 +185,7 @@ def test_clocks_that_jump(mode, jump_s, runs, next_at):
     jobs = Jobs(mode)
     jobs.run(7)
     jobs.ahead_s += jump_s
-    jobs.run(LOOK_S + 2)
+    jobs.run(POLL_INTERVAL_S + 2)
     assert (len(jobs.begun), status_of(jobs.job).next_at) == (runs, next_at)
 
 

@@ -435,10 +435,10 @@ def test_asked_twice_nothing_is_proposed_twice(cluster: MiniCluster) -> None:
     cluster.service("big", 2, cpus=99)
     for _ in range(20):
         cluster.run(0.37)
-        assert cluster.manager.look(cluster.moment) == []
+        assert cluster.manager.reconcile(cluster.moment) == []
         for reconciler in cluster.manager.reconcilers:
-            reconciler.look_at_everything(cluster.moment)
-        assert cluster.manager.look(cluster.moment) == []
+            reconciler.rescan(cluster.moment)
+        assert cluster.manager.reconcile(cluster.moment) == []
 
 
 @pytest.mark.parametrize("replicas", [3, None])
