@@ -44,9 +44,9 @@ _CHANGE = re.compile(
 
 async def run_on_docker(command: Command, context: Context, arguments: Arguments) -> None:
     """Run the command on the Docker swarm, connecting first unless the context already has a connection."""
-    target, out = context.place.docker, context.out
+    target = context.place.docker
     assert target is not None
-    context.out = _HintingOutput(out, target.context)
+    inner = attrs.evolve(context, out=_HintingOutput(context.out, target.context))
     try:
         if command.on_docker is None:
             raise CommandFailed(_unavailable_message(command.words, target.context))
@@ -57,22 +57,24 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
             )
         async with AsyncExitStack() as stack:
             if command.needs is Needs.CLUSTER:
-                context.found_swarm = context.found_swarm or await stack.enter_async_context(
+                swarm = context.found_swarm or await stack.enter_async_context(
                     connect(
                         target.context,
                         write=target.may_write and not is_dry_run,
                         allow_no_leader=command.name in WORKS_WITHOUT_LEADER,
                     )
                 )
-                context.swarm_reader, context.interrupted = SwarmReader(context.swarm), command.interrupted
-            await command.on_docker(context, arguments)
+                inner = attrs.evolve(
+                    inner, found_swarm=swarm, swarm_reader=SwarmReader(swarm), interrupted=command.interrupted
+                )
+            await command.on_docker(inner, arguments)
     except Exception as group:
         error = leading_error(group)
         if not isinstance(error, ExpectedError):
             raise
         raise FailedWith(with_context(str(error), target.context), error.exit_code) from None
     finally:
-        context.out, context.interrupted = out, with_context(context.interrupted, target.context)
+        context.follow_up, context.interrupted = inner.follow_up, with_context(inner.interrupted, target.context)
 
 
 def with_context(text: str, name: str) -> str:

@@ -10,9 +10,8 @@ cluster file count; problems of other services are shown as notes.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import TypeVar
 
 import attrs
 import trio
@@ -22,7 +21,6 @@ from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note, ProgressLine
 from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.options.up import UpOptions
@@ -42,8 +40,9 @@ from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.dependencies import is_any_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
-from swarmtui.commands.waiting.polling import POLL_S, Poller
+from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import STEADY_S
+from swarmtui.commands.waiting.startup import OFF, is_temporary, try_status, why_node_is_lost
 from swarmtui.objects.crashing import ends_of
 from swarmtui.objects.dependencies import Known, known_from, why_not_running
 from swarmtui.objects.health import check_of
@@ -52,17 +51,12 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.shell_variables import withheld
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
-from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
-
-T = TypeVar("T")
+from swarmtui.wire.host_calls import HostReport, NodePower
 
 PORT_TAKEN_TIMEOUT_S = 1.5  # how long a port may be taken: its holder may be exiting, and the host retries every second
-NODE_START_S = 5.0  # a node that is younger than this may simply still be starting
 IN_USE = "already in use"  # part of the error message for a port that is taken
 RECOVERED_AFTER_S = 10.0  # a service that crashed before `up` counts as recovered after this long without an exit
 
-OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
-_LOST = (Power.REFUSED, Power.EXITED)  # `up` has already tried to start such nodes, and nothing retries
 
 _Exits = Mapping[str, Mapping[str, float]]  # service name -> task ID -> time of the exit
 
@@ -119,17 +113,16 @@ def _service_state(
 class HealthWait:
     """Polls the cluster until it is healthy, and shows the progress.
 
-    `missing` is kept up to date with the reasons for waiting, for the timeout message. `services` names the services
-    that count; None means all. `moved` is called with the time of the latest progress.
+    `services` names the services that count; None means all. `on_progress` gets the time of the latest progress.
     """
 
     _context: Context
-    _missing: list[str]
     _env_file: Path
     _options: UpOptions
     _progress: UpProgress
     _services: Collection[str] | None = None
     _on_progress: Callable[[float], None] = lambda since: None
+    reasons: Sequence[str] = attrs.field(default=(), init=False)  # why the wait is not over, for the timeout message
     _poller: Poller = attrs.field(init=False)
     _began: float = attrs.field(init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True))
     _healthy_since: float | None = None
@@ -147,7 +140,12 @@ class HealthWait:
     async def wait(self) -> HealthOutcome:
         while True:
             await self._poller.pause()  # also before the first poll: a new service has no tasks yet
-            outcome = await retry_until_reachable(self._context, self._missing, self._poll)
+            try:
+                outcome = await self._poll()
+            except ExpectedError as error:
+                if not is_temporary(self._context, error):
+                    raise
+                self.reasons, outcome = [str(error)], None
             if outcome is not None:
                 self._report_port_holders(outcome.troubles)
                 return outcome
@@ -164,7 +162,7 @@ class HealthWait:
         context = self._context
         status = await try_status(context)
         if status is None or status.leader is None or not status.quorum.held:
-            self._missing[:], self._healthy_since = ["no leader"], None
+            self.reasons, self._healthy_since = ["no leader"], None
             self._progress.waits_for_cluster("no leader")
             return None
         report = await context.cluster.host.report()
@@ -185,7 +183,7 @@ class HealthWait:
             one_shot_runs=is_any_running(one_shots, known),
         )
         self._on_progress(self._poller.progress_at)
-        away = {node.name: _why_off_or_cut_off(node, report, now) for node in report.nodes if node.name in unready}
+        away = {node.name: why_node_is_lost(node, report, now) for node in report.nodes if node.name in unready}
         lost_nodes = tuple(filter(None, away.values()))
         troubles = self._find_troubles(states, tables, report)
         nodes = nodes_line(len(status.nodes) - len(unready), len(lost_nodes), len(status.nodes))
@@ -205,7 +203,7 @@ class HealthWait:
         stable = not waiting and self._is_stable(states)
         if stable and (waiting := await self._check_listening(states)):
             stable = False
-        self._missing[:] = [*waiting, *lost_nodes] if waiting else [] if stable else ["tasks are not stable yet"]
+        self.reasons = [*waiting, *lost_nodes] if waiting else [] if stable else ["tasks are not stable yet"]
         lasting = tuple(one for one in troubles if one not in recoverable)
         self._show(nodes, states, lasting if stable else ())
         if not stable:
@@ -345,62 +343,6 @@ class HealthWait:
         coming = [next_run_text(one.service) for one in others if status_of(one.service).next_at]
         for text in [*map(str, filter(None, troubles)), *coming, *ports_in_trouble(report)]:
             self._context.out.show(Note(text))
-
-
-# ---------------------------------------------------------------------------------------------------------------- nodes
-
-
-async def retry_until_reachable(context: Context, missing: list[str], ask: Callable[[], Awaitable[T]]) -> T:
-    """Call `ask` until it no longer raises a try-later error, and return its result.
-
-    A cluster that starts on a busy machine can be slower than one request's timeout. The retries last as long as the
-    host runs, so the caller must set a deadline.
-    """
-    while True:
-        try:
-            return await ask()
-        except ExpectedError as error:
-            if error.exit_code != TryLater.exit_code or not context.machine.is_running(context.cluster.directory):
-                raise
-            missing[:] = [str(error)]
-        await trio.sleep(POLL_S)
-
-
-async def try_status(context: Context) -> ClusterStatus | None:
-    """Return the cluster's status, or None if no node responds yet."""
-    try:
-        return await context.cluster.status()
-    except ExpectedError:
-        return None
-
-
-def why_node_is_off(node: NodePower, report: HostReport) -> str:
-    """Return why the node will not run without the user's help, with the fix, or "". Temporary faults do not count."""
-    if node.power in _LOST:
-        retry = f"; try again with: swarmtui start {node.name}" if node.power is Power.EXITED else ""
-        return f"{node.name}: {node.text}{retry}"
-    if node.power is Power.PAUSED and _lasting_faults(node, report, "pause"):
-        return f"{node.name} is paused; resume it with: swarmtui resume {node.name}"
-    return ""
-
-
-def is_off_or_cut_off(node: NodePower, report: HostReport) -> bool:
-    """Whether the node is off, or a lasting fault may cut it off from the leader."""
-    return bool(why_node_is_off(node, report) or _lasting_faults(node, report, "partition", "cut"))
-
-
-def _why_off_or_cut_off(node: NodePower, report: HostReport, now: float) -> str:
-    """Like `why_node_is_off`, but also report a network fault. Only for a node that is not ready."""
-    cuts = _lasting_faults(node, report, "partition", "cut")
-    if cuts and node.power is Power.RUNNING and not 0 <= now - node.since < NODE_START_S:
-        return f"{node.name} is cut off ({cuts[-1].text}); reconnect it with: swarmtui heal"
-    return why_node_is_off(node, report)
-
-
-def _lasting_faults(node: NodePower, report: HostReport, *kinds: str) -> list[FaultReport]:
-    return [
-        fault for fault in report.faults if fault.until is None and fault.kind in kinds and node.name in fault.nodes
-    ]
 
 
 def _is_ready(node: NodeStatus) -> bool:

@@ -1,0 +1,149 @@
+"""Waits for a starting cluster to elect a leader and register its nodes, and explains why a node stays off."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from functools import partial
+from typing import TypeVar
+
+import trio
+
+from swarmtui.client.status import ClusterStatus
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.errors import CommandFailed, TryLater
+from swarmtui.commands.progress.starting import UpProgress
+from swarmtui.commands.query.quorum_advice import only_way
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.polling import POLL_S, Poller
+from swarmtui.util.errors import ExpectedError
+from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
+
+T = TypeVar("T")
+FIRST_POLL_S = 0.01  # a single manager is the leader as soon as it listens
+REGISTRATION_LIMIT_S = 20.0
+NODE_START_S = 5.0  # a node that is younger than this may simply still be starting
+OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
+_LOST = (Power.REFUSED, Power.EXITED)  # `up` has already tried to start such nodes, and nothing retries
+
+
+class StartupWait:
+    """The waits of `up` before the project is applied. They have no timeout, so the caller must set a deadline."""
+
+    def __init__(self, context: Context, progress: UpProgress) -> None:
+        self._context, self._progress = context, progress
+        self.reasons = ["no answer from any node"]  # why the wait is not over yet, for the timeout message
+
+    async def retry_until_reachable(self, request: Callable[[], Awaitable[T]]) -> T:
+        """Call `request` until it no longer fails with a temporary error, and return its result."""
+        while True:
+            try:
+                return await request()
+            except ExpectedError as error:
+                if not is_temporary(self._context, error):
+                    raise
+                self.reasons = [str(error)]
+            await trio.sleep(POLL_S)
+
+    async def start_stopped_nodes(self) -> None:
+        """Start the nodes that were killed or stopped or have exited. Paused and refused nodes are left alone."""
+        host = self._context.cluster.host
+        for node in (await host.report()).nodes:
+            if node.power in OFF:
+                with suppress(ExpectedError):  # the health wait reports this node, with a suggested fix
+                    await host.power(node.name, "start")
+
+    async def wait_for_leader(self) -> None:
+        """Wait until there is a leader with a quorum. Raises CommandFailed if no quorum can form."""
+        async for _ in Poller(FIRST_POLL_S):
+            status = await try_status(self._context)
+            if status is not None:
+                quorum = status.quorum
+                if status.leader is not None and quorum.held:
+                    return
+                leader = "no leader" if quorum.known else "leader unknown"
+                reachable = f"{quorum.reachable} of {quorum.voters} managers reachable"
+                self.reasons = [f"{leader}, {reachable}, {quorum.needed} needed"]
+                await _fail_if_quorum_impossible(self._context, status)
+            self._progress.waits_for_cluster("waiting for a leader")
+
+    async def wait_for_registrations(self) -> None:
+        """Wait until the nodes have registered and reported the state of their tasks to the leader.
+
+        Until then the store describes the previous run: killed tasks seem to run, and a new task can be assigned to a
+        node that is about to be marked down. The scheduler also spreads tasks only over nodes that have registered.
+        """
+        cluster = self._context.cluster
+        awaited = [node.name for node in cluster.manifest.nodes]
+        with trio.move_on_after(REGISTRATION_LIMIT_S):
+            async for _ in Poller(FIRST_POLL_S):
+                reports = await together(*(partial(cluster.report, name) for name in awaited))
+                awaited = [name for name, one in zip(awaited, reports, strict=True) if one is None or one.is_behind]
+                if awaited:
+                    host = await cluster.host.report()
+                    awaited = [
+                        one.name for one in host.nodes if one.name in awaited and not _is_off_or_cut_off(one, host)
+                    ]
+                if not awaited:
+                    break
+                self.reasons = [f"{name} has not registered" for name in awaited]
+                self._progress.waits_for_cluster(f"waiting for {', '.join(awaited)}")
+            await fetch(self._context, "node", consistent=True)  # ensures that later reads include the registrations
+
+
+def is_temporary(context: Context, error: ExpectedError) -> bool:
+    """Whether a failed request is worth retrying. On a busy machine, a start can take longer than one timeout."""
+    return error.exit_code == TryLater.exit_code and context.machine.is_running(context.cluster.directory)
+
+
+async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) -> None:
+    """Raise CommandFailed if too many managers are refused, exited or paused for a quorum to form.
+
+    The quorum size is known only once a manager has reported the voters, because a refused manager may have been
+    removed from the cluster. Until then, one manager that can run is enough to keep waiting.
+    """
+    report = await context.cluster.host.report()
+    managers = [node for node in report.nodes if node.role == "manager"]
+    off = [why for node in managers if (why := _why_off(node, report))]
+    can_run = len(managers) - len(off)
+    if managers and can_run < (status.quorum.needed if status.term else 1):
+        way = await only_way(context.cluster)  # the fixes in `off` only work with a quorum
+        raise CommandFailed(way or "; ".join(off))
+
+
+async def try_status(context: Context) -> ClusterStatus | None:
+    """Return the cluster's status, or None if no node responds yet."""
+    try:
+        return await context.cluster.status()
+    except ExpectedError:
+        return None
+
+
+def _why_off(node: NodePower, report: HostReport) -> str:
+    """Return why the node will not run without the user's help, with the fix, or "". Temporary faults do not count."""
+    if node.power in _LOST:
+        retry = f"; try again with: swarmtui start {node.name}" if node.power is Power.EXITED else ""
+        return f"{node.name}: {node.text}{retry}"
+    if node.power is Power.PAUSED and _lasting_faults(node, report, "pause"):
+        return f"{node.name} is paused; resume it with: swarmtui resume {node.name}"
+    return ""
+
+
+def _is_off_or_cut_off(node: NodePower, report: HostReport) -> bool:
+    """Whether the node is off, or a lasting fault may cut it off from the leader."""
+    return bool(_why_off(node, report) or _lasting_faults(node, report, "partition", "cut"))
+
+
+def why_node_is_lost(node: NodePower, report: HostReport, now: float) -> str:
+    """Return why an unready node will not recover by itself, with the fix, or "" if it still may."""
+    cuts = _lasting_faults(node, report, "partition", "cut")
+    if cuts and node.power is Power.RUNNING and not 0 <= now - node.since < NODE_START_S:
+        return f"{node.name} is cut off ({cuts[-1].text}); reconnect it with: swarmtui heal"
+    return _why_off(node, report)
+
+
+def _lasting_faults(node: NodePower, report: HostReport, *kinds: str) -> list[FaultReport]:
+    return [
+        fault for fault in report.faults if fault.until is None and fault.kind in kinds and node.name in fault.nodes
+    ]
