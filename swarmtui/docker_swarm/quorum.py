@@ -7,7 +7,6 @@ import attrs
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node
-from swarmtui.objects.states import NodeState
 
 REACHABLE = "reachable"
 UNKNOWN = "unknown"
@@ -55,17 +54,6 @@ class SwarmQuorum:
 
     def of(self, node_id: str) -> Manager | None:
         return next((manager for manager in self.managers if manager.node_id == node_id), None)
-
-    def without(self, node_id: str) -> SwarmQuorum:
-        """Return the quorum after demoting this node."""
-        return SwarmQuorum(tuple(manager for manager in self.managers if manager.node_id != node_id))
-
-    def with_manager(self, node: Node) -> SwarmQuorum:
-        """Returns the quorum after promoting this node."""
-        if self.of(node.id):
-            return self
-        reachability = REACHABLE if node.status.state is NodeState.READY else UNKNOWN
-        return SwarmQuorum((*self.managers, Manager(node.id, node.name, node.status.address, reachability)))
 
 
 def read_manager(node: Node, status: Fields) -> Manager:

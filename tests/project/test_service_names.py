@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.up.host_names import hosts_hint
+from swarmtui.commands.up.prepare import hosts_hint
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import in_stack

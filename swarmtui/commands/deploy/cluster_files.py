@@ -3,20 +3,25 @@
 from __future__ import annotations
 
 import os
+import stat
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.deploy.source_directories import with_mounted_directories
-from swarmtui.commands.deploy.source_modes import with_source_modes
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.selection.variables import EnvFiles, dot_env
+from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.project_paths import relative_if_inside
+from swarmtui.objects.secret_references import CONFIG, SECRET, references, target_of, with_references
+from swarmtui.objects.specs import FileReference, Mount, ServiceSpec
+from swarmtui.objects.states import MountType
 from swarmtui.parsing.tables import nearest
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.cluster_file import PROFILES, ClusterFile, InvalidClusterFile, parse_project
+from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.project.compose.service import Surroundings
 from swarmtui.project.loader import FileText, is_yaml
 from swarmtui.project.naming import name_project
@@ -116,8 +121,8 @@ def read_project_files(
     sources = [
         attrs.evolve(one, file=one.file and str(directory / os.path.expanduser(one.file))) for one in file.sources
     ]
-    file = with_source_modes(attrs.evolve(file, sources=tuple(sources), compose_project=naming.compose_project))
-    file = with_mounted_directories(file, directory)
+    file = _with_source_modes(attrs.evolve(file, sources=tuple(sources), compose_project=naming.compose_project))
+    file = _with_mounted_directories(file, directory)
     notes = (*texts.notes, *naming.notes, *file.notes, *_unknown_profiles(choice, file))
     return _select_services(attrs.evolve(file, notes=notes), choice)
 
@@ -150,3 +155,66 @@ def _read_file(path: Path, directory: Path) -> FileText:
 def refusal(error: InvalidClusterFile, source: str) -> CommandFailed:
     """Convert a parse error to a command error: a usage error if an option caused it, otherwise a failure."""
     return WrongUsage(str(error)) if error.key.startswith("--") else CommandFailed(f"{source}{error}")
+
+
+def _with_source_modes(file: ClusterFile) -> ClusterFile:
+    """Set the mode of each secret and config from its source file, which Compose would mount. An explicit `mode`
+    wins.
+    """
+    modes = {(source.kind, source.name): _mode_of(source) for source in file.sources if not source.external}
+
+    def with_mode(kind: str, reference: FileReference) -> FileReference:
+        if reference.mode is not None:
+            return reference
+        return attrs.evolve(reference, mode=modes.get((kind, reference.name)))
+
+    services = {
+        name: with_references(spec, with_mode) if follows_compose(spec.task_template) else spec
+        for name, spec in file.services.items()
+    }
+    return attrs.evolve(file, services=services)
+
+
+def _mode_of(source: ValueSource) -> int | None:
+    """Return the file mode, or None for a private secret, which the node makes readable by the container's user."""
+    try:
+        mode = os.stat(source.file).st_mode if source.file else stat.S_IROTH
+    except (OSError, ValueError):  # reported when its value is read
+        return None
+    if source.kind == CONFIG or mode & stat.S_IROTH:
+        return 0o555 if mode & stat.S_IXUSR else 0o444
+    return None
+
+
+def _with_mounted_directories(file: ClusterFile, project: Path) -> ClusterFile:
+    """Replace directory secrets and configs with read-only bind mounts, because the store holds only single files.
+
+    The sources' paths must be absolute.
+    """
+    directories = {
+        (source.kind, source.name): relative_if_inside(source.file, project)
+        for source in file.sources
+        if os.path.isdir(source.file)
+    }
+    services = {
+        name: _with_mounts(spec, directories) if spec.task_template.is_container else spec
+        for name, spec in file.services.items()
+    }
+    return attrs.evolve(file, services=services)
+
+
+def _with_mounts(spec: ServiceSpec, directories: Mapping[tuple[str, str], str]) -> ServiceSpec:
+    container = spec.task_template.container_spec
+    taken = {mount.target.rstrip("/") for mount in container.mounts}  # in Compose, a volume for the same target wins
+    mounts = [
+        Mount(MountType.BIND, directories[kind, one.name], target_of(kind, one), read_only=True, create_source=False)
+        for kind, one in references(container)
+        if (kind, one.name) in directories and target_of(kind, one) not in taken
+    ]
+    container = attrs.evolve(
+        container,
+        mounts=(*container.mounts, *mounts),
+        secrets=tuple(one for one in container.secrets if (SECRET, one.name) not in directories),
+        configs=tuple(one for one in container.configs if (CONFIG, one.name) not in directories),
+    )
+    return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=container))

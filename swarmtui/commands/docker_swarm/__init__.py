@@ -5,7 +5,7 @@ reader                            presents the swarm to the listing and waiting 
 status, inspection, logs, events  the reading commands that need a handler of their own
 services, nodes, removal, deploy  the changes
 deploy_plan, deploy_images        what a deploy checks first
-deploy_access                     the restrictions that it must not lose
+deploy_checks                     the settings that Docker would silently ignore
 deploy_secrets                    the secrets and configs that it creates
 deploy_preview, deploy_diff       the specs that it would post, and how they differ from the swarm's
 deploy_report                     that diff as text and JSON

@@ -15,14 +15,18 @@ import attrs
 
 from swarmtui.commands.deploy.stack_files import Translated, translate_project
 from swarmtui.commands.docker_swarm.confirmation import announcement, confirm, needs_confirmation
-from swarmtui.commands.docker_swarm.deploy_access import check_restrictions, check_subpaths
+from swarmtui.commands.docker_swarm.deploy_checks import (
+    check_networks,
+    check_restrictions,
+    check_subpaths,
+    volume_warnings,
+)
 from swarmtui.commands.docker_swarm.deploy_diff import compare, read_deployed
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, plan_services
 from swarmtui.commands.docker_swarm.deploy_preview import Preview, preview_deploy
 from swarmtui.commands.docker_swarm.deploy_report import Report
 from swarmtui.commands.docker_swarm.deploy_secrets import ValueReader, Values, plan_values, set_labels
-from swarmtui.commands.docker_swarm.deploy_unchangeable import check_networks, volume_warnings
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.framework.command import Arguments, Context

@@ -16,18 +16,20 @@ from importlib import import_module
 import attrs
 import trio
 
+from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import together
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.follow_ups import OpenConsole
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.framework.up_behind_console import RestOfUp
 from swarmtui.commands.machine.machine import permission_advice
+from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment, create_deployment
 from swarmtui.commands.up.prepare import prepare_project
-from swarmtui.commands.up.versions import upgrade_if_older
 from swarmtui.engine.recreate import request_new_volumes
+from swarmtui.version import __version__, rank
 
 STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # shown after Ctrl-C
 MAY_START = "the cluster may be starting; check it with: swarmtui status"
@@ -113,7 +115,7 @@ async def _start(context: Context, deployment: Deployment) -> None:
     await together(partial(context.machine.ensure_host, plan.directory, timeout_s), _preload_next_step)
     context.interrupted = STILL_RUNNING
     if was_running:
-        await upgrade_if_older(context, plan, deployment.manifest.name, timeout_s)
+        await _upgrade_if_older(context, plan, deployment.manifest.name, timeout_s)
     if why_not := context.machine.register(plan.directory):
         context.out.show(Note(why_not))
 
@@ -123,3 +125,25 @@ async def _preload_next_step() -> None:
     await trio.lowlevel.checkpoint()  # let the task that starts the host run first
     for name in ("swarmtui.commands.up.apply", "swarmtui.client.cluster"):
         import_module(name)
+
+
+async def _upgrade_if_older(context: Context, plan: UpPlan, name: str, timeout_s: float) -> None:
+    """Restart a cluster that runs an older version, unless the user declines. Raises CommandFailed if it is newer.
+
+    One cluster must never run two versions, because they might apply the log differently.
+    """
+    async with context.machine.connect(plan.directory) as cluster:
+        running = (await cluster.host.report()).version
+    if rank(running) == rank(__version__):
+        return
+    runs = f"{name} runs swarmtui {running}" if running else f"{name} runs an older swarmtui"
+    if rank(running) > rank(__version__):
+        raise CommandFailed(f"{runs}, and this is {__version__}: use the newer one; nothing was changed")
+    if context.confirm is not None and not context.confirm(
+        f"{runs}, and this is {__version__}. Restart it with its data? Its tasks stop for about 3 s."
+    ):
+        context.out.show(Note(f"{runs} and was not upgraded"))
+        return
+    context.out.show(Line(f"{runs}, and this is {__version__}: restarting it with its data"))
+    await shut_down(context, plan.directory, name)
+    await context.machine.ensure_host(plan.directory, timeout_s)

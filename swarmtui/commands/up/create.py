@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -17,11 +18,11 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.prepare import is_running
-from swarmtui.commands.up.shell_change import save_shell_path
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.left_out import expect_digests, leave_out
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.shell_variables import programs_changed, save_shell, with_saved
 
 
 @attrs.frozen
@@ -42,7 +43,7 @@ def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Dep
     keep_files(context, options, plan, is_new=is_new)
     _record_left_out(options, plan, running, existed=not is_new)
     _update_run_marker(plan.directory, options.for_run, is_new=not running)
-    return Deployment(options, plan, manifest, running, save_shell_path(context, plan))
+    return Deployment(options, plan, manifest, running, _save_shell_path(context, plan))
 
 
 def _record_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed: bool) -> None:
@@ -119,3 +120,18 @@ def _describe_origin(plan: UpPlan) -> str:
     head = plan.backup.head
     doubt = " (not confirmed by a quorum)" if head.stale else ""
     return f", from the state of {head.manifest.name} at index {head.index}{doubt}"
+
+
+def _save_shell_path(context: Context, plan: UpPlan) -> Mapping[str, str]:
+    """Save this shell's PATH for new tasks. Return the new program of each service whose command resolves
+    differently.
+    """
+    here = context.place.environment
+    before = with_saved(plan.directory, {}).get("PATH")
+    try:
+        save_shell(plan.directory, here)
+    except OSError:
+        return {}  # `bring_up` reports an unwritable directory later
+    if before is None or plan.file_to_apply is None or not context.machine.is_running(plan.directory):
+        return {}
+    return programs_changed(plan.file_to_apply.services, before, here.get("PATH", os.defpath))

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import os
+import re
 import shlex
-from collections.abc import Mapping
+import sys
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 import attrs
@@ -19,14 +22,17 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.up.host_names import hosts_hint
-from swarmtui.commands.up.python_notes import inactive_venv_note
 from swarmtui.datadir.host_info import is_same
 from swarmtui.objects.dependencies import names_of
 from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.shell_variables import programs_changed
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.parsing.tables import nearest
+from swarmtui.parsing.tables import join_names, nearest
 from swarmtui.project.cluster_file import ClusterFile
+
+HOSTS = Path("/etc/hosts")
+_HOST_BEFORE_PORT = re.compile(r"(?<![\w.-])([\w.-]+)(?=:\d)")
+VENV_NAMES = (".venv", "venv")
 
 
 async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
@@ -129,3 +135,55 @@ async def _refuse_ports_of_other_clusters(
                     f"port {port} of {name} is taken by the cluster in {other.parent}, and {needed_by[name]} would connect to "
                     f"that cluster; publish another port, or stop it with: swarmtui down --cluster {shlex.quote(str(other.parent))}"
                 )
+
+
+def inactive_venv_note(base: Path, services: Mapping[str, ServiceSpec], shell: Mapping[str, str]) -> str:
+    """Return a warning if activating the project's virtual environment would change a service's command, or ""."""
+    if shell.get("VIRTUAL_ENV"):  # the user has already activated an environment
+        return ""
+    path = shell.get("PATH", os.defpath)
+    for name in VENV_NAMES:
+        programs = os.path.realpath(base / name / "bin")
+        if programs in map(os.path.realpath, path.split(os.pathsep)):
+            return ""
+        # Tasks fall back to swarmtui's own environment, which may be this one.
+        fallback = os.path.realpath(os.path.dirname(sys.executable))
+        if affected := programs_changed(services, f"{path}:{fallback}", f"{programs}:{path}"):
+            return (
+                f"{name} is not activated, so its Python and packages are not used by {join_names(list(affected))}; "
+                f"run: source {shlex.quote(os.path.join(programs, 'activate'))} && swarmtui up"
+            )
+    return ""
+
+
+def hosts_hint(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
+    """Return a hint with the line to add to `/etc/hosts`, or "" if all names resolve. Makes no DNS queries."""
+    missing = sorted(_addressed_services(services) - _read_host_names(hosts))
+    if not missing:
+        return ""
+    verb = "is" if len(missing) == 1 else "are"
+    line = f"127.0.0.1 {' '.join(missing)}"
+    return f"{', '.join(missing)} {verb} addressed by name; to resolve to this machine, run: echo '{line}' | sudo tee -a {HOSTS}"
+
+
+def _addressed_services(services: Mapping[str, ServiceSpec]) -> set[str]:
+    """Return the services that appear as `name:port` in another service's command or environment."""
+    found: set[str] = set()
+    for name, spec in services.items():
+        if spec.task_template.is_container:
+            continue  # containers resolve service names through the engine
+        container = spec.task_template.container_spec
+        found |= {host for host in _host_names_in((*container.args, *container.env)) if host != name}
+    return found & services.keys()
+
+
+def _host_names_in(texts: Iterable[str]) -> set[str]:
+    return {name for text in texts for name in _HOST_BEFORE_PORT.findall(text)}
+
+
+def _read_host_names(hosts: Path) -> set[str]:
+    try:
+        lines = hosts.read_text(errors="replace").splitlines()
+    except OSError:
+        return set()
+    return {name for line in lines for name in line.partition("#")[0].split()[1:]}

@@ -1,6 +1,7 @@
-"""Finds the changes to networks and volumes that a deploy cannot make. No I/O.
+"""Finds the settings of a file that a deploy would silently ignore. No I/O.
 
-Docker creates a network or volume once. After that it ignores the file's settings for it, without a message.
+Docker creates a network or volume once and then ignores changes to it, which causes a warning here. Ignoring a
+restriction would give a container more access than its file allows, so that is an error.
 """
 
 from __future__ import annotations
@@ -12,6 +13,9 @@ from swarmtui.commands.docker_swarm.deploy_diff import ServiceDiff
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, external_name
 from swarmtui.objects.stacks import stack_of
 from swarmtui.parsing.tables import as_pairs
+from swarmtui.project.export.conversions import Reason
+from swarmtui.project.export.stack_file import SwarmFile
+from swarmtui.project.export.wider_access import UNSUPPORTED
 
 MOUNTS = ("TaskTemplate", "ContainerSpec", "Mounts")
 VOLUME_DRIVER = ("VolumeOptions", "DriverConfig")
@@ -60,3 +64,25 @@ def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
                 f"{diff.name}: a node that already has the volume at {mount[1:-1]} keeps its old driver and options; "
                 "give the volume a new name, or remove it there"
             )
+
+
+def check_restrictions(plan: Plan, file: SwarmFile) -> None:
+    """Add an error for each restriction that Docker would ignore. Deployed services already run without them."""
+    deployed = plan.in_stack("services")
+    for service, key in file.ignored_restrictions:
+        if plan.name_of(service) not in deployed:
+            plan.errors.append(f"{service}: {key} {UNSUPPORTED}; remove it to deploy without it")
+
+
+def check_subpaths(plan: Plan, posted: Mapping[str, Any], diffs: Sequence[ServiceDiff]) -> None:
+    """Add an error for each subpath that an older Docker would drop, mounting the whole volume. `posted` is by name."""
+    too_old = {diff.name for diff in diffs if any(field.endswith("Subpath") for field in diff.dropped)}
+    for key, service in plan.tables["services"].items():
+        name = plan.name_of(key)
+        mounts = posted[name]["TaskTemplate"]["ContainerSpec"].get("Mounts", ())
+        kept = {one["Target"] for one in mounts if one.get("VolumeOptions", {}).get("Subpath") and name not in too_old}
+        for mount in service.get("volumes", ()):
+            has_subpath = isinstance(mount, dict) and mount.get("source") and mount.get("volume", {}).get("subpath")
+            if has_subpath and mount.get("target") not in kept:
+                needs = "needs Docker Engine 26 and the docker command 28"
+                plan.errors.append(f"{key}: the subpath of volume {mount['source']} {needs}, and {Reason.WIDER_ACCESS}")
