@@ -15,19 +15,19 @@ from textual.widgets import Input
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.console.actions.developer_keys import DeveloperKeys
-from swarmtui.console.actions.dispatch import ON_TERMINAL, OrderDispatch
+from swarmtui.console.actions.dispatch import ON_TERMINAL, CommandDispatcher
 from swarmtui.console.actions.history_keys import HistoryKeys
 from swarmtui.console.actions.pace_keys import PaceKeys
 from swarmtui.console.actions.text_keys import PATTERN_HINT, SEARCH, TextKeys
 from swarmtui.console.backend import Backend
 from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.console.help_text import help_lines
-from swarmtui.console.keys.commands import NoOrder, Order, Target, in_full, order_for
+from swarmtui.console.keys.commands import Invocation, NotApplicable, Target, expand_short_form, invocation_for
 from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, unavailable_actions
-from swarmtui.console.keys.user_keys import load_own_keys
+from swarmtui.console.keys.user_keys import load_custom_keys
 from swarmtui.console.layouts import OUTPUT
-from swarmtui.console.listener import EVERYTHING
 from swarmtui.console.modals.text import TextPage
+from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_strip import NodeStrip
@@ -58,22 +58,22 @@ class ConsoleApp(ClusterApp):
 
     def __init__(self, manifest: Manifest, backend: Backend, **options: Any) -> None:
         super().__init__(manifest, backend, **options)
-        self.orders = self.make_orders()
+        self.dispatcher = self.make_dispatcher()
         self._history_keys = HistoryKeys(self, self._prompt)
         self._text_keys = TextKeys(self, self._prompt)
-        self._pace_keys = PaceKeys(self, self.orders)
-        self._typed_from: ListPane | NodeStrip = self.cluster.nodes
+        self._pace_keys = PaceKeys(self, self.dispatcher)
+        self._typed_from: ListPane | NodeStrip = self.main_screen.nodes
         self.developer_keys = DeveloperKeys(
-            self, self.orders, prompt=self.action_command, run_words=self.run_words, listen_to=self.listen_to
+            self, self.dispatcher, prompt=self.action_command, run_typed=self.run_typed, show_output=self.show_output
         )
-        self.own_keys, self._key_problems = load_own_keys()
-        self.cluster.key_bar.own_keys = self.own_keys
-        self.cluster.gives_hint = not (self.IS_LESSON or self.IS_REPLAY)
-        for number, own in enumerate(self.own_keys):
-            rebind(self, own.key, f"own({number})")
+        self.custom_keys, self._key_problems = load_custom_keys()
+        self.main_screen.key_bar.custom_keys = self.custom_keys
+        self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
+        for number, custom in enumerate(self.custom_keys):
+            rebind(self, custom.key, f"own({number})")
 
-    def make_orders(self) -> OrderDispatch:
-        return OrderDispatch(self)
+    def make_dispatcher(self) -> CommandDispatcher:
+        return CommandDispatcher(self)
 
     def on_ready(self) -> None:
         if self._key_problems:
@@ -82,13 +82,13 @@ class ConsoleApp(ClusterApp):
     # ------------------------------------------------------------------------------------------------------- orders
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        if action in _CLUSTER_ACTIONS and (self.screen is not self.cluster or isinstance(self.focused, Input)):
+        if action in _CLUSTER_ACTIONS and (self.screen is not self.main_screen or isinstance(self.focused, Input)):
             return False  # an open dialog or the input line gets the key instead
         return super().check_action(action, parameters)
 
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
         """Run a key's action unless this kind of cluster lacks it. Aliases and custom keys pass through here too."""
-        await wait_until_mounted(self.cluster)  # mounting sets the focus
+        await wait_until_mounted(self.main_screen)  # mounting sets the focus
         if action in unavailable_actions(self.model.can) and self.check_action("order", ()):
             self.notify("this key is not available on a Docker swarm; ? lists the keys")
             return True
@@ -96,17 +96,21 @@ class ConsoleApp(ClusterApp):
 
     def action_order(self, action: str) -> None:
         """Run the command that a change key, such as K or R, stands for."""
-        if self.orders.is_read_only(action):
+        if self.dispatcher.refuse_if_read_only(action):
             return
-        target = self.cluster.target
+        target = self.main_screen.target
         if target is not None and target.kind == "node":
-            self.cluster.nodes.choose(target.name)
-        order = order_for(action, target, self.live_picture())
-        if isinstance(order, NoOrder):
-            self.notify(order.reason or self.cluster.why_no_target)
+            self.main_screen.nodes.choose(target.name)
+        invocation = invocation_for(action, target, self.live_picture())
+        if isinstance(invocation, NotApplicable):
+            self.notify(invocation.reason or self.main_screen.why_no_target)
             return
-        self.orders.carry_out(order)
-        task = self.live_picture().task(target.id) if target is not None and target == self.cluster.listened else None
+        self.dispatcher.submit(invocation)
+        task = (
+            self.live_picture().task(target.id)
+            if target is not None and target == self.main_screen.output_target
+            else None
+        )
         if action == "restart" and task is not None:  # a new task will replace this one, so follow the service
             self.open_output(Target("service", task.service))
 
@@ -117,7 +121,7 @@ class ConsoleApp(ClusterApp):
         getattr(self._text_keys, name)()
 
     async def action_own(self, number: int) -> None:
-        await self.developer_keys.own(self.own_keys[number])
+        await self.developer_keys.run_custom(self.custom_keys[number])
 
     def action_pace(self, steps: int) -> None:
         self._pace_keys.step(steps)
@@ -125,16 +129,16 @@ class ConsoleApp(ClusterApp):
     def action_partition(self) -> None:
         from swarmtui.console.modals.partition import Partition
 
-        if self.orders.is_read_only("partition"):
+        if self.dispatcher.refuse_if_read_only("partition"):
             return
-        target = self.cluster.target
+        target = self.main_screen.target
         if target is None:
-            self.notify(self.cluster.why_no_target)
+            self.notify(self.main_screen.why_no_target)
             return
 
-        def cut(order: Order | None) -> None:
-            if order is not None:
-                self.orders.carry_out(order)
+        def cut(invocation: Invocation | None) -> None:
+            if invocation is not None:
+                self.dispatcher.submit(invocation)
 
         self.push_screen(Partition(self.live_picture(), target), cut)
 
@@ -142,30 +146,32 @@ class ConsoleApp(ClusterApp):
 
     def action_pane(self, number: int) -> None:
         self.paint()  # the pane's selection must be based on current data
-        self.cluster.pick(number)
+        self.main_screen.show_pane(number)
 
     def action_output(self) -> None:
         """Show the output of the selected node, service or task."""
-        self.listen_to(self.cluster.target)
+        self.show_output(self.main_screen.target)
 
-    def listen_to(self, target: Target | None, *more: Target) -> None:
+    def show_output(self, target: Target | None, *more: Target) -> None:
         if target is None:
-            self.notify(self.cluster.why_no_target)
+            self.notify(self.main_screen.why_no_target)
             return
         self.open_output(target, *more)
-        self.cluster.pick(OUTPUT)
+        self.main_screen.show_pane(OUTPUT)
 
     def open_output(self, target: Target, *more: Target) -> None:
-        self.cluster.listened = None if more or target == EVERYTHING else target  # keys can act on a single target only
-        self.listener.begin(target, self.view().picture if self.held else self.live_picture(), *more)
-        self.cluster.output_view.following = True
+        self.main_screen.output_target = (
+            None if more or target == EVERYTHING else target
+        )  # keys can act on a single target only
+        self.output_follower.follow(target, self.view().picture if self.held else self.live_picture(), *more)
+        self.main_screen.output_view.following = True
         self.travel.output = self.model.output
 
-    def _listen_to_named(self, words: list[str]) -> None:
-        from swarmtui.console.actions.risk import outputs_named
+    def _show_named_output(self, words: list[str]) -> None:
+        from swarmtui.console.actions.risk import resolve_log_targets
 
         try:
-            self.listen_to(*outputs_named(words, self.model, self.live_picture()) or [EVERYTHING])
+            self.show_output(*resolve_log_targets(words, self.model, self.live_picture()) or [EVERYTHING])
         except CommandFailed as error:
             self.notify(str(error), severity="error")
 
@@ -173,9 +179,9 @@ class ConsoleApp(ClusterApp):
         """Open the detail page of the selected node, service or task."""
         from swarmtui.console.details import detail_lines
 
-        target = self.cluster.target
+        target = self.main_screen.target
         if target is None:
-            self.notify(self.cluster.why_no_target)
+            self.notify(self.main_screen.why_no_target)
             return
         last_lines: list[str] = []
         page = TextPage(
@@ -184,14 +190,14 @@ class ConsoleApp(ClusterApp):
                 *detail_lines(target, self.view().picture, utc=self.utc, is_shared=self.share is not None),
                 *last_lines,
             ],
-            ascii_only=self.speaks_ascii,
+            ascii_only=self.ascii_only,
         )
 
         async def add_last_lines() -> None:
             answer = await self.backend.run(("logs", "--raw", "--tail", str(DETAIL_LINES), target.id))
             if answer.lines and page.is_attached:
                 last_lines.extend(["", "last lines", *(f"  {line}" for line in answer.lines)])
-                page.call_later(page.look_again)
+                page.call_later(page.reload)
 
         self.push_screen(page)
         if target.kind == "task" and not (self.held and self.held.is_past):
@@ -202,8 +208,8 @@ class ConsoleApp(ClusterApp):
         from swarmtui.console.modals.why import WhyPage
 
         view = self.view()
-        explanations = [explanation_of(subject, view) for subject in subjects(self.cluster, view)]
-        self.push_screen(WhyPage(explanations, self.size.width, ascii_only=self.speaks_ascii))
+        explanations = [explanation_of(subject, view) for subject in subjects(self.main_screen, view)]
+        self.push_screen(WhyPage(explanations, self.size.width, ascii_only=self.ascii_only))
 
     def action_election(self) -> None:
         from swarmtui.console.explaining import subjects
@@ -215,17 +221,17 @@ class ConsoleApp(ClusterApp):
         if not elections:
             self.notify("the events up to this time include no election")
             return
-        selected = (term for one in subjects(self.cluster, view) for term in elections if one in elections[term])
+        selected = (term for one in subjects(self.main_screen, view) for term in elections if one in elections[term])
         self.push_screen(ElectionPage(elections, next(selected, max(elections)), view))
 
     def action_past(self) -> None:
-        if self.cluster.place is self.cluster.output_view:
-            self.listen_to(EVERYTHING)
+        if self.main_screen.current_pane is self.main_screen.output_view:
+            self.show_output(EVERYTHING)
         else:
-            self.cluster.task_list.toggle_past()
+            self.main_screen.task_list.toggle_past()
 
     def action_sort(self, step: int) -> None:
-        pane = self.cluster.active_pane
+        pane = self.main_screen.active_pane
         if pane.SORTS and pane.has_header:
             pane.sort_by_next(step)
         else:
@@ -250,14 +256,14 @@ class ConsoleApp(ClusterApp):
             TextPage(
                 "Keys and symbols",
                 help_lines(
-                    watch=self.watch_only,
+                    watch=self.read_only,
                     replay=self.IS_REPLAY,
                     lesson=self.IS_LESSON,
                     can=self.model.can,
-                    shows_raft=self.cluster.status.shows_raft,
-                    own_keys=self.own_keys,
+                    shows_raft=self.main_screen.status.shows_raft,
+                    custom_keys=self.custom_keys,
                 ),
-                ascii_only=self.speaks_ascii,
+                ascii_only=self.ascii_only,
             )
         )
 
@@ -265,7 +271,7 @@ class ConsoleApp(ClusterApp):
         self.exit(0)
 
     def action_copy_or_hint(self) -> None:
-        if self.screen is self.cluster and self.cluster.active_pane.selection():
+        if self.screen is self.main_screen and self.main_screen.active_pane.selection():
             self._text_keys.copy()
         else:
             self.action_leave_hint()
@@ -277,17 +283,17 @@ class ConsoleApp(ClusterApp):
         """Handle Esc: clear the notification, and the selection, search, filter, full screen or banner, whichever comes
         first.
         """
-        pane = self.cluster.active_pane
+        pane = self.main_screen.active_pane
         if pane.selection_start is not None:
             pane.selection_start = None
         elif pane.search:
             pane.search = ""
         elif pane.filter:
             pane.set_filter("")
-        elif self.cluster.is_full:
+        elif self.main_screen.is_full:
             self.developer_keys.full_screen()
         elif not has_notifications(self):
-            self.cluster.story.dismiss()
+            self.main_screen.story.dismiss()
         self.clear_notifications()
         self.paint()
 
@@ -314,67 +320,69 @@ class ConsoleApp(ClusterApp):
     # -------------------------------------------------------------------------------------------------------- typing
 
     def _prompt(self, sign: str, hint: str) -> None:
-        self._typed_from = self.cluster.place
-        self.cluster.command_line.open(sign, "", hint)
+        self._typed_from = self.main_screen.current_pane
+        self.main_screen.command_line.open(sign, "", hint)
 
-    def action_command(self, begun: str = "") -> None:
-        from swarmtui.console.actions.completion import Completer, described
+    def action_command(self, text: str = "") -> None:
+        from swarmtui.console.actions.completion import Completer, command_summaries
 
-        self._typed_from = self.cluster.place
+        self._typed_from = self.main_screen.current_pane
         local = ("up", *ON_TERMINAL) if self.model.can.is_local else ()
         own = dict.fromkeys((*local, "save", "record", "help", "quit"), ())
         completer = Completer(self.backend, self.live_picture(), {**own, "theme": self.theme_switcher.names})
-        self.cluster.menu.commands = described([*self.backend.suggestions(), *own], is_read_only=self.watch_only)
-        self.cluster.menu.narrow_to(begun)
-        self.cluster.command_line.open(":", begun, "type a command", completer)
+        self.main_screen.menu.commands = command_summaries(
+            [*self.backend.command_names(), *own], is_read_only=self.read_only
+        )
+        self.main_screen.menu.narrow_to(text)
+        self.main_screen.command_line.open(":", text, "type a command", completer)
 
     def action_filter(self) -> None:
-        self._typed_from = self.cluster.place
-        self.cluster.command_line.open("/", self.cluster.active_pane.filter, f"filter by {PATTERN_HINT}")
+        self._typed_from = self.main_screen.current_pane
+        self.main_screen.command_line.open("/", self.main_screen.active_pane.filter, f"filter by {PATTERN_HINT}")
 
     def on_descendant_focus(self) -> None:
         """Close the input line after a click on a pane, because keys now trigger actions again."""
-        if isinstance(self.cluster.focused, ListPane | NodeStrip) and self.cluster.command_line.display:
-            self._typed_from = self.cluster.focused
-            self.cluster.command_line.close()
+        if isinstance(self.main_screen.focused, ListPane | NodeStrip) and self.main_screen.command_line.display:
+            self._typed_from = self.main_screen.focused
+            self.main_screen.command_line.close()
 
     def on_command_line_typed(self, message: CommandLine.Typed) -> None:
-        if self.cluster.command_line.display:
-            self.cluster.menu.narrow_to(message.text)
+        if self.main_screen.command_line.display:
+            self.main_screen.menu.narrow_to(message.text)
 
     def on_command_line_filtered(self, message: CommandLine.Filtered) -> None:
-        self.cluster.panes[self.cluster.active].set_filter(message.words)
+        self.main_screen.panes[self.main_screen.active].set_filter(message.words)
 
     def on_command_line_left(self, message: CommandLine.Left) -> None:
-        self.cluster.menu.narrow_to(None)
+        self.main_screen.menu.narrow_to(None)
         if message.sign == "/" and message.done:  # focus the filtered rows
-            self.cluster.set_focus(self.cluster.panes[self.cluster.active])
-        elif not isinstance(self.cluster.focused, ListPane):  # restore the focus unless the command moved it
-            self.cluster.set_focus(self._typed_from)
+            self.main_screen.set_focus(self.main_screen.panes[self.main_screen.active])
+        elif not isinstance(self.main_screen.focused, ListPane):  # restore the focus unless the command moved it
+            self.main_screen.set_focus(self._typed_from)
         self.paint()
 
     def on_command_line_entered(self, message: CommandLine.Entered) -> None:
         from swarmtui.interpreter.grammar import UsageProblem, split_line
 
         if message.sign == SEARCH:
-            self._text_keys.entered(message.text)
+            self._text_keys.handle_input(message.text)
             return
         if message.sign != ":":
-            self._history_keys.entered(message.sign, message.text)
+            self._history_keys.handle_input(message.sign, message.text)
             return
         try:
             words = split_line(message.text)
         except UsageProblem as problem:
             self.notify(f"{message.text}: {problem}", severity="error")
             return
-        self.run_words(words)
+        self.run_typed(words)
 
-    def run_words(self, words: list[str]) -> None:
+    def run_typed(self, words: list[str]) -> None:
         """Run a command that was typed after `:`."""
-        if words and not self._own_words(words):
-            self.orders.carry_out(Order(in_full(words)), typed=True)
+        if words and not self._run_console_command(words):
+            self.dispatcher.submit(Invocation(expand_short_form(words)), typed=True)
 
-    def _own_words(self, words: list[str]) -> bool:
+    def _run_console_command(self, words: list[str]) -> bool:
         """Run the command if the console implements it itself, and return whether it did."""
         match words:
             case ["q" | "quit" | "exit" | "leave"]:
@@ -390,9 +398,9 @@ class ConsoleApp(ClusterApp):
             case ["help"]:
                 self.action_help()
             case ["events"]:
-                self.cluster.pick(5)
+                self.main_screen.show_pane(5)
             case ["logs" | "log", *rest] if all(word in ("-f", "--follow") for word in rest if word.startswith("-")):
-                self._listen_to_named([word for word in rest if not word.startswith("-")])
+                self._show_named_output([word for word in rest if not word.startswith("-")])
             case _:
                 return False
         return True

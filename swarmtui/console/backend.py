@@ -25,31 +25,31 @@ class Backend(Protocol):
     async def stop(self) -> None:
         """Stop all background work within a bounded time."""
 
-    def ask_log(self, node: str, first: int, last: int) -> None:
+    def fetch_log(self, node: str, first: int, last: int) -> None:
         """Request a range of a node's Raft log, which arrives as `LogSeen`. This is cheap enough to repeat every
         frame.
         """
 
-    def listen(self, tasks: Sequence[tuple[str, str]], *, anew: bool = True) -> None:
+    def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         """Follow the output of exactly these tasks, given as (node name, task ID).
 
-        With `anew`, tasks that are already followed send their earlier output again.
+        With `restart`, tasks that are already followed send their earlier output again.
         """
 
     async def run(self, words: Sequence[str]) -> Answer:
         """Run a swarmtui command and return its captured output."""
 
-    async def journals(self) -> Mapping[str, Journal]:
+    async def fetch_journals(self) -> Mapping[str, Journal]:
         """Fetch the recent journal of each node and of the host (key ""). Empty if the host does not respond."""
 
-    async def names(self, kind: str, begun: str) -> Sequence[str]:
+    async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
         """Fetch completion candidates of a kind that the picture lacks, such as kv keys."""
 
-    def suggestions(self) -> Sequence[str]:
+    def command_names(self) -> Sequence[str]:
         """Return the names of all commands, for completion."""
 
 
-NOT_YET = "not connected yet"
+NOT_CONNECTED = "not connected yet"
 
 
 class LazyBackend:
@@ -60,33 +60,33 @@ class LazyBackend:
 
     def __init__(self, make: Callable[[], Backend] | None) -> None:
         self._make = make
-        self._made: Backend | None = None
+        self._backend: Backend | None = None
 
     def start(self, sink: Sink) -> None:
         if self._make is not None:
-            self._made = self._make()
-            self._made.start(sink)
+            self._backend = self._make()
+            self._backend.start(sink)
 
     async def stop(self) -> None:
-        if self._made is not None:
-            await self._made.stop()
+        if self._backend is not None:
+            await self._backend.stop()
 
-    def ask_log(self, node: str, first: int, last: int) -> None:
-        if self._made is not None:
-            self._made.ask_log(node, first, last)
+    def fetch_log(self, node: str, first: int, last: int) -> None:
+        if self._backend is not None:
+            self._backend.fetch_log(node, first, last)
 
-    def listen(self, tasks: Sequence[tuple[str, str]], *, anew: bool = True) -> None:
-        if self._made is not None:
-            self._made.listen(tasks, anew=anew)
+    def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
+        if self._backend is not None:
+            self._backend.follow_output(tasks, restart=restart)
 
     async def run(self, words: Sequence[str]) -> Answer:
-        return await self._made.run(words) if self._made is not None else Answer(4, error=NOT_YET)
+        return await self._backend.run(words) if self._backend is not None else Answer(4, error=NOT_CONNECTED)
 
-    async def journals(self) -> Mapping[str, Journal]:
-        return await self._made.journals() if self._made is not None else {}
+    async def fetch_journals(self) -> Mapping[str, Journal]:
+        return await self._backend.fetch_journals() if self._backend is not None else {}
 
-    async def names(self, kind: str, begun: str) -> Sequence[str]:
-        return await self._made.names(kind, begun) if self._made is not None else ()
+    async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
+        return await self._backend.complete_names(kind, prefix) if self._backend is not None else ()
 
-    def suggestions(self) -> Sequence[str]:
-        return self._made.suggestions() if self._made is not None else ()
+    def command_names(self) -> Sequence[str]:
+        return self._backend.command_names() if self._backend is not None else ()

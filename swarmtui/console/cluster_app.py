@@ -17,14 +17,14 @@ from swarmtui.console.clock import Clock
 from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.drawing.ink import needs_ascii, one_line, shorten, to_ascii
 from swarmtui.console.feed import Buffer
-from swarmtui.console.history.recorder import Recorder, log_ends
+from swarmtui.console.history.recorder import Recorder, log_tail_requests
 from swarmtui.console.history.travel import Travel
-from swarmtui.console.keys.commands import Order
+from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.layouts import Layout, first_layout
-from swarmtui.console.listener import EVERYTHING, Listener
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation
 from swarmtui.console.model.picture import Picture
+from swarmtui.console.output_follower import EVERYTHING, OutputFollower
 from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_diff import ScreenDiff
@@ -36,7 +36,7 @@ from swarmtui.objects.manifest import Manifest
 PAINT_INTERVAL_S = 0.1
 FIRST_FRAME_S = 0.5  # the first frame is assumed to be on screen this long after mounting
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open
-LISTEN_TICKS = 5  # ticks between checks for new tasks whose output should be followed
+OUTPUT_UPDATE_TICKS = 5  # ticks between checks for new tasks whose output should be followed
 FLOOD = 50  # observations per tick above which only every FLOOD_TICKS-th tick is painted
 FLOOD_TICKS = 5
 LOG_END_TICKS = 3
@@ -75,12 +75,14 @@ class ClusterApp(ShareableApp):
         self.now = now or Clock().now
         self.model = Model(manifest)
         self.backend = backend
-        self.watch_only = watch
+        self.read_only = watch
         self.utc = utc
-        self.speaks_ascii = ascii_only if ascii_only is not None else needs_ascii()
+        self.ascii_only = ascii_only if ascii_only is not None else needs_ascii()
         self.buffer = Buffer()
-        self.listener = Listener(backend, self.model.output)
-        self.cluster = ClusterScreen(first_layout(manifest, directory) if self.model.can.shows_raft else Layout.SWARM)
+        self.output_follower = OutputFollower(backend, self.model.output)
+        self.main_screen = ClusterScreen(
+            first_layout(manifest, directory) if self.model.can.shows_raft else Layout.SWARM
+        )
         self.directory = directory  # the cluster's `.swarmtui/`; None for a replay or a Docker swarm
         self._paint_interval_s = paint_interval_s
         self._on_first_frame = on_first_frame
@@ -90,7 +92,7 @@ class ClusterApp(ShareableApp):
         self._tick = 0
         self._flooded_ticks = 0
         self.screen_diff = ScreenDiff()
-        self.under_way: set[Order] = set()  # commands that are running or awaiting confirmation
+        self.pending_commands: set[Invocation] = set()  # commands that are running or awaiting confirmation
         self._forget_signals: Callable[[], None] = lambda: None
 
     # ------------------------------------------------------------------------------------------------ coming, going
@@ -99,15 +101,15 @@ class ClusterApp(ShareableApp):
         return dict(VARIABLE_DEFAULTS)
 
     def get_default_screen(self) -> ClusterScreen:
-        self.cluster.open_with(self.view())
-        return self.cluster
+        self.main_screen.set_initial_view(self.view())
+        return self.main_screen
 
     def on_load(self) -> None:
         self.theme_switcher.open()
 
     def on_mount(self) -> None:
         self.theme_switcher.warn_of_bad_files()
-        self.set_class(self.speaks_ascii, "-ascii")
+        self.set_class(self.ascii_only, "-ascii")
         loop = asyncio.get_running_loop()
         self._forget_signals = leave_on_signals(lambda number: loop.call_soon_threadsafe(self._leave_on_signal, number))
         self.app_resume_signal.subscribe(self, lambda _: self.action_redraw())
@@ -118,7 +120,7 @@ class ClusterApp(ShareableApp):
 
     def action_redraw(self) -> None:
         """Repaint everything, for example after `fg` has cleared the terminal or `wall` has written over it."""
-        self.screen_diff.forget()
+        self.screen_diff.invalidate()
         if self.screen_stack:
             self.screen.refresh()
 
@@ -145,9 +147,9 @@ class ClusterApp(ShareableApp):
     def drain(self) -> None:
         self.buffer.drain(self.model, self.travel.timeline.add, self.recorder.add)
 
-    def _ask_log_ends(self) -> None:
-        for node, first, last in log_ends(self.model, self.now()):
-            self.backend.ask_log(node, first, last)
+    def _fetch_log_tails(self) -> None:
+        for node, first, last in log_tail_requests(self.model, self.now()):
+            self.backend.fetch_log(node, first, last)
 
     def observe(self, observation: Observation) -> None:
         """Buffer an observation until the next tick. This is the backend's sink."""
@@ -167,7 +169,7 @@ class ClusterApp(ShareableApp):
 
     def paint(self) -> None:
         """Run one tick: fold the buffered observations, update the screen and request the log rows that it lacks."""
-        if not self.cluster.is_mounted or not self.screen_stack:
+        if not self.main_screen.is_mounted or not self.screen_stack:
             return  # the timer may fire before mounting and during shutdown
         self.drain()
         self.travel.tick()
@@ -178,20 +180,22 @@ class ClusterApp(ShareableApp):
             self.notify(str(error), severity="error", title="Recording stopped")
         if self._tick % LOG_END_TICKS == 0:
             # Deferred so that it replaces the request below: only the latest per node is sent.
-            self.call_later(self._ask_log_ends)
+            self.call_later(self._fetch_log_tails)
         self.choose_output()
-        if self._tick % LISTEN_TICKS == 0 and self.listener.target is not None:
-            self.listener.go_on(self.held.picture if self.held else self.live_picture())
+        if self._tick % OUTPUT_UPDATE_TICKS == 0 and self.output_follower.target is not None:
+            self.output_follower.update(self.held.picture if self.held else self.live_picture())
         if self.screen.is_modal and self._tick % MODAL_TICKS:
             return  # dimming the screen below a dialog is expensive, and it is not being read
-        self.cluster.show(self.view())
-        for node, first, last in self.cluster.log_grid.missing() if self.cluster.log_grid.display else ():
-            self.backend.ask_log(node, first, last)
+        self.main_screen.show(self.view())
+        for node, first, last in (
+            self.main_screen.log_grid.missing_ranges() if self.main_screen.log_grid.display else ()
+        ):
+            self.backend.fetch_log(node, first, last)
 
     def choose_output(self) -> None:
         """Choose what the Output pane shows until the user selects something."""
-        if self.listener.target is None and self.cluster.output_view.display:
-            self.listener.begin(EVERYTHING, self.live_picture())
+        if self.output_follower.target is None and self.main_screen.output_view.display:
+            self.output_follower.follow(EVERYTHING, self.live_picture())
             self.travel.output = self.model.output
 
     def filter_update(self, update: RenderableType) -> RenderableType:
@@ -203,7 +207,7 @@ class ClusterApp(ShareableApp):
         held = self.held
         echo, ink, since = self._echo
         if now - since > ECHO_SECONDS:  # keep the echo while a command is still running
-            echo = f"{echo} …" if echo and self.under_way else ""
+            echo = f"{echo} …" if echo and self.pending_commands else ""
         if held is not None:
             picture, log, events, output = held.picture, held.log, held.model.events.events, self.travel.output
             if held.is_past:
@@ -224,10 +228,10 @@ class ClusterApp(ShareableApp):
             time=None if held is None else self.travel.time_view(),
             is_recording=self.recorder.path is not None,
             behind=behind,
-            shed=self.buffer.shed,
+            dropped=self.buffer.dropped,
             answers=answers,
-            watch=self.watch_only,
-            ascii=self.speaks_ascii,
+            watch=self.read_only,
+            ascii=self.ascii_only,
             utc=self.utc,
             echo=echo,
             echo_ink=ink,
@@ -244,7 +248,7 @@ class ClusterApp(ShareableApp):
         """
         title = shorten(options.get("title", ""), TOAST_TITLE_LETTERS_MAX)
         text = "\n".join(map(one_line, shorten(message, TOAST_LETTERS_MAX).splitlines()))
-        if self.speaks_ascii:
+        if self.ascii_only:
             title, text = to_ascii(title), to_ascii(text)
         self.clear_notifications()
         super().notify(text, **{**options, "title": title, "markup": False})

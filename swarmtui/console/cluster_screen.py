@@ -33,7 +33,7 @@ from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.panes.output_view import OutputView
 from swarmtui.console.panes.program_list import programs_width
 from swarmtui.console.panes.service_list import ServiceList
-from swarmtui.console.panes.status_line import StatusLine, whole_trouble
+from swarmtui.console.panes.status_line import StatusLine, trouble_badge
 from swarmtui.console.panes.story import NOTICE_ROWS_MAX, Story
 from swarmtui.console.panes.task_list import TaskList
 from swarmtui.console.panes.time_bar import TimeBar, frame_title
@@ -75,9 +75,9 @@ class ClusterScreen(Screen[None]):
         self._place_panes: Callable[[Needs], Regions] = arrange
         self._offers_panes = True
         self.active = RAFT
-        self._turned_to = ""  # the service that the task list was last scrolled to
+        self._scrolled_to_service = ""  # the service that the task list was last scrolled to
         self._banner_since = 0.0
-        self.gives_hint = False
+        self.shows_hint = False
         self.status = StatusLine(id="status")
         self.nodes = NodeStrip(id="nodes")
         self.story = Story(id="story")
@@ -100,8 +100,8 @@ class ClusterScreen(Screen[None]):
             OUTPUT: self.output_view,
             EVENTS: self.event_stream,
         }
-        self.listened: Target | None = None  # the target whose output is shown
-        self._place: ListPane | NodeStrip = self.nodes
+        self.output_target: Target | None = None  # the target whose output is shown
+        self._current_pane: ListPane | NodeStrip = self.nodes
         self._lower = EVENTS  # the pane at the bottom: OUTPUT or EVENTS
         self._view: View | None = None
         self._is_show_due = False
@@ -119,26 +119,30 @@ class ClusterScreen(Screen[None]):
         """Pass the view to every widget. Each one repaints only its changed lines."""
         self._view, picture = view, view.picture
         self.set_class(picture.connection is Connection.STALE, "-stale")
-        place = self.place
+        current_pane = self.current_pane
         for pane in (self.nodes, *self.panes.values()):
-            pane.is_place = pane is place
-        self._wants_nodes = place is self.nodes
+            pane.is_current_pane = pane is current_pane
+        self._wants_nodes = current_pane is self.nodes
         self.status.shows_raft = self.pane_layout is not Layout.SERVICES or len(picture.managers) > 1 or self.is_swarm
-        self.story.tells_trouble = self.status.shows_raft or not whole_trouble(view, self.size.width)
+        self.story.shows_trouble = self.status.shows_raft or not trouble_badge(view, self.size.width)
         service, task = self.service_list.chosen(), self.task_list.chosen()
         if task is None or task.past:
-            self._turned_to = ""
+            self._scrolled_to_service = ""
         self.story.service = service.name if service is not None else ""
-        if self.story.service != self._turned_to and place is self.service_list and self.task_list.display:
-            self._turned_to = self.story.service
-            self.task_list.turn_to(self._turned_to)
+        if (
+            self.story.service != self._scrolled_to_service
+            and current_pane is self.service_list
+            and self.task_list.display
+        ):
+            self._scrolled_to_service = self.story.service
+            self.task_list.scroll_to_service(self._scrolled_to_service)
         self._arrange()
         for widget in (self.status, self.nodes, *self.panes.values(), self.writes, self.too_small, self.menu):
             widget.show(view)
-        self.story.hint = self._hint(picture) if self.gives_hint and not view.watch else ()
+        self.story.hint = self._hint(picture) if self.shows_hint and not view.watch else ()
         self.story.show(view)
-        self._tidy_answers(view)
-        self.key_bar.is_output = place is self.output_view
+        self._clear_stale_notifications(view)
+        self.key_bar.is_output = current_pane is self.output_view
         self.key_bar.target = self.target  # read only now, because showing the view can change the selection
         self.key_bar.is_searching = bool(self.active_pane.search)
         self.key_bar.shows_raft = self.status.shows_raft
@@ -148,7 +152,7 @@ class ClusterScreen(Screen[None]):
 
     def _hint(self, picture: Picture) -> Line:
         """Return the hint that suggests killing the leader, which is shown until the first fault."""
-        key = shown_key(KEY_BY_ID["target.kill"], self.key_bar.own_keys)
+        key = shown_key(KEY_BY_ID["target.kill"], self.key_bar.custom_keys)
         if picture.faults or picture.earlier or not picture.quorum.held or not picture.quorum.may_fail or not key:
             return ()
         if self.target != Target("node", picture.leadership.name):
@@ -159,7 +163,7 @@ class ClusterScreen(Screen[None]):
             (" to kill the leader, and watch the election.", ""),
         )
 
-    def _tidy_answers(self, view: View) -> None:
+    def _clear_stale_notifications(self, view: View) -> None:
         """Clear the notifications when a new banner appears, so that they do not cover it."""
         if (banner := view.picture.banner) is not None and banner.since > self._banner_since:
             self._banner_since = banner.since
@@ -187,7 +191,7 @@ class ClusterScreen(Screen[None]):
         self._is_show_due = False
         self.show_again()
 
-    def open_with(self, view: View) -> None:
+    def set_initial_view(self, view: View) -> None:
         """Set the view for the first layout, so that no empty frame is laid out and painted before it."""
         self._view = view
 
@@ -199,7 +203,7 @@ class ClusterScreen(Screen[None]):
         """Switch to a layout, with its default panes and focus."""
         self.pane_layout, self.is_full = layout, False
         self.active, self._lower = (RAFT, EVENTS) if layout is Layout.RAFT else (SERVICES, OUTPUT)
-        self.pick(0 if layout is Layout.RAFT else SERVICES)
+        self.show_pane(0 if layout is Layout.RAFT else SERVICES)
 
     def use_arrangement(self, place_panes: Callable[[Needs], Regions], *, offers_panes: bool) -> None:
         """Replace `arrange` with another placement function, as a lesson does. `offers_panes` shows tabs for hidden
@@ -220,14 +224,14 @@ class ClusterScreen(Screen[None]):
             return
         self._arranged, regions = needs, self._place_panes(needs)
         offered = [number for number in self.panes if number not in regions and self._offers_panes and not self.is_full]
-        behind = tuple((at, self.panes[at].TITLE) for at in offered if at != RAFT or self.pane_layout is Layout.RAFT)
+        tabs = tuple((at, self.panes[at].TITLE) for at in offered if at != RAFT or self.pane_layout is Layout.RAFT)
         framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
         corner = max(framed, key=lambda number: (regions[number].bottom, regions[number].x), default=None)
         for number, pane in self._placed.items():
             region = regions.get(number, Region())
             pane.display = number in regions
             pane.styles.offset, pane.styles.width, pane.styles.height = region.offset, region.width, region.height
-            pane.behind, pane.shows_echo = behind if number == corner else (), number == corner
+            pane.hidden_tabs, pane.shows_echo = tabs if number == corner else (), number == corner
 
     def _needs(self, view: View) -> Needs:
         picture, screen = view.picture, self.app.size
@@ -250,7 +254,7 @@ class ClusterScreen(Screen[None]):
             notice=self.story.notice_height(view, width) if has_notice else 0,
         )
 
-    def pick(self, number: int, *, focus: bool = True) -> None:
+    def show_pane(self, number: int, *, focus: bool = True) -> None:
         """Show a pane and, by default, focus it. Pane 0 is the node strip."""
         if number:
             self.active = number
@@ -261,38 +265,38 @@ class ClusterScreen(Screen[None]):
         self._arrange()
         self._placed[number].display = True  # even before the first view, so that it can take the focus
         if number and self._view is not None:
-            self.panes[number].take(self._view)
+            self.panes[number].activate(self._view)
         if focus:  # immediately, because the next key may act on this pane's selection
             self.set_focus(self.panes[number] if number else self.nodes)
         self._show_soon()
 
     @property
-    def place(self) -> ListPane | NodeStrip:
+    def current_pane(self) -> ListPane | NodeStrip:
         """The pane that keys act on: the focused one, or the last focused one while no pane has the focus."""
         focused = self.focused  # a pane's own `has_focus` is updated later
         if isinstance(focused, ListPane | NodeStrip):
-            self._place = focused
-        return self._place if self._place.display else self.nodes
+            self._current_pane = focused
+        return self._current_pane if self._current_pane.display else self.nodes
 
     @property
     def active_pane(self) -> ListPane:
         """The list pane that keys act on or, if they act on the nodes, the one selected last."""
-        place = self.place
-        return place if isinstance(place, ListPane) else self.panes[self.active]
+        current_pane = self.current_pane
+        return current_pane if isinstance(current_pane, ListPane) else self.panes[self.active]
 
     @property
     def target(self) -> Target | None:
         """The node, service or task that a change key acts on: the current pane's selection, or the source of the
         output.
         """
-        place = self.place
-        if place is self.nodes:
+        current_pane = self.current_pane
+        if current_pane is self.nodes:
             return Target("node", self.nodes.chosen) if self.nodes.chosen else None
-        if place is self.task_list and (task := self.task_list.chosen()) is not None:
+        if current_pane is self.task_list and (task := self.task_list.chosen()) is not None:
             return Target("task", task.name, task.id)
-        if place is self.service_list and (service := self.service_list.chosen()) is not None:
+        if current_pane is self.service_list and (service := self.service_list.chosen()) is not None:
             return Target("service", service.name, service.id)
-        return self.listened if place is self.output_view else None
+        return self.output_target if current_pane is self.output_view else None
 
     @property
     def why_no_target(self) -> str:
@@ -302,15 +306,19 @@ class ClusterScreen(Screen[None]):
         """
         if self._has_choice:
             return "key ignored: the selection no longer exists; select with ↑ ↓"
-        if isinstance(place := self.place, ListPane) and self._view is not None and place.is_unknown(self._view):
+        if (
+            isinstance(current_pane := self.current_pane, ListPane)
+            and self._view is not None
+            and current_pane.is_unknown(self._view)
+        ):
             return "key ignored: this pane is still loading; try again"
         return "select a node (0), service (2) or task (3) first"
 
     @property
     def _has_choice(self) -> bool:
         """Whether the current pane has rows to select."""
-        place = self.place
-        return isinstance(place, NodeStrip) or (place.HAS_CURSOR and place.count > 0)
+        current_pane = self.current_pane
+        return isinstance(current_pane, NodeStrip) or (current_pane.HAS_CURSOR and current_pane.count > 0)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in MOVES and isinstance(self.focused, Input):
@@ -318,23 +326,23 @@ class ClusterScreen(Screen[None]):
         return super().check_action(action, parameters)
 
     def action_move(self, rows: int) -> None:
-        self.place.action_move(rows)
+        self.current_pane.action_move(rows)
 
     def action_page(self, pages: int) -> None:
-        self.place.action_page(pages)
+        self.current_pane.action_page(pages)
 
     def action_across(self, steps: int) -> None:
-        if self.place is self.nodes:
+        if self.current_pane is self.nodes:
             self.nodes.action_move(steps)
             return
         self.active_pane.action_across(steps)
         self.show_again()  # the frame shows the scroll offset
 
     def action_home(self) -> None:
-        self.place.action_home()
+        self.current_pane.action_home()
 
     def action_end(self) -> None:
-        self.place.action_end()
+        self.current_pane.action_end()
 
     def action_next_pane(self) -> None:
         self.focus_next()
@@ -355,4 +363,4 @@ class ClusterScreen(Screen[None]):
         self.show_again()
 
     def on_framed_pane_picked(self, message: FramedPane.Picked) -> None:
-        self.pick(message.number)
+        self.show_pane(message.number)

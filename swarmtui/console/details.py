@@ -21,20 +21,20 @@ LINE_WIDTH = 70  # in characters; longer text is wrapped
 def detail_lines(target: Target, picture: Picture, *, utc: bool = False, is_shared: bool = False) -> list[str]:
     """Return the target's detail page, preceded by any fault warnings. A shared screen hides environment values."""
     warnings = [("warning", f"{fault.text}: {warning}") for fault in picture.faults for warning in fault.warnings]
-    return [*_fields(warnings), *[""] * bool(warnings), *_target(target, picture, utc, is_shared)]
+    return [*_fields(warnings), *[""] * bool(warnings), *_target_lines(target, picture, utc, is_shared)]
 
 
-def _target(target: Target, picture: Picture, utc: bool, is_shared: bool) -> list[str]:
+def _target_lines(target: Target, picture: Picture, utc: bool, is_shared: bool) -> list[str]:
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
-        return _node(node, picture)
+        return _node_lines(node, picture)
     if target.kind == "service" and (service := picture.service(target.name)) is not None:
-        return _service(service, picture, is_shared or not picture.can.is_local)
+        return _service_lines(service, picture, is_shared or not picture.can.is_local)
     if target.kind == "task" and (task := picture.task(target.id)) is not None:
         return _fields(_task_fields(task, picture, utc))
     return [f"{target.name} no longer exists"]
 
 
-def _node(node: NodeRow, picture: Picture) -> list[str]:
+def _node_lines(node: NodeRow, picture: Picture) -> list[str]:
     look = LOOKS[node.condition]
     since = f" for {elapsed(picture.now - node.since)}" if node.since is not None else ""
     fields = [
@@ -66,7 +66,7 @@ def _node(node: NodeRow, picture: Picture) -> list[str]:
     return lines + ([f"  {_task_line(task)}" for task in node.tasks] or ["  none"])
 
 
-def _service(service: ServiceRow, picture: Picture, hides_values: bool) -> list[str]:
+def _service_lines(service: ServiceRow, picture: Picture, hides_values: bool) -> list[str]:
     record, tasks = picture.facts.services[service.id], picture.tasks_by_service[service.name]
     update = record.update_status
     lines = _fields(
@@ -85,15 +85,15 @@ def _service(service: ServiceRow, picture: Picture, hides_values: bool) -> list[
             ("id", service.id),
         ]
     )
-    lines += [*_spec(record, hides_values), "", "tasks"]
+    lines += [*_spec_lines(record, hides_values), "", "tasks"]
     for task in tasks:
         lines.append(f"  {_task_line(task)}")
         if task.error:
-            lines.extend(f"      {text}" for text in _broken(task.error, LINE_WIDTH - 6))
+            lines.extend(f"      {text}" for text in _wrap(task.error, LINE_WIDTH - 6))
     return lines
 
 
-def _spec(service: Service, hides_values: bool) -> list[str]:
+def _spec_lines(service: Service, hides_values: bool) -> list[str]:
     from swarmtui.console.spec_text import change_lines, spec_lines  # keeps start-up fast
 
     sections = {}
@@ -140,12 +140,12 @@ def _fields(fields: Iterable[tuple[str, str]]) -> list[str]:
     """Format (name, text) pairs as two columns, wrapping the text and skipping empty fields."""
     lines: list[str] = []
     for name, text in fields:
-        for position, part in enumerate(_broken(text, LINE_WIDTH - 14)):
+        for position, part in enumerate(_wrap(text, LINE_WIDTH - 14)):
             lines.append(f"{'' if position else name:<14}{part}")
     return lines
 
 
-def _broken(text: str, width: int) -> list[str]:
+def _wrap(text: str, width: int) -> list[str]:
     words = one_line(text).split()
     lines: list[str] = []
     for word in words:

@@ -27,15 +27,15 @@ def subjects(screen: ClusterScreen, view: View) -> list[Subject]:
     A node is always selected, even by default, so it ranks below the event that the user stepped to and below a banner
     about that node.
     """
-    place, banner = screen.place, view.picture.banner
+    current_pane, banner = screen.current_pane, view.picture.banner
     rows: dict[object, Subject] = {
         screen.log_grid: screen.log_grid.chosen,
         screen.event_stream: screen.event_stream.chosen,
     }
-    row = rows.get(place, screen.target)
+    row = rows.get(current_pane, screen.target)
     chosen: list[Subject] = [] if row is None else [row]
     stepped: list[Subject] = [view.time.event] if view.time and view.time.is_past and view.time.event else []
-    if place is not screen.nodes:
+    if current_pane is not screen.nodes:
         return [*chosen, *stepped, None]
     if banner is not None and screen.nodes.chosen in " ".join(banner.parts).split():
         return [*stepped, None, *chosen]

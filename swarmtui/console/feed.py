@@ -21,17 +21,17 @@ class Buffer:
 
     def __init__(self) -> None:
         self._waiting: deque[tuple[float, Observation]] = deque()
-        self.shed = 0
+        self.dropped = 0
 
     def __len__(self) -> int:
         return len(self._waiting)
 
     def put(self, observation: Observation, now: float) -> None:
         if len(self._waiting) >= BUFFERED_MAX:
-            self._shed()
+            self._drop_excess()
         self._waiting.append((now, observation))
 
-    def _shed(self) -> None:
+    def _drop_excess(self) -> None:
         before = len(self._waiting)
         newest: dict[str, int] = {}
         for position, (_, observation) in enumerate(self._waiting):
@@ -43,7 +43,7 @@ class Buffer:
             if not isinstance(item[1], MarkSeen) or newest[item[1].node] == position
         ]
         self._waiting = deque(kept[-BUFFERED_MAX // 2 :] if len(kept) > BUFFERED_MAX // 2 else kept)
-        self.shed += before - len(self._waiting)
+        self.dropped += before - len(self._waiting)
 
     def drain(self, model: Model, *others: Callable[[Observation, float], None]) -> int:
         """Fold up to FOLDED_MAX observations into the model, pass them to the `others` too, and return their number."""

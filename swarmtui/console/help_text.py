@@ -7,20 +7,20 @@ from collections.abc import Iterable, Sequence
 from swarmtui.console.keys.table import (
     CHANGE_KEYS,
     HEAL_KEYS,
-    LOOK_KEYS,
     MOVES,
+    OTHER_KEYS,
     OUTPUT_KEYS,
     PACE_KEYS,
-    QUIET_KEYS,
     ROLE_KEY,
     SERVICE_KEYS,
     TEXT_KEYS,
     TIME_KEYS,
+    VIEW_KEYS,
     Key,
 )
-from swarmtui.console.keys.user_keys import OwnKey, shown_key
-from swarmtui.console.listener import SWARM_SERVICES_MAX
+from swarmtui.console.keys.user_keys import CustomKey, shown_key
 from swarmtui.console.model.capabilities import LOCAL_CLUSTER, Capabilities
+from swarmtui.console.output_follower import SWARM_SERVICES_MAX
 
 LEGEND = (
     "NODES",
@@ -75,7 +75,7 @@ def help_lines(
     lesson: bool = False,
     can: Capabilities = LOCAL_CLUSTER,
     shows_raft: bool = True,
-    own_keys: Sequence[OwnKey] = (),
+    custom_keys: Sequence[CustomKey] = (),
 ) -> list[str]:
     """Return the lines of the help page: the legend of the symbols, then the keys."""
     swarm = not can.is_local
@@ -94,15 +94,15 @@ def help_lines(
     def rows_of(keys: Iterable[Key]) -> list[tuple[str, str]]:
         keys = (key for key in keys if not (replay and key.id == "view.hold"))
         return [
-            (shown_key(key, own_keys), reworded.get(key.id, key.help))
+            (shown_key(key, custom_keys), reworded.get(key.id, key.help))
             for key in keys
             if key.is_offered(watch=watch, can=can)
         ]
 
     if lesson:
         section("LESSON", [("pgdn  .", "run the step or continue"), ("pgup", "read earlier pages; nothing is undone")])
-    if own_keys:
-        section("CUSTOM KEYS", [(own.shown, own.help) for own in own_keys])
+    if custom_keys:
+        section("CUSTOM KEYS", [(custom.shown, custom.help) for custom in custom_keys])
     if replay:
         steps = rows_of(key for key in TIME_KEYS if key.id != "time.record")
         section("PLAYBACK", [("space", "play or pause"), ("+  -", "faster or slower"), *steps])
@@ -125,7 +125,7 @@ def help_lines(
     section("SERVICES AND THEIR OUTPUT", rows_of((*SERVICE_KEYS, *OUTPUT_KEYS)))
     if swarm:
         moves.insert(0, ("0  2–5", "go to Nodes, Services, Tasks, Output, Events"))
-    section("VIEW", rows_of((*LOOK_KEYS, *QUIET_KEYS)) + moves)
+    section("VIEW", rows_of((*VIEW_KEYS, *OTHER_KEYS)) + moves)
     section("SEARCH AND COPY", rows_of(TEXT_KEYS))
     if not replay:
         section("HISTORY (space returns to the live view)", rows_of(TIME_KEYS))

@@ -61,9 +61,9 @@ class LessonApp(ConsoleApp):
         self.wants_restart = False
         self._pane = RAFT  # the pane that the lesson selected last
         self._is_filtered = False
-        self.cluster.hides_services = not lesson.cluster.services
+        self.main_screen.hides_services = not lesson.cluster.services
         self._player, self._play = player, play
-        self._reduce_screen()
+        self._hide_distractions()
 
     @classmethod
     def for_cluster(cls, directory: Path, lesson: Lesson, player: Player, **options: Any) -> Self:
@@ -72,25 +72,27 @@ class LessonApp(ConsoleApp):
 
     @on(Ready)
     async def _begin_lesson(self) -> None:
-        await self.cluster.mount(self.panel, after=self.cluster.status)
-        await self.cluster.mount(self.panel.client, self.panel.keys)
+        await self.main_screen.mount(self.panel, after=self.main_screen.status)
+        await self.main_screen.mount(self.panel.client, self.panel.keys)
         self._show_pane()
         self._open_page()
 
     def paint(self) -> None:
         super().paint()
-        if self.screen_stack and self.panel.keys.is_mounted and (view := self.cluster.status.view) is not None:
+        if self.screen_stack and self.panel.keys.is_mounted and (view := self.main_screen.status.view) is not None:
             self.panel.show(view)
 
     def view(self) -> View:
         view = super().view()
-        return view if self.cluster.status.tells_health else attrs.evolve(view, picture=without_alarms(view.picture))
+        return (
+            view if self.main_screen.status.shows_health else attrs.evolve(view, picture=without_alarms(view.picture))
+        )
 
-    def _reduce_screen(self) -> None:
+    def _hide_distractions(self) -> None:
         """Hide what is irrelevant to the lesson, until its last page invites the student to experiment."""
         is_over = self.course.page.is_last
-        alarms = self.cluster.status.tells_health = self.course.lesson.alarms or is_over
-        self.cluster.use_arrangement(partial(arrange_lesson, tells_story=alarms), offers_panes=is_over)
+        alarms = self.main_screen.status.shows_health = self.course.lesson.alarms or is_over
+        self.main_screen.use_arrangement(partial(arrange_lesson, shows_story=alarms), offers_panes=is_over)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in ("leaf", "step_back") and self.focused is self.panel.answer:
@@ -99,12 +101,12 @@ class LessonApp(ConsoleApp):
 
     def action_step_back(self) -> None:
         if self.focused is self.panel.answer:
-            self.cluster.pick(0)
+            self.main_screen.show_pane(0)
         else:
             super().action_step_back()
 
     def action_leave_hint(self) -> None:
-        self.cluster.pick(0)
+        self.main_screen.show_pane(0)
         self.notify("press q to quit and delete the lesson's cluster")
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
@@ -124,54 +126,54 @@ class LessonApp(ConsoleApp):
             course.browse(pages)
         elif course.page.is_off_course:
             self.restart()
-        elif panel.is_busy or course.page.is_last or (self._asks and self.focused is not panel.answer):
+        elif panel.is_busy or course.page.is_last or (self._expects_answer and self.focused is not panel.answer):
             pass
         elif not course.page.steps:
-            self._turn()
+            self._turn_page()
         else:
             panel.is_busy = True
             self.run_worker(self._play_page(course.page.steps))
         self._open_page()
 
     @property
-    def _asks(self) -> bool:
+    def _expects_answer(self) -> bool:
         return bool(self.course.page.asks) and not self.panel.is_automatic
 
     async def _play_page(self, steps: list[Step]) -> None:
         try:
             for step in steps:
                 await self._play(step)
-            self._turn()
+            self._turn_page()
         except (CommandFailed, TrioStopped) as error:
-            self._turn(str(error))
+            self._turn_page(str(error))
         self.panel.is_busy = False
         self._open_page()
 
-    def _turn(self, failure: str = "") -> None:
+    def _turn_page(self, failure: str = "") -> None:
         self.course.turn(Turn(self._player.figures, self.panel.answer.value.strip(" ."), failure))
         self.panel.answer.value = ""
-        self._reduce_screen()
+        self._hide_distractions()
         self._show_pane()
 
     def _show_pane(self) -> None:
         page = self.course.page
         if self._is_filtered:
-            self.cluster.panes[self._pane].set_filter("")
+            self.main_screen.panes[self._pane].set_filter("")
         if page.pane:
             self._pane = PANES.index(page.pane) + 1
-            self.cluster.pick(self._pane, focus=False)
+            self.main_screen.show_pane(self._pane, focus=False)
         self._is_filtered = bool(page.filter)
         if self._is_filtered:
-            self.cluster.panes[self._pane].set_filter(page.filter)
+            self.main_screen.panes[self._pane].set_filter(page.filter)
 
     def _open_page(self) -> None:
         page, answer = self.course.page, self.panel.answer
-        answer.display = self._asks and self.course.is_at_newest and not self.panel.is_busy
+        answer.display = self._expects_answer and self.course.is_at_newest and not self.panel.is_busy
         answer.placeholder = f"type {page.asks} here"
-        if answer.display and self.held is None and not self.cluster.command_line.display:
-            self.cluster.set_focus(answer)
-        elif self.cluster.focused is answer:
-            self.cluster.pick(0)
+        if answer.display and self.held is None and not self.main_screen.command_line.display:
+            self.main_screen.set_focus(answer)
+        elif self.main_screen.focused is answer:
+            self.main_screen.show_pane(0)
         self.paint()
 
 

@@ -22,7 +22,7 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Leadership, Picture
 
 
-def arrange_lesson(needs: Needs, *, tells_story: bool) -> Regions:
+def arrange_lesson(needs: Needs, *, shows_story: bool) -> Regions:
     """Place the cards and the lesson's pane, plus the log and the story if they fit. The write graph is never shown."""
     if needs.is_full or needs.layout is not Layout.RAFT:
         return arrange(needs)
@@ -32,7 +32,7 @@ def arrange_lesson(needs: Needs, *, tells_story: bool) -> Regions:
     nodes = min(needs.nodes[-1], needs.height - pane)
     nodes = nodes if nodes >= needs.nodes[0] else 1
     spare = needs.height - nodes - pane
-    story = min(spare, STORY_ROWS) if tells_story and spare >= (STORY_ROWS_MIN if is_figure else STORY_ROWS) else 0
+    story = min(spare, STORY_ROWS) if shows_story and spare >= (STORY_ROWS_MIN if is_figure else STORY_ROWS) else 0
     spaced_log = log + needs.managers - 1
     if is_figure and story:
         heights = [(RAFT, spaced_log if spaced_log - log <= spare - story else log), (STORY, needs.height)]

@@ -12,7 +12,7 @@ from swarmtui.client.discovery import read_manifest
 from swarmtui.commands.framework.follow_ups import MakeDockerRecording, MakeRecording
 from swarmtui.commands.framework.output import Line, Note, Output
 from swarmtui.console.clock import Clock
-from swarmtui.console.history.recorder import Recorder, log_ends
+from swarmtui.console.history.recorder import Recorder, log_tail_requests
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.model.fold import Model
@@ -24,19 +24,19 @@ from swarmtui.objects.manifest import Manifest
 FLUSH_S = 0.1
 
 
-async def record(order: MakeRecording, out: Output) -> None:
+async def record(request: MakeRecording, out: Output) -> None:
     """Record until a signal, the time limit or the cluster's deletion. Raises RecordingError, NoCluster."""
-    await _record(read_manifest(order.directory), ClusterLink(order.directory, role="observer"), order, out)
+    await _record(read_manifest(request.directory), ClusterLink(request.directory, role="observer"), request, out)
 
 
-async def record_docker(order: MakeDockerRecording, out: Output) -> None:
+async def record_docker(request: MakeDockerRecording, out: Output) -> None:
     """Record until a signal or the time limit. Raises RecordingError, SwarmError."""
-    async with connect(order.context, allow_no_leader=True) as swarm:
-        await _record(swarm_manifest(swarm.context, swarm.cluster_id), SwarmLink(swarm), order, out)
+    async with connect(request.context, allow_no_leader=True) as swarm:
+        await _record(swarm_manifest(swarm.context, swarm.cluster_id), SwarmLink(swarm), request, out)
 
 
 async def _record(
-    manifest: Manifest, link: ClusterLink | SwarmLink, order: MakeRecording | MakeDockerRecording, out: Output
+    manifest: Manifest, link: ClusterLink | SwarmLink, request: MakeRecording | MakeDockerRecording, out: Output
 ) -> None:
     model, clock = Model(manifest), Clock()
     recorder = Recorder(model)
@@ -48,14 +48,14 @@ async def _record(
 
     hangup = () if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else (signal.SIGHUP,)  # respect nohup
     with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, *hangup) as signals:
-        recorder.start(order.file, clock.now())
-        out.show(Note(f"recording {model.manifest.name} to {order.file}; press Ctrl-C to stop"))
+        recorder.start(request.file, clock.now())
+        out.show(Note(f"recording {model.manifest.name} to {request.file}; press Ctrl-C to stop"))
         async with trio.open_nursery() as nursery:
-            nursery.cancel_scope.deadline = trio.current_time() + (math.inf if order.for_s is None else order.for_s)
+            nursery.cancel_scope.deadline = trio.current_time() + (math.inf if request.for_s is None else request.for_s)
             nursery.start_soon(link.observe, observe)
             while not model.gone:
-                for question in log_ends(model, clock.now()):
-                    link.ask_log(*question)
+                for question in log_tail_requests(model, clock.now()):
+                    link.fetch_log(*question)
                 recorder.flush()
                 with trio.move_on_after(FLUSH_S):
                     await anext(signals)
@@ -63,5 +63,5 @@ async def _record(
             nursery.cancel_scope.cancel()
         recorder.stop()
     out.show(
-        Line(f"recorded {recorder.events:,} events; play them with: swarmtui replay {shlex.quote(str(order.file))}")
+        Line(f"recorded {recorder.events:,} events; play them with: swarmtui replay {shlex.quote(str(request.file))}")
     )

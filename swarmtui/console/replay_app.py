@@ -12,12 +12,12 @@ from swarmtui.client.recording_file import RecordingReader
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenReplay
 from swarmtui.commands.framework.output import Document, Line, Note, Output
-from swarmtui.console.actions.dispatch import OrderDispatch
+from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import LazyBackend
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.history.travel import NoSuchMoment
-from swarmtui.console.keys.commands import Order
+from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
 from swarmtui.console.terminal.screen_files import save_screen, screen_text
@@ -26,13 +26,13 @@ if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
 
 
-class NoOrders(OrderDispatch):
-    def is_read_only(self, what: str) -> bool:
+class ReplayDispatcher(CommandDispatcher):
+    def refuse_if_read_only(self, what: str) -> bool:
         self._app.notify(f"this is a recording: {what} needs a running cluster")
         return True
 
-    def carry_out(self, order: Order, **_: Any) -> None:
-        self.is_read_only(order.words[0])
+    def submit(self, invocation: Invocation, **_: Any) -> None:
+        self.refuse_if_read_only(invocation.words[0])
 
 
 class ReplayApp(ConsoleApp):
@@ -48,8 +48,8 @@ class ReplayApp(ConsoleApp):
         super().__init__(reader.manifest, LazyBackend(None), watch=True, **options)
         self.travel = self.replay = Replay(reader, self.now, at=at, utc=self.utc)
 
-    def make_orders(self) -> OrderDispatch:
-        return NoOrders(self)
+    def make_dispatcher(self) -> CommandDispatcher:
+        return ReplayDispatcher(self)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         return super().check_action("step" if action == "speed" else action, parameters)
@@ -71,20 +71,20 @@ class ReplayApp(ConsoleApp):
         self.paint()
 
     def action_record(self, name: str = "") -> None:
-        self.orders.is_read_only("record")
+        self.dispatcher.refuse_if_read_only("record")
 
     def action_leave_hint(self) -> None:
         self.notify("press q to quit")
 
 
-def replay(order: OpenReplay, out: Output, share: Share | None = None) -> int:
+def replay(request: OpenReplay, out: Output, share: Share | None = None) -> int:
     """Play the recording or print one frame, and return the exit code. Raises RecordingError, CommandFailed."""
-    reader = RecordingReader(order.file)
+    reader = RecordingReader(request.file)
     try:
-        app = ReplayApp(reader, order.at)
+        app = ReplayApp(reader, request.at)
     except NoSuchMoment as error:
         raise CommandFailed(str(error)) from None
-    if order.frame is None:
+    if request.frame is None:
         app.share = share
         hang_up_with_the_terminal()
         app.run()
@@ -92,20 +92,20 @@ def replay(order: OpenReplay, out: Output, share: Share | None = None) -> int:
     app.replay.read_on(math.inf)
     damage, reader.damage = reader.damage, ""  # print it afterwards, so that it does not cover the frame
     try:
-        text = asyncio.run(_frame(app, order, order.frame))
+        text = asyncio.run(_frame(app, request, request.frame))
     except OSError as error:
-        raise CommandFailed(f"cannot write {order.save}: {error.strerror}") from None
-    out.show(Line(str(order.save)) if order.save else Document({"frame": text}, text.rstrip("\n")))
+        raise CommandFailed(f"cannot write {request.save}: {error.strerror}") from None
+    out.show(Line(str(request.save)) if request.save else Document({"frame": text}, text.rstrip("\n")))
     if damage:
         out.show(Note(damage))
     return 0
 
 
-async def _frame(app: ReplayApp, order: OpenReplay, size: tuple[int, int]) -> str:
+async def _frame(app: ReplayApp, request: OpenReplay, size: tuple[int, int]) -> str:
     async with app.run_test(size=size) as pilot:  # Textual's way to run without a terminal
         for _ in range(2):  # the first paint gives the panes their sizes
             app.paint()
             await pilot.pause()
-        if order.save:
-            save_screen(app, order.save)
+        if request.save:
+            save_screen(app, request.save)
         return screen_text(app)

@@ -46,7 +46,7 @@ def open_console(
         gc.enable()
 
 
-def open_docker_console(order: OpenDockerConsole, share: Share | None = None) -> int:
+def open_docker_console(request: OpenDockerConsole, share: Share | None = None) -> int:
     """Run the console on a Docker swarm and return the exit code. Raises SwarmError."""
     import trio
 
@@ -55,7 +55,7 @@ def open_docker_console(order: OpenDockerConsole, share: Share | None = None) ->
     from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
     from swarmtui.docker_swarm.client import DockerSwarm
 
-    swarm = DockerSwarm(order.context, write=order.may_write)
+    swarm = DockerSwarm(request.context, write=request.may_write)
     trio.run(partial(swarm.open, allow_no_leader=True))  # before the screen opens, because ssh may prompt
     gc.disable()
     try:
@@ -106,7 +106,7 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
         return error.exit_code
     app = ConsoleApp(manifest, LazyBackend(link), directory=directory, watch=watch, on_first_frame=first_frame_shown)
     if rest is not None:
-        app.developer_keys.up_words = rest.project_words
+        app.developer_keys.up_arguments = rest.project_words
     app.share = share
     hang_up_with_the_terminal()
     app.run()

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarmtui.console.actions.dispatch import OrderDispatch
-from swarmtui.console.actions.swarm_orders import SwarmOrders
+from swarmtui.console.actions.dispatch import CommandDispatcher
+from swarmtui.console.actions.swarm_dispatch import SwarmDispatcher
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.keys.commands import Target
 from swarmtui.console.live.swarm_link import SwarmLink
@@ -23,12 +23,12 @@ class SwarmApp(ConsoleApp):
         self._open_output_at: float | None = None
         super().__init__(swarm_manifest(swarm.context, swarm.cluster_id), link, watch=not swarm.write, **options)
 
-    def make_orders(self) -> OrderDispatch:
-        return SwarmOrders(self, self._link)
+    def make_dispatcher(self) -> CommandDispatcher:
+        return SwarmDispatcher(self, self._link)
 
     def choose_output(self) -> None:
         """Follow only the selected service's output, because each service needs its own connection."""
-        screen = self.cluster
+        screen = self.main_screen
         if (service := screen.service_list.chosen()) is None:
             return
         target = Target("service", service.name, service.id)
@@ -37,10 +37,10 @@ class SwarmApp(ConsoleApp):
             self._link.poller.focus([service.id])
         if self._open_output_at is not None and self.now() >= self._open_output_at and screen.output_view.display:
             self._open_output_at = None
-            if target != self.listener.target:
+            if target != self.output_follower.target:
                 self.open_output(target)
 
-    def listen_to(self, target: Target | None, *more: Target) -> None:
+    def show_output(self, target: Target | None, *more: Target) -> None:
         self.choose_output()
         self._open_output_at = None  # the user's choice stays until another service is selected
-        super().listen_to(target, *more)
+        super().show_output(target, *more)

@@ -31,7 +31,7 @@ class ThemeSwitcher:
         self._themes = load_themes()
         for theme in self._themes.themes:
             self._register(theme)
-        for name in (_remembered(), DEFAULT_THEME):
+        for name in (_load_choice(), DEFAULT_THEME):
             if name in self._themes.names:
                 app.set_reactive(App.theme, name)  # skips the watchers, which would restyle the application
                 app.set_class(app.current_theme.dark, "-dark-mode", update=False)
@@ -41,7 +41,7 @@ class ThemeSwitcher:
 
     def next(self) -> None:
         """Switch to the next theme."""
-        self._read()
+        self._reload()
         names = self._themes.names
         if names:
             after = names.index(self._app.theme) + 1 if self._app.theme in names else 0
@@ -49,7 +49,7 @@ class ThemeSwitcher:
 
     def use(self, name: str) -> None:
         """Switch to the named theme, or list the available ones if it does not exist."""
-        self._read()
+        self._reload()
         if name in self._themes.names:
             self._apply(name)
         else:
@@ -58,7 +58,7 @@ class ThemeSwitcher:
     def _register(self, theme: Theme) -> None:
         self._app.register_theme(in_256_colours(theme) if has_256_colours(self._app) else theme)
 
-    def _read(self) -> None:
+    def _reload(self) -> None:
         self._themes = load_themes()
         self.warn_of_bad_files()
 
@@ -72,21 +72,21 @@ class ThemeSwitcher:
             self._app.refresh_css(animate=False)
         self._app.theme = name
         self._echo(f"theme {name}")
-        _remember(name)
+        _save_choice(name)
 
 
-def _choice() -> Path:
+def _choice_file() -> Path:
     return platformdirs.user_state_path("swarmtui") / "theme"
 
 
-def _remembered() -> str:
+def _load_choice() -> str:
     try:
-        return _choice().read_text(encoding="utf-8").strip()
+        return _choice_file().read_text(encoding="utf-8").strip()
     except (OSError, UnicodeDecodeError):
         return ""
 
 
-def _remember(name: str) -> None:
+def _save_choice(name: str) -> None:
     with suppress(OSError):  # the choice still applies to this run if it cannot be saved
-        _choice().parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-        _choice().write_text(f"{name}\n", encoding="utf-8")
+        _choice_file().parent.mkdir(parents=True, exist_ok=True, mode=0o700)
+        _choice_file().write_text(f"{name}\n", encoding="utf-8")

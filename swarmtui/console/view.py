@@ -39,7 +39,7 @@ class View:
     """Everything that the panes need for one frame.
 
     `held_at` is the time that a held view shows, or None while live, and `behind` counts the events since it was held.
-    `shed` counts the observations dropped in a flood. `answers` is whether any node responds now, even in a held view.
+    `dropped` counts the observations dropped in a flood. `answers` is whether any node responds now, even in a held view.
     `echo` is the last command that was run, and `echo_ink` shows its outcome.
     """
 
@@ -52,7 +52,7 @@ class View:
     time: TimeView | None = None
     is_recording: bool = False
     behind: int = 0
-    shed: int = 0
+    dropped: int = 0
     answers: bool = True
     watch: bool = False
     ascii: bool = False
@@ -81,7 +81,7 @@ class HeldView:
         """
         if (log := self.log.nodes.get(node)) is not None:
             certain = tuple(line for line in answer.lines if line.index <= log.commit or not self.is_past)
-            self.log.answer(node, attrs.evolve(answer, lines=certain))
+            self.log.add_entries(node, attrs.evolve(answer, lines=certain))
 
 
 def output_until(book: OutputBook, now: float) -> OutputBook:

@@ -44,9 +44,9 @@ def child(rate: float, seconds: float, report: Path) -> None:
     from swarmtui.console.app import ConsoleApp
     from swarmtui.console.start import first_frame_shown
     from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
-    from tests.console.fake_cluster import FakeCluster
+    from tests.console.fake_cluster import ScriptedCluster
 
-    class Fed(FakeCluster):
+    class Fed(ScriptedCluster):
         def start(self, sink) -> None:
             super().start(sink)
             self.open()

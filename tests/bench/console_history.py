@@ -25,7 +25,7 @@ async def measure(rate: int, seconds: int) -> None:
     app, cluster = scripted()
     dice = random.Random(1)
     async with app.run_test(size=(160, 48)) as pilot:
-        await cluster.observed()
+        await cluster.wait_until_started()
         first_frame_shown()
         cluster.open()
         for tenth in range(seconds * 10):

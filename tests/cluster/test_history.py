@@ -12,7 +12,7 @@ import pytest
 
 from swarmtui.client.discovery import read_manifest
 from swarmtui.client.journals import fetch_journals
-from swarmtui.console.history.journals import read_into
+from swarmtui.console.history.journals import prepend_journals
 from swarmtui.console.history.travel import Travel
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
@@ -57,7 +57,7 @@ def test_a_console_opened_after_the_accident_goes_back(cluster: RealCluster) -> 
     manifest = read_manifest(cluster.data)
     travel = Travel(Model(manifest), time.time)
     travel.timeline.add(HostSeen(None), time.time())
-    list(read_into(travel.timeline, manifest, journals, time.time()))
+    list(prepend_journals(travel.timeline, manifest, journals, time.time()))
     travel.go_to(f"fault kill {old}")
     then = travel.hold()
     assert then.picture.node(old).condition is NodeCondition.KILLED

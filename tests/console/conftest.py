@@ -11,7 +11,7 @@ from textual.css.model import RuleSet
 from textual.css.stylesheet import Stylesheet
 
 from swarmtui.console.model.fold import Model
-from tests.console.fake_cluster import FakeCluster
+from tests.console.fake_cluster import ScriptedCluster
 from tests.console.scenes import scripted
 
 
@@ -45,7 +45,7 @@ class Observed:
     """A scripted cluster, and a model that folds each of its observations immediately."""
 
     def __init__(self) -> None:
-        self.cluster = FakeCluster()
+        self.cluster = ScriptedCluster()
         self.model = Model(self.cluster.manifest)
         self.cluster.start(lambda observation: self.model.fold(observation, self.cluster.now))
         self.cluster.open()
@@ -74,7 +74,7 @@ def ui() -> Callable[..., Any]:
 
         async def perform() -> None:
             async with app.run_test(size=size, notifications=toasts) as pilot:
-                await cluster.observed()
+                await cluster.wait_until_started()
                 cluster.open()
                 cluster.step(0.5)
                 app.paint()

@@ -19,14 +19,14 @@ from swarmtui.objects.states import NodeRole, TaskState
 from swarmtui.wire.host_calls import FaultReport, Power
 from swarmtui.wire.node_calls import LogLine, LogLines
 from swarmtui.wire.task_calls import OutputLine, OutputLines
-from tests.console.fake_nodes import FakeNode, FakeNodes
+from tests.console.fake_nodes import FakeNode, ScriptedNodes
 
 FAILOVER_S = 0.083
 FIRST_WRITE_S = 0.013  # from the election to the first commit
 MOVE_S = 0.6
 
 
-class FakeCluster(FakeNodes):
+class ScriptedCluster(ScriptedNodes):
     """The Backend. `ran` lists the commands that it received."""
 
     command = ""  # the command that new faults are attributed to
@@ -39,12 +39,12 @@ class FakeCluster(FakeNodes):
     async def stop(self) -> None:
         self._sink = None
 
-    async def observed(self) -> None:
+    async def wait_until_started(self) -> None:
         """Wait until the application starts this backend, which it does after its first frame."""
         while self._sink is None:
             await asyncio.sleep(0.001)
 
-    def ask_log(self, node: str, first: int, last: int) -> None:
+    def fetch_log(self, node: str, first: int, last: int) -> None:
         self.asked.append((node, first, last))
         member = self.nodes[node]
         if not member.lives or node in self.silent:
@@ -61,12 +61,12 @@ class FakeCluster(FakeNodes):
             for index in range(first, last + 1)
             if index in member.log
         )
-        self.say(LogSeen(node, LogLines(lines, 1, member.last, member.commit)))
+        self.emit(LogSeen(node, LogLines(lines, 1, member.last, member.commit)))
 
-    def listen(self, tasks: Sequence[tuple[str, str]], *, anew: bool = True) -> None:
-        known = () if anew else self.listened
+    def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
+        known = () if restart else self.followed
         fresh = [task for task in tasks if task not in known]
-        self.listened = list(tasks)
+        self.followed = list(tasks)
         for position, (node, task_id) in enumerate(fresh):
             lines = tuple(
                 OutputLine(
@@ -76,30 +76,30 @@ class FakeCluster(FakeNodes):
                     ("listening on port 20001", "GET / 200", "GET /health 200", "slow client dropped", "GET / 200")
                 )
             )
-            self.say(OutputSeen(node, OutputLines(task_id, lines)))
+            self.emit(OutputSeen(node, OutputLines(task_id, lines)))
 
     async def run(self, words: Sequence[str]) -> Answer:
         self.ran.append(tuple(words))
         if (answer := self.answers.get(" ".join(words))) is not None:
             return answer
-        self.order(*words)
+        self.apply_command(*words)
         return Answer(0, (f"{' '.join(words)} done",))
 
-    async def journals(self) -> dict[str, list[tuple[float, object]]]:
+    async def fetch_journals(self) -> dict[str, list[tuple[float, object]]]:
         return {}
 
-    async def names(self, kind: str, begun: str) -> Sequence[str]:
+    async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
         return ("ticker",) if kind == "key" else ()
 
-    def suggestions(self) -> Sequence[str]:
+    def command_names(self) -> Sequence[str]:
         return ("kill", "status", "service ls", "service scale")
 
     # ------------------------------------------------------------------------------------------------------- acts
 
-    def prints(self, *texts: str) -> None:
+    def print_lines(self, *texts: str) -> None:
         """Make the first followed task print these lines."""
         lines = tuple(OutputLine(self.now + 1, "stdout", text) for text in texts)
-        self.say(OutputSeen("n1", OutputLines(self.listened[0][1], lines)))
+        self.emit(OutputSeen("n1", OutputLines(self.followed[0][1], lines)))
 
     def step(self, seconds: float, *, writes: int = 0) -> None:
         """Advance the clock, commit `writes` entries and send a mark from every live node."""
@@ -112,7 +112,7 @@ class FakeCluster(FakeNodes):
                     if member.lives and member.side == leader.side and member.name not in self.silent:
                         member.log[index] = leader.term
                         member.commit = index
-        self.say_marks()
+        self.emit_marks()
 
     def _abandon(self, nodes: Sequence[str]) -> list[Task]:
         """Mark these nodes' tasks for shutdown, and return the replicated ones."""
@@ -128,7 +128,7 @@ class FakeCluster(FakeNodes):
                     lost.append(task)
         return lost
 
-    def order(self, verb: str, *names: str) -> None:
+    def apply_command(self, verb: str, *names: str) -> None:
         """Apply a command's effects immediately, advancing the clock by the time they would take."""
         match verb:
             case "kill" | "stop" | "pause":
@@ -146,10 +146,10 @@ class FakeCluster(FakeNodes):
                     if not member.lives:
                         self.bring_back(member.name)
                 self.faults.clear()
-                self.say_host()
+                self.emit_host_report()
             case "drain" | "activate":
                 (self.drained.update if verb == "drain" else self.drained.difference_update)(names)
-                self.say_records()
+                self.emit_records()
             case "partition":
                 self.partition(names)
             case _:
@@ -168,16 +168,16 @@ class FakeCluster(FakeNodes):
         member.power = {"kill": Power.KILLED, "stop": Power.STOPPED, "pause": Power.PAUSED}[verb]
         member.power_since = self.now
         self._fault(verb, f"{verb} {name}", (name,))
-        self.say_host()
+        self.emit_host_report()
         if verb != "pause":
-            self.say(NodeLost(name, "connection refused", refused=True))
+            self.emit(NodeLost(name, "connection refused", refused=True))
         began = self.now
         if led:
             self.elect([other for other in self.managers if other.lives and other.side == member.side])
         if self.leader is not None and verb != "pause":
             self.now = began + MOVE_S
             self._move([name])
-        self.say_marks()
+        self.emit_marks()
 
     def count_down(self, *names: str) -> None:
         """Make the managers declare these live nodes down, and start replacements for their tasks."""
@@ -193,7 +193,7 @@ class FakeCluster(FakeNodes):
         ]
         for position, task in enumerate(self._abandon(nodes)):
             self.place(task.service_name, task.slot, places[(position + 3) % len(places)], self.now - 0.1 * position)
-        self.say_records()
+        self.emit_records()
 
     def elect(self, side: Sequence[FakeNode]) -> None:
         """Elect a leader for a new term among these managers, if they form a quorum."""
@@ -205,7 +205,7 @@ class FakeCluster(FakeNodes):
         winner.raft_role, term = "candidate", max(member.term for member in side) + 1
         for member in side:
             member.term = term
-        self.say_marks()
+        self.emit_marks()
         self.event(
             winner.name,
             "election",
@@ -238,7 +238,7 @@ class FakeCluster(FakeNodes):
             index=index,
             milestone="leading",
         )
-        self.say_marks()
+        self.emit_marks()
 
     def bring_back(self, name: str) -> None:
         """Restart or resume a node as a follower that has caught up."""
@@ -255,9 +255,9 @@ class FakeCluster(FakeNodes):
         ):
             self.place("agent", 0, name, self.now)
         self.event("host", "host", f"{name} started, pid {4000 + int(name[1:])}")
-        self.say_host()
-        self.say(NodeLinked(name, self.report(member)))
-        self.say_records()
+        self.emit_host_report()
+        self.emit(NodeLinked(name, self.report(member)))
+        self.emit_records()
 
     def partition(self, names: Sequence[str]) -> None:
         """Separate these nodes from all others. A leader on the minority side does not step down."""
@@ -266,13 +266,13 @@ class FakeCluster(FakeNodes):
             member.side = 1 if member.name in here else 0
         rest = [name for name in self.nodes if name not in here]
         self._fault("partition", f"partition {' '.join(here)} / {' '.join(rest)}", list(self.nodes))
-        self.say_host()
+        self.emit_host_report()
         leader = self.leader
         if leader is not None and not self.holds_quorum(leader):
             for index in (leader.last + 1, leader.last + 2):  # appended by the minority, so never committed
                 leader.log[index] = leader.term
             self.elect([member for member in self.managers if member.lives and member.side != leader.side])
-        self.say_marks()
+        self.emit_marks()
 
 
 def entry_text(index: int, term: int) -> str:

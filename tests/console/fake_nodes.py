@@ -89,7 +89,7 @@ def fake_services() -> tuple[Service, ...]:
     )
 
 
-class FakeNodes:
+class ScriptedNodes:
     """The cluster's state. `now` is its clock.
 
     `silent` nodes are alive but do not respond, and `counted_down` nodes are alive but down according to the managers.
@@ -104,7 +104,7 @@ class FakeNodes:
         self.managers = [member for member in self.nodes.values() if member.role is NodeRole.MANAGER]
         self.ran: list[tuple[str, ...]] = []
         self.answers: dict[str, Answer] = {}
-        self.listened: list[tuple[str, str]] = []
+        self.followed: list[tuple[str, str]] = []
         self.asked: list[tuple[str, int, int]] = []
         self.faults: list[FaultReport] = []
         self.tasks: dict[str, Task] = {}
@@ -127,7 +127,7 @@ class FakeNodes:
         self.services = fake_services()
         self._place_all()
 
-    def say(self, observation: object) -> None:
+    def emit(self, observation: object) -> None:
         if self._sink is not None:
             self._sink(observation)  # type: ignore[arg-type]
 
@@ -139,14 +139,14 @@ class FakeNodes:
     def open(self) -> None:
         """Send the observations that a console receives when it connects."""
         for member in self.nodes.values():
-            self.say(NodeLinked(member.name, self.report(member)))
-        self.say_host()
-        self.say_records(reset=True)
+            self.emit(NodeLinked(member.name, self.report(member)))
+        self.emit_host_report()
+        self.emit_records(reset=True)
 
-    def say_marks(self) -> None:
+    def emit_marks(self) -> None:
         for member in self.nodes.values():
             if member.lives and member.name not in self.silent:
-                self.say(MarkSeen(member.name, self.mark(member)))
+                self.emit(MarkSeen(member.name, self.mark(member)))
 
     def reached_by(self, member: FakeNode) -> tuple[str, ...]:
         return tuple(
@@ -207,11 +207,11 @@ class FakeNodes:
 
     def event(self, node: str, kind: str, text: str, *, term: int = 0, index: int = 0, **data: object) -> None:
         self._seq += 1
-        self.say(EventSeen(Event(self.now, node, self._seq, kind, text, term, index, "", data)))
+        self.emit(EventSeen(Event(self.now, node, self._seq, kind, text, term, index, "", data)))
 
-    def say_host(self) -> None:
+    def emit_host_report(self) -> None:
         if not self.host_answers:
-            self.say(HostSeen(None, "the host does not answer"))
+            self.emit(HostSeen(None, "the host does not answer"))
             return
         nodes = tuple(
             NodePower(
@@ -237,9 +237,9 @@ class FakeNodes:
             (PublishedPort(8080, "web", 5, listening=True),),
             ".",
         )
-        self.say(HostSeen(report))
+        self.emit(HostSeen(report))
 
-    def say_records(self, *, reset: bool = False) -> None:
+    def emit_records(self, *, reset: bool = False) -> None:
         nodes = tuple(
             Node(
                 id=member.id,
@@ -257,7 +257,7 @@ class FakeNodes:
         )
         settings = Cluster(id=self.manifest.id, name=self.manifest.name)
         records: tuple[AnyRecord, ...] = (settings, *nodes, *self.services, *self.tasks.values())
-        self.say(RecordsSeen(self.managers[-1].name, RecordsChanged(self.managers[-1].commit, reset, records)))
+        self.emit(RecordsSeen(self.managers[-1].name, RecordsChanged(self.managers[-1].commit, reset, records)))
 
     def _place_all(self) -> None:
         names = list(self.nodes)

@@ -18,7 +18,7 @@ from typing import NoReturn
 import attrs
 
 from swarmtui.console.drawing.log_boxes import Entry
-from swarmtui.console.live.record_source import best_source, is_worth_leaving
+from swarmtui.console.live.record_source import best_source, should_switch_source
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import (
@@ -53,7 +53,7 @@ from tests.console.raft_rules import forbidden_statements, frame_of
 
 SAMPLE_S = 0.02
 BRIEF_S = 0.002
-LOOK_S = 0.1
+CHECK_INTERVAL_S = 0.1
 HOST_S = 0.5
 LOG_S = 0.15
 RECORDS_S = 0.05
@@ -61,8 +61,8 @@ LATE_MAX_S = 0.15  # the longest delay on a connection
 REDIAL_S = 0.3
 ROWS = 20  # visible log rows
 
-NEWS_S = LATE_MAX_S + MARK_INTERVAL_S + 0.1  # the longest delay until a reported change reaches the model
-SILENCE_S = 2.5 + NEWS_S  # how long a silent node keeps its last condition
+REPORT_DELAY_S = LATE_MAX_S + MARK_INTERVAL_S + 0.1  # the longest delay until a reported change reaches the model
+SILENCE_S = 2.5 + REPORT_DELAY_S  # how long a silent node keeps its last condition
 TASKS_S = 5.0  # the time within which a stable leader learns every task's state
 
 
@@ -84,7 +84,7 @@ class Truth:
     tasks: frozenset[str]
 
 
-class Lie(AssertionError):
+class FalseClaim(AssertionError):
     """The picture makes a false claim."""
 
 
@@ -99,7 +99,7 @@ class Connection:
         self.arrives = 0.0
         self.previous: Mark | None = None
         self.voters: tuple[object, ...] = ()
-        self.told_at = -1.0
+        self.sent_at = -1.0
         self.is_due = False
         self.observing = Observers(node.id, Events(node.id), self.status)
 
@@ -114,7 +114,7 @@ class Connection:
 
     def _arrive(self, number: int, observation: object) -> None:
         if number == self.number:
-            self.onlooker.hear(self.node.id, observation)
+            self.onlooker.receive(self.node.id, observation)
 
     def dial(self) -> None:
         """Try to connect. A dead node refuses, and a paused one does not respond."""
@@ -122,7 +122,7 @@ class Connection:
         if self.is_open or self.is_closed:
             return
         if node.core is None:
-            self.onlooker.hear(node.id, NodeLost(node.id, "connection refused", refused=True))
+            self.onlooker.receive(node.id, NodeLost(node.id, "connection refused", refused=True))
             later(REDIAL_S, self.dial)
         elif node.paused_until is not None:
             later(REDIAL_S, self.dial)
@@ -130,14 +130,14 @@ class Connection:
             self.is_open, self.life, self.previous = True, node.life, None
             self.number += 1
             self.send(NodeLinked(node.id, self.report()))
-            self.tell()
+            self.send_mark()
 
     def break_(self) -> None:
         """Close the connection and schedule a reconnect."""
         if self.is_open:
             self.is_open = False
             self.number += 1
-            self.onlooker.hear(self.node.id, NodeLost(self.node.id, "connection closed"))
+            self.onlooker.receive(self.node.id, NodeLost(self.node.id, "connection closed"))
             self.onlooker.cluster.after(self.onlooker.rng.uniform(0.01, REDIAL_S), self.dial)
 
     def close(self) -> None:
@@ -145,29 +145,29 @@ class Connection:
         self.is_open, self.is_closed = False, True
         self.number += 1
 
-    def moved(self) -> None:
+    def on_activity(self) -> None:
         """Schedule a mark after activity on the node, at most one per MARK_INTERVAL_S."""
         if self.is_open and not self.is_due:
             self.is_due = True
-            self.onlooker.cluster.at(max(self.onlooker.cluster.now, self.told_at + MARK_INTERVAL_S), self.tell)
+            self.onlooker.cluster.at(max(self.onlooker.cluster.now, self.sent_at + MARK_INTERVAL_S), self.send_mark)
 
-    def tell(self) -> None:
+    def send_mark(self) -> None:
         self.is_due = False
         if not self.is_open or not self.node.runs or self.node.life != self.life:
             return
         mark = attrs.evolve(self.observing.mark(self.previous), time=self.onlooker.wall)
-        self.previous, self.told_at = mark, self.onlooker.cluster.now
+        self.previous, self.sent_at = mark, self.onlooker.cluster.now
         core = self.node.core
         # The console refetches the report on a membership event.
         if core is not None and core.members.current.voters != self.voters:
             self.voters = core.members.current.voters
             self.send(NodeLinked(self.node.id, self.report()))
         self.send(MarkSeen(self.node.id, mark))
-        self.onlooker.cluster.after(IDLE_MARK_INTERVAL_S, self._quiet, self.told_at)
+        self.onlooker.cluster.after(IDLE_MARK_INTERVAL_S, self._quiet, self.sent_at)
 
-    def _quiet(self, told_at: float) -> None:
-        if told_at == self.told_at:
-            self.tell()
+    def _quiet(self, sent_at: float) -> None:
+        if sent_at == self.sent_at:
+            self.send_mark()
 
     def report(self) -> NodeReport:
         status = self.status()
@@ -195,9 +195,9 @@ class Onlooker:
         self.history: deque[Truth] = deque(maxlen=round(TASKS_S / BRIEF_S))
         self.source = ""
         self.watch: Watch | None = None
-        self.looks = 0
+        self.checks = 0
         self.gaps = True  # whether connections to healthy nodes break at random
-        cluster.hooks.after_step.append(self._moved)
+        cluster.hooks.after_step.append(self._on_activity)
 
     @property
     def wall(self) -> float:
@@ -208,8 +208,8 @@ class Onlooker:
             connection.dial()
         for every_s, act in (
             (SAMPLE_S, self._sample),
-            (0.25, self._meet),
-            (LOOK_S, self.look),
+            (0.25, self._sync_nodes),
+            (CHECK_INTERVAL_S, self.check_picture),
             (LOG_S, self._ask_logs),
             (RECORDS_S, self._records),
             (0.7, self._gap),
@@ -221,7 +221,7 @@ class Onlooker:
         act()
         self.cluster.after(every_s, self._repeat, every_s, act)
 
-    def hear(self, name: str, observation: object) -> None:
+    def receive(self, name: str, observation: object) -> None:
         if isinstance(observation, MarkSeen):
             self.marks[name] = observation.mark, self.cluster.now
         self.model.fold(observation, self.wall)  # type: ignore[arg-type]
@@ -233,7 +233,7 @@ class Onlooker:
         nodes = self.cluster.nodes.values()
         return tuple(NodeEntry(id=n.id, name=n.id, role=NodeRole.MANAGER, address="") for n in nodes if not n.retired)
 
-    def _meet(self) -> None:
+    def _sync_nodes(self) -> None:
         """Open and close connections for nodes that joined or left."""
         entries = self._entries()
         names = {entry.name for entry in entries}
@@ -244,12 +244,12 @@ class Onlooker:
             self.connections[name] = Connection(self, self.cluster.nodes[name])
             self.connections[name].dial()
         if names != set(self.model.nodes):
-            self.hear("", NodesSeen(entries))
+            self.receive("", NodesSeen(entries))
 
-    def _moved(self, node: SimulatedNode) -> None:
+    def _on_activity(self, node: SimulatedNode) -> None:
         """Handle activity on a node. Leaders are sampled more often, because their state can change between samples."""
         if node.id in self.connections:
-            self.connections[node.id].moved()
+            self.connections[node.id].on_activity()
         is_due = bool(self.history) and self.cluster.now - self.history[-1].time > BRIEF_S
         if is_due and node.core is not None and node.core.role.kind is Role.LEADER:
             self._sample()
@@ -301,11 +301,11 @@ class Onlooker:
             for node in nodes
         }
         report = HostReport("sim", "sim", 1, tuple(powers), (), links, (), "")
-        self.cluster.after(self.rng.uniform(0.001, self.late_s), self.hear, "", HostSeen(report))
+        self.cluster.after(self.rng.uniform(0.001, self.late_s), self.receive, "", HostSeen(report))
 
     def _ask_logs(self) -> None:
         """Fetch the log rows that the console would show."""
-        for name, first, last in self.model.log.newest(list(self.connections), 40):
+        for name, first, last in self.model.log.tail_ranges(list(self.connections), 40):
             connection, core = self.connections[name], self.cluster.nodes[name].core
             machine = self.cluster.nodes[name].machine
             if connection.is_open and core is not None and isinstance(machine, StoreMachine):
@@ -318,7 +318,7 @@ class Onlooker:
         if (
             here is None
             or not here.is_open
-            or (best != self.source and is_worth_leaving(marks.get(self.source), marks.get(best)))
+            or (best != self.source and should_switch_source(marks.get(self.source), marks.get(best)))
         ):
             self.source, self.watch = best, None
             here = self.connections.get(best)
@@ -341,9 +341,9 @@ class Onlooker:
         begin = self.cluster.now - seconds - SAMPLE_S
         return list(takewhile(lambda truth: truth.time >= begin, reversed(self.history)))
 
-    def look(self) -> None:
+    def check_picture(self) -> None:
         """Take one picture and check it against the true state."""
-        self.looks += 1
+        self.checks += 1
         self._sample()  # the picture may include changes since the last sample
         picture = self.model.picture(self.wall)
         self._check_leader(picture)
@@ -352,75 +352,75 @@ class Onlooker:
         self._check_tasks(picture)
         self._check_frame(picture)
 
-    def lie(self, claim: str, picture: Picture) -> NoReturn:
+    def fail(self, claim: str, picture: Picture) -> NoReturn:
         told = {node.name: node.condition.name for node in picture.nodes}
-        raise Lie(f"{claim}; it says {picture.quorum}, {picture.leadership}, {told}; so is {self.history[-1]}")
+        raise FalseClaim(f"{claim}; it says {picture.quorum}, {picture.leadership}, {told}; so is {self.history[-1]}")
 
     def _check_leader(self, picture: Picture) -> None:
         lead, quorum = picture.leadership, picture.quorum
         if lead.name and self.cluster.observer.leaders.get(lead.term) != lead.name:
-            self.lie("never led that term", picture)
+            self.fail("never led that term", picture)
         if quorum.held:
             # A paused leader sends nothing, so its loss is noticed only later.
             silent = self.since(SILENCE_S)
             stands_still = any(lead.name in truth.lives and lead.name not in truth.runs for truth in silent)
             silence_s = self.cluster.parameters.options.silence_s
-            window = silent if stands_still else self.since(silence_s + NEWS_S + 0.1)
+            window = silent if stands_still else self.since(silence_s + REPORT_DELAY_S + 0.1)
             if not any(lead.name in truth.writes for truth in window):
-                self.lie("it could not write", picture)
+                self.fail("it could not write", picture)
             if not picture.reachable <= frozenset().union(*(truth.reaches.get(lead.name, ()) for truth in window)):
-                self.lie("counts whom the leader does not reach", picture)
+                self.fail("counts whom the leader does not reach", picture)
             if quorum.up != len(picture.reachable):
-                self.lie("counts others than it names", picture)
+                self.fail("counts others than it names", picture)
         elif quorum.health.stops_writes:
-            window = self.since(2 * NEWS_S + HOST_S)
+            window = self.since(2 * REPORT_DELAY_S + HOST_S)
             for name in self.connections:
                 # Reports of different ages can combine into a state that never existed, so require one stable majority.
                 steady = frozenset.intersection(*(truth.reaches.get(name, frozenset()) for truth in window))
                 could_write = all(name in truth.writes - truth.doubts for truth in window)
                 if could_write and len(steady) >= majority(quorum.voters):
-                    self.lie(f"{name} could write all the time", picture)
+                    self.fail(f"{name} could write all the time", picture)
 
     def _check_nodes(self, picture: Picture) -> None:
         window = self.since(SILENCE_S)
         for node in picture.nodes:
             name, condition = node.name, node.condition
             if condition.answers and not any(name in truth.runs for truth in window):
-                self.lie(f"{name} does not run", picture)
+                self.fail(f"{name} does not run", picture)
             if condition.is_dead and all(name in truth.lives for truth in window):
-                self.lie(f"{name} is not dead", picture)
+                self.fail(f"{name} is not dead", picture)
             if condition is NodeCondition.PAUSED and all(
                 name in truth.runs or name not in truth.lives for truth in window
             ):
-                self.lie(f"{name} is not paused", picture)
+                self.fail(f"{name} is not paused", picture)
 
     def _check_log(self, picture: Picture) -> None:
         names, observer = tuple(self.connections), self.cluster.observer
         book = self.model.log
         for row in book.rows(names, picture.voters, picture.leadership.name, book.last, ROWS):
             if row.committed and row.index > observer.last:
-                self.lie(f"{row} is not committed", picture)
+                self.fail(f"{row} is not committed", picture)
             if (committed := observer.committed.get(row.index)) is None:
                 continue
             if row.committed and row.term not in (None, committed.term):
-                self.lie(f"{row} is another entry than the committed one", picture)
+                self.fail(f"{row} is another entry than the committed one", picture)
             for name, cell in zip(names, row.cells, strict=True):
                 if cell.committed and cell.term not in (None, committed.term):
-                    self.lie(f"{name} holds another entry at {row.index} than {cell}", picture)
+                    self.fail(f"{name} holds another entry at {row.index} than {cell}", picture)
 
     def _check_frame(self, picture: Picture) -> None:
         """Check that the drawn frame obeys Raft, and that every filled box is really committed."""
         view = View(picture, self.model.log, (), self.model.output, picture.now)
         figure, committed = log_figure(view, 76, 8), self.cluster.observer.committed
         for statement in forbidden_statements(frame_of(view), picture.voters):
-            self.lie(statement, picture)
+            self.fail(statement, picture)
         for row in figure.rows:
             for index, box in zip(figure.indexes, row.boxes, strict=True):
                 if box.entry is Entry.COMMITTED and index > self.cluster.observer.last:
-                    self.lie(f"entry {index} is not committed", picture)
+                    self.fail(f"entry {index} is not committed", picture)
                 is_the_committed_one = index in committed and committed[index].term == box.term
                 if box.entry is Entry.CONFLICTING and is_the_committed_one:
-                    self.lie(f"entry {index} of term {box.term} will not be overwritten", picture)
+                    self.fail(f"entry {index} of term {box.term} will not be overwritten", picture)
 
     def _check_tasks(self, picture: Picture) -> None:
         """Check that no exited task is shown as running, provided that the leader has been stable for TASKS_S."""
@@ -431,4 +431,4 @@ class Onlooker:
             ever = frozenset().union(*(truth.tasks for truth in window))
             for task in picture.tasks:
                 if task.is_running and task.id not in ever:
-                    self.lie(f"{task.name} on {task.node} does not run", picture)
+                    self.fail(f"{task.name} on {task.node} does not run", picture)

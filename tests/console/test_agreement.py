@@ -9,7 +9,7 @@ from swarmtui.console.model.observations import HostSeen, MarkSeen
 from swarmtui.console.panes.badge import badge
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import PublishedPort
-from tests.console.test_recordings import record, whole
+from tests.console.test_recordings import loaded_replay, record
 from tests.console.test_timeline import folded, stream_of
 
 
@@ -25,7 +25,7 @@ def test_a_task_that_is_not_replaced_is_in_the_badge(observed, state, desired, e
     task = next(task for task in cluster.tasks.values() if task.service_name == "ticker")
     status = attrs.evolve(task.status, state=state, error=error)
     cluster.tasks[task.id] = attrs.evolve(task, status=status, desired_state=desired)
-    cluster.say_records()
+    cluster.emit_records()
     assert badge(observed.picture()) == (f" ✗ ticker {word} ", "bad-fill")
     assert "exit 1" in observed.picture().service("ticker").text
 
@@ -58,6 +58,6 @@ def test_a_recording_opens_on_what_the_console_showed(tmp_path, acts) -> None:
     now = stream[-1][0] + 0.05
     stream.append((now, HostSeen(folded(stream).host)))
     live = folded(stream).picture(now)
-    shown = whole(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().picture
+    shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().picture
     for field in ("now", "quorum", "leadership", "nodes", "services", "tasks", "faults", "banner"):
         assert getattr(shown, field) == getattr(live, field), field

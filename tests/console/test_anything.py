@@ -9,9 +9,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from swarmtui.commands.framework.quorum import Health, Quorum
-from swarmtui.console.actions.risk import judge
+from swarmtui.console.actions.risk import predict
 from swarmtui.console.drawing.ink import Pen, fit
-from swarmtui.console.keys.commands import Order
+from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.faults import largest_side
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.lanes import Lane, lane_cells
@@ -19,7 +19,7 @@ from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.objects.membership import majority
 from swarmtui.wire.node_calls import LogLine, LogLines
-from tests.console.fake_cluster import FakeCluster
+from tests.console.fake_cluster import ScriptedCluster
 
 NAMES = [f"n{number}" for number in range(1, 8)]
 acts = st.one_of(
@@ -34,15 +34,15 @@ acts = st.one_of(
 @settings(max_examples=60, deadline=None)
 @given(st.lists(st.tuples(acts, st.floats(0.01, 5.0), st.booleans()), max_size=12))
 def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
-    cluster = FakeCluster()
+    cluster = ScriptedCluster()
     model = Model(cluster.manifest)
     cluster.start(lambda observation: model.fold(observation, cluster.now))
     cluster.open()
     for act, seconds, host_answers in script:
         cluster.host_answers = host_answers
-        cluster.order(*act)
+        cluster.apply_command(*act)
         cluster.step(seconds, writes=2)
-        cluster.say_host()
+        cluster.emit_host_report()
         picture = model.picture(cluster.now)
         quorum = picture.quorum
         assert 0 <= quorum.up <= quorum.voters == 5
@@ -50,10 +50,10 @@ def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
         assert not quorum.held or picture.leadership.name
         assert all(service.running <= len(picture.tasks) for service in picture.services)
         for name in NAMES:
-            judged = judge(Order(("kill", name)), model, picture)
-            assert judged is not None
-            voters = judged.effect.voters
-            assert judged.effect.loses_quorum == (voters is not None and voters.after < 3)
+            prediction = predict(Invocation(("kill", name)), model, picture)
+            assert prediction is not None
+            voters = prediction.effect.voters
+            assert prediction.effect.loses_quorum == (voters is not None and voters.after < 3)
 
 
 @given(st.integers(1, 9), st.data())
@@ -89,7 +89,7 @@ def test_the_health_label_agrees_with_the_quorum_sentence(voters: int, up: int, 
 def test_a_lane_has_as_many_cells_as_are_asked_for(changes, width: int, now: float) -> None:
     lane = Lane()
     for moment, condition, term in sorted(changes, key=lambda change: change[0]):
-        lane.note(moment, condition, term)
+        lane.record(moment, condition, term)
     assert len(lane_cells(lane.changes, now, width)) == width
 
 
@@ -106,10 +106,10 @@ def test_fitted_text_has_exactly_the_requested_width(text: str, width: int) -> N
 def test_no_row_shows_an_entry_that_its_node_does_not_have(steps) -> None:
     book = LogBook()
     for first, last, commit, truncated in steps:
-        book.answer(
+        book.add_entries(
             "n1", LogLines((LogLine(last, 1, "put", "x", 1, False),) if last else (), first, last, min(commit, last))
         )
-        book.mark("n1", term=1, first=first, last=last, commit=min(commit, last), truncated_from=truncated)
+        book.update_extent("n1", term=1, first=first, last=last, commit=min(commit, last), truncated_from=truncated)
         for row in book.rows(("n1",), ("n1",), "n1", 60, 60):
             (cell,) = row.cells
             assert (cell.state == "absent") == (row.index > last)

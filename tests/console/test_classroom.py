@@ -11,7 +11,7 @@ from textual.events import Key
 
 from swarmtui.commands.framework.effects import Effect, Ending, Voters
 from swarmtui.console.drawing.ink import fit_name, one_line
-from swarmtui.console.keys.commands import Order, question_for
+from swarmtui.console.keys.commands import Invocation, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_book import Cell, LogRow
@@ -25,7 +25,7 @@ def test_the_log_is_current_after_a_partition_while_it_was_hidden(ui) -> None:
         await pilot.press("2")  # hides the log
         for _ in range(20):
             cluster.step(0.5, writes=5)
-        cluster.order("partition", "n1", "n2")
+        cluster.apply_command("partition", "n1", "n2")
         for _ in range(20):
             cluster.step(0.5, writes=10)
         await pilot.press("1")
@@ -42,7 +42,7 @@ def test_an_open_detail_page_is_refreshed(ui) -> None:
         before = app.screen.text
         cluster.step(1.0, writes=7)
         app.paint()
-        app.screen.look_again()
+        app.screen.reload()
         assert app.screen.text != before
         assert f"log           1 to {cluster.leader.last}, committed {cluster.leader.last}" in app.screen.text
         await pilot.press("escape", "down", "enter")
@@ -67,7 +67,7 @@ def test_the_help_fits_80_columns_and_offers_scrolling(ui) -> None:
 def test_three_broken_nodes_are_all_named_on_a_narrow_screen(ui) -> None:
     async def scene(app, cluster, pilot):
         for name in ("n4", "n5", "n6"):
-            cluster.order("kill", name)
+            cluster.apply_command("kill", name)
             cluster.step(1.0, writes=1)
         app.paint()
         await settle(app, pilot)
@@ -83,7 +83,7 @@ def test_a_long_filter_is_truncated_but_still_shown(ui) -> None:
             await pilot.resize_terminal(*size)
             await pilot.press("slash", *"no row of this pane holds that", "enter")
             await settle(app, pilot)
-            row = "".join(text for text, _ in app.cluster.log_grid._lines[0])
+            row = "".join(text for text, _ in app.main_screen.log_grid._lines[0])
             assert "/no row of" in row, size
             assert len(row) <= size[0]
             await pilot.press("escape")
@@ -107,7 +107,7 @@ def test_a_click_on_the_name_of_a_hidden_pane_shows_it(ui) -> None:
         await settle(app, pilot)
         await pilot.click(offset=(shown(app).splitlines()[-2].index("Tasks"), 18))
         await settle(app, pilot)
-        assert app.cluster.active == 3
+        assert app.main_screen.active == 3
 
     ui(scene, size=(60, 20))
 
@@ -116,13 +116,13 @@ def test_the_selected_row_has_a_pointer_only_in_the_focused_pane(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("3", "down", "down")
         await settle(app, pilot)
-        rows = ["".join(text for text, _ in line) for line in app.cluster.task_list._lines]
+        rows = ["".join(text for text, _ in line) for line in app.main_screen.task_list._lines]
         assert [row for row in rows if row[1] == "▸"] == [rows[4]]
-        assert app.cluster.target.name in rows[4]
+        assert app.main_screen.target.name in rows[4]
         assert "▸ n1" not in shown(app)
         await pilot.press("0")
         await settle(app, pilot)
-        rows = ["".join(text for text, _ in line) for line in app.cluster.task_list._lines]
+        rows = ["".join(text for text, _ in line) for line in app.main_screen.task_list._lines]
         assert not [row for row in rows if row[1] == "▸"]  # keys now act on the node
         assert "▸ n1" in shown(app)
 
@@ -131,7 +131,7 @@ def test_the_selected_row_has_a_pointer_only_in_the_focused_pane(ui) -> None:
 
 def test_every_key_in_the_bar_is_whole_on_the_narrowest_screen(ui) -> None:
     async def scene(app, cluster, pilot):
-        bar = "".join(text for text, _ in app.cluster.key_bar._lines[0])
+        bar = "".join(text for text, _ in app.main_screen.key_bar._lines[0])
         assert " ".join(bar.split()) == "K kill n1 e explain : command ? help q quit"
 
     ui(scene, size=(60, 20))
@@ -170,7 +170,7 @@ def test_a_long_cluster_name_leaves_room_for_the_header_status(ui, size) -> None
                 for _ in range(1500):
                     cluster.event("n1", "task", "web.1 running", term=7)
             await settle(app, pilot)
-            line = "".join(text for text, _ in app.cluster.status._lines[0])
+            line = "".join(text for text, _ in app.main_screen.status._lines[0])
             assert said in line, line
             assert "HEALTHY" in line
             assert len(line) <= size[0]
@@ -220,7 +220,7 @@ def test_arrow_keys_scroll_a_long_row_sideways(ui) -> None:
         await pilot.press(*["right"] * 6)
         await settle(app, pilot)
         assert "that is the end" in shown(app)
-        assert "←96" in "".join(text for text, _ in app.cluster.event_stream._lines[0])
+        assert "←96" in "".join(text for text, _ in app.main_screen.event_stream._lines[0])
         await pilot.press(*["left"] * 9)
         await settle(app, pilot)
         assert "n4: why why" in shown(app)
@@ -254,13 +254,13 @@ def test_the_focus_is_restored_after_a_typed_command_unless_it_opened_a_pane(ui)
     async def scene(app, cluster, pilot):
         await pilot.press("3", "down", "colon", *"status", "enter")
         await settle(app, pilot)
-        assert app.cluster.focused is app.cluster.task_list
+        assert app.main_screen.focused is app.main_screen.task_list
         await pilot.press("0", "colon", *"logs web", "enter")
         await settle(app, pilot)
-        assert app.cluster.focused is app.cluster.output_view
+        assert app.main_screen.focused is app.main_screen.output_view
         await pilot.press("0", "colon", "escape")
         await settle(app, pilot)
-        assert app.cluster.focused is app.cluster.nodes
+        assert app.main_screen.focused is app.main_screen.nodes
 
     ui(scene)
 
@@ -271,7 +271,7 @@ def test_a_confirmation_about_many_services_keeps_its_buttons_visible(ui, size) 
         picture = app.live_picture()
         endings = tuple(Ending(f"service-{number}", 1, 1) for number in range(12))
         effect = Effect("", loses_quorum=True, endings=endings, voters=Voters(3, 2, 5, 3))
-        question = question_for(Order(("kill", "n1")), effect, picture)
+        question = question_for(Invocation(("kill", "n1")), effect, picture)
         assert "8 more services lose their last replica too." in question.lines
         app.push_screen(Confirm(question))
         await asked(app, pilot, Confirm)

@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.console.drawing.bars import key_row
-from swarmtui.console.model.services import brief
+from swarmtui.console.model.services import shorten_error
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.objects.specs import ReplicatedJobMode
 from tests.console.test_first_screen import on_cluster
@@ -27,7 +27,7 @@ def test_completed_tasks_are_hidden_when_rows_are_scarce(ui):
 
     async def scene(app, cluster, pilot):
         cluster.services, cluster.tasks = (jobs.job,), {task.id: task for task in jobs.tasks("job")}
-        cluster.say_records(reset=True)
+        cluster.emit_records(reset=True)
         screen = await seen(app, pilot, "3")
         assert screen.count("● running") == 2
         assert "○ complete" in screen
@@ -37,7 +37,7 @@ def test_completed_tasks_are_hidden_when_rows_are_scarce(ui):
         assert "job.2 " in await seen(app, pilot, "a")
         assert "○ complete" not in await seen(app, pilot, "a")
         assert "more exited" in await seen(app, pilot, "a")
-        app.cluster.task_list.set_filter("complete")
+        app.main_screen.task_list.set_filter("complete")
         assert "job.2 " in await seen(app, pilot, "home")
 
     ui(scene)
@@ -70,7 +70,7 @@ def test_a_notification_does_not_cover_the_header_when_a_dialog_opens(ui):
 @pytest.mark.parametrize("what", ["update paused", "rollback paused", "update rolled back"])
 def test_a_failed_updates_message_is_shortened_to_its_reason(what):
     message = f"{what} due to failure or early termination of task web.1: task: non-zero exit (1): KeyError"
-    assert brief(message) == f"{what}: web.1: exit 1: KeyError"
+    assert shorten_error(message) == f"{what}: web.1: exit 1: KeyError"
 
 
 def test_the_last_keys_are_whole_at_every_width():
@@ -84,8 +84,8 @@ def test_the_last_keys_are_whole_at_every_width():
 def test_wrapped_output_is_whole_beside_a_long_label(ui):
     async def scene(app, cluster, pilot):
         await seen(app, pilot, "v", "4")
-        app.model.output.label(cluster.listened[0][1], "a-service-with-a-long-name.1", 0)
-        cluster.prints("one two three four five six seven")
+        app.model.output.label(cluster.followed[0][1], "a-service-with-a-long-name.1", 0)
+        cluster.print_lines("one two three four five six seven")
         screen = await seen(app, pilot)
         assert all(word in screen for word in ("one two", "three", "four", "five", "six", "seven"))
 

@@ -12,10 +12,10 @@ from swarmtui.commands.framework.output import ProgressLine, ProjectProgress
 from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.console.actions import programs
-from swarmtui.console.actions.answers import sentences
+from swarmtui.console.actions.answers import as_sentences
 from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.keys.table import ALIASES, KEYS
-from swarmtui.console.keys.user_keys import parse_own_keys
+from swarmtui.console.keys.user_keys import parse_custom_keys
 from swarmtui.console.layouts import Layout, first_layout
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
 from swarmtui.console.panes.line_widget import LineWidget
@@ -43,7 +43,7 @@ async def see(app, pilot, text):
 def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
     async def scene(app, cluster, pilot):
         web = [task for task in cluster.tasks.values() if task.service_name == "web"]
-        cluster.say(UsageSeen(tuple(TaskUsage(task.id, 3.0, 20 * 2**20) for task in web)))
+        cluster.emit(UsageSeen(tuple(TaskUsage(task.id, 3.0, 20 * 2**20) for task in web)))
         await pilot.press("v", "end")
         screen = await see(app, pilot, "GET / 200")
         assert re.search(r"▸ ● web +:8080 ×5 +15% 100 MB", screen)
@@ -51,7 +51,7 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
         screen = await see(app, pilot, "127.0.0.1:8080")
         row = next(line for line in screen.splitlines() if "127.0.0.1:8080" in line)
         assert row.split()[1:7] == ["web", "5/5", "15%", "100", "MB", "0"]
-        assert len(cluster.listened) == len(cluster.tasks)
+        assert len(cluster.followed) == len(cluster.tasks)
         await pilot.press("f", "3")
         await see(app, pilot, "web.1")
         await pilot.press("2")
@@ -63,11 +63,11 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
         assert cluster.ran == [("service", "scale", "web=3"), ("service", "rollback", "web")]
         assert "web rolled back" in lines[-2]  # above the keys
         cluster.change(web[1], TaskState.FAILED, "task: non-zero exit (1): KeyError")
-        cluster.say_records()
+        cluster.emit_records()
         await pilot.press("p")
-        assert [task for _, task in cluster.listened] == [web[1].id]
-        app.run_words(["logs", "flaky", "ticker"])
-        assert {cluster.tasks[task].service_name for _, task in cluster.listened} == {"flaky", "ticker"}
+        assert [task for _, task in cluster.followed] == [web[1].id]
+        app.run_typed(["logs", "flaky", "ticker"])
+        assert {cluster.tasks[task].service_name for _, task in cluster.followed} == {"flaky", "ticker"}
 
     ui(scene, (120, 35), toasts=True, directory=tmp_path)
     assert first_layout(fake_manifest(), tmp_path) is Layout.SERVICES
@@ -79,14 +79,14 @@ def test_a_crashed_program_is_started_from_its_last_output_which_then_follows_it
     async def scene(app, cluster, pilot):
         flaky = next(task for task in cluster.tasks.values() if task.service_name == "flaky")
         cluster.change(flaky, TaskState.FAILED, "task: non-zero exit (1): KeyError")
-        cluster.say_records()
-        app.run_words(["logs", "flaky"])
+        cluster.emit_records()
+        app.run_typed(["logs", "flaky"])
         await pilot.press("p", "K")
         await see(app, pilot, "flaky.1 has exited: R starts it")
         await pilot.press("R")
         await app.workers.wait_for_complete()
         assert cluster.ran == [("start", "flaky")]
-        assert app.listener.target.kind == "service"
+        assert app.output_follower.target.kind == "service"
 
     ui(scene, toasts=True)
 
@@ -99,7 +99,7 @@ def test_the_result_of_up_keeps_its_notes_and_drops_its_progress_lines():
         progress.show(ProjectProgress("up", (ProgressLine(name, SlotMark.MOVING, state, detail),)))
         progress.show(ProjectProgress("up", (ProgressLine(name, SlotMark.MOVING, "starting", detail),)))
     notes = "web: update paused\nassigned PORT: web 5000"
-    answer = asyncio.run(programs.run_behind(["sh", "-c", 'echo "$0" >&2', stream.getvalue() + notes]))
+    answer = asyncio.run(programs.run_in_background(["sh", "-c", 'echo "$0" >&2', stream.getvalue() + notes]))
     assert answer.error == notes
 
 
@@ -107,11 +107,11 @@ def test_output_wraps_and_keeps_its_position_when_not_following(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
         assert "LEADER" not in await see(app, pilot, "GET / 200")
-        cluster.prints("x" * 100 + "END")
+        cluster.print_lines("x" * 100 + "END")
         await see(app, pilot, "END")
         await pilot.press("w", "s")
         before = await see(app, pilot, "xx…")
-        cluster.prints(*["more"] * 2950)  # the oldest lines are dropped
+        cluster.print_lines(*["more"] * 2950)  # the oldest lines are dropped
         assert (await see(app, pilot, "2,950 newer")).splitlines()[4:] == before.splitlines()[4:]
         await pilot.press("end", "escape")
         assert "more" in await see(app, pilot, "LEADER")
@@ -122,14 +122,14 @@ def test_output_wraps_and_keeps_its_position_when_not_following(ui):
 def test_nothing_moves_when_a_fault_begins_and_a_dead_log_fades(ui):
     async def scene(app, cluster, pilot):
         def is_faded():
-            return any("-faded" in ink for line in app.cluster.log_grid._lines for _, ink in line)
+            return any("-faded" in ink for line in app.main_screen.log_grid._lines for _, ink in line)
 
         await see(app, pilot, "[7] [7]")
-        before = [widget.region for widget in app.cluster.query(LineWidget)]
+        before = [widget.region for widget in app.main_screen.query(LineWidget)]
         assert not is_faded()
-        cluster.order("kill", "n1")
+        cluster.apply_command("kill", "n1")
         await see(app, pilot, "killed")
-        assert [widget.region for widget in app.cluster.query(LineWidget)] == before
+        assert [widget.region for widget in app.main_screen.query(LineWidget)] == before
         assert is_faded()
 
     ui(scene)
@@ -137,10 +137,10 @@ def test_nothing_moves_when_a_fault_begins_and_a_dead_log_fades(ui):
 
 def test_up_chooses_the_newest_event_though_the_pane_was_not_drawn_yet(ui):
     async def scene(app, cluster, pilot):
-        cluster.order("kill", "n1")
+        cluster.apply_command("kill", "n1")
         app.action_pane(5)
-        app.cluster.action_move(-1)
-        assert app.cluster.event_stream.chosen == app.model.events.events[-1]
+        app.main_screen.action_move(-1)
+        assert app.main_screen.event_stream.chosen == app.model.events.events[-1]
 
     ui(scene)
 
@@ -178,7 +178,7 @@ def test_custom_keys_replace_built_in_ones(ui, tmp_path):
     ],
 )
 def test_an_invalid_binding_is_reported_and_the_others_are_kept(entry, problem):
-    keys, (said,) = parse_own_keys(f'd = "view.detail"\n{entry}')
+    keys, (said,) = parse_custom_keys(f'd = "view.detail"\n{entry}')
     assert [key.key for key in keys] == ["d"]
     assert problem in said
 
@@ -205,7 +205,7 @@ def test_no_key_or_alias_is_bound_twice():
     ],
 )
 def test_bare_command_output_becomes_a_sentence(words, lines, said):
-    assert sentences(words.split(), lines) == said
+    assert as_sentences(words.split(), lines) == said
 
 
 def test_a_version_is_named_by_its_settings_and_its_tag():

@@ -167,7 +167,7 @@ def test_without_write_no_key_or_command_sends_a_change(console, fake_swarm):
         for pane in "023":
             for key in changing:
                 await screen.press(pane, key)
-                assert screen.app.screen is screen.app.cluster, key
+                assert screen.app.screen is screen.app.main_screen, key
         for line, answer in {
             "scale solo=2": "needs --write",
             "up": "not available",

@@ -72,11 +72,11 @@ def test_a_long_reason_is_wrapped_without_losing_words(width):
 
 def test_d_opens_the_election_of_the_displayed_time(ui):
     async def scene(app, cluster, pilot):
-        cluster.order("kill", "n1")
+        cluster.apply_command("kill", "n1")
         first = cluster.leader.term
         cluster.step(1)
         await pilot.press("space")
-        cluster.order("kill", "n3")
+        cluster.apply_command("kill", "n3")
         await pilot.press("d", "]")
         await pilot.pause()
         assert f"Election for term {first}," in screen_text(app)

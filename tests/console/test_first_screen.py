@@ -17,7 +17,7 @@ from swarmtui.console.arrangement import NODES, Needs, arrange
 from swarmtui.console.drawing.node_card import word_rows
 from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, Layout
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.model.event_book import folded
+from swarmtui.console.model.event_book import merge_repeats
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import MarkSeen, NodeLost, TaskUsage, UsageSeen
 from swarmtui.console.model.row_filter import RowFilter
@@ -27,16 +27,16 @@ from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import FaultReport, Power
-from tests.console.fake_cluster import FakeCluster
+from tests.console.fake_cluster import ScriptedCluster
 from tests.console.fake_nodes import fake_manifest
 from tests.console.raft_rules import forbidden_statements, frame_of
-from tests.console.scenes import go_on, troubled
+from tests.console.scenes import run_for, troubled
 from tests.console.test_drawing import text_of
 from tests.console.test_keys import asked, settle, shown
 
 
-async def after(app, cluster, pilot, seconds: int = 2) -> list[str]:
-    await go_on(app, cluster, seconds)
+async def lines_after(app, cluster, pilot, seconds: int = 2) -> list[str]:
+    await run_for(app, cluster, seconds)
     await settle(app, pilot)
     await settle(app, pilot)
     return shown(app).splitlines()
@@ -47,12 +47,12 @@ def card_rows(picture, name: str, width: int) -> list[str]:
 
 
 def on_cluster(scene, managers: int, workers: int, size: tuple[int, int] = (80, 24)) -> None:
-    cluster = FakeCluster(fake_manifest(managers, workers))
+    cluster = ScriptedCluster(fake_manifest(managers, workers))
     app = ConsoleApp(cluster.manifest, cluster, now=lambda: cluster.now, paint_interval_s=None, ascii_only=False)
 
     async def perform() -> None:
         async with app.run_test(size=size) as pilot:
-            await cluster.observed()
+            await cluster.wait_until_started()
             cluster.open()
             await scene(app, cluster, pilot)
 
@@ -61,16 +61,16 @@ def on_cluster(scene, managers: int, workers: int, size: tuple[int, int] = (80, 
 
 def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
     async def scene(app, cluster, pilot):
-        lines = await after(app, cluster, pilot)
+        lines = await lines_after(app, cluster, pilot)
         assert "n1 leads term 7 · writes work · 5 of 5 managers up" in lines[0]
         assert lines[3].count("follower") == 4
         assert not lines[1].strip()
         assert (lines[5].count("runs agent "), lines[6].count("runs web")) == (5, 5)
         assert sum("[7] [7] [7]" in line for line in lines) == 5
         assert "press K to kill the leader" in shown(app)
-        assert [ink for _, ink in app.cluster.key_bar._lines[0]].count("key") == 8
+        assert [ink for _, ink in app.main_screen.key_bar._lines[0]].count("key") == 8
         await pilot.press("K")
-        lines = await after(app, cluster, pilot)
+        lines = await lines_after(app, cluster, pilot)
         assert "Try it" not in shown(app)
         assert "╳ last gap 96 ms" in shown(app)
         assert "◐ DEGRADED" in lines[0]
@@ -83,8 +83,8 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
 
 def test_a_partition_shows_a_wall_and_the_index_where_the_logs_diverge(ui) -> None:
     async def scene(app, cluster, pilot):
-        cluster.order("partition", "n1", "n4")
-        lines = await after(app, cluster, pilot, 40)
+        cluster.apply_command("partition", "n1", "n4")
+        lines = await lines_after(app, cluster, pilot, 40)
         assert re.findall(r"n\d|╳", lines[2]) == ["n2", "n3", "n5", "╳", "n1", "n4"]
         assert re.search(r"n1 .*\[7\] !7! !7! .* ! conflicts", shown(app))
 
@@ -93,12 +93,12 @@ def test_a_partition_shows_a_wall_and_the_index_where_the_logs_diverge(ui) -> No
 
 def test_a_node_that_catches_up_does_not_scroll_the_log_back(ui) -> None:
     async def scene(app, cluster, pilot):
-        await after(app, cluster, pilot)
-        cluster.order("kill", "n5")
-        await after(app, cluster, pilot, 20)
+        await lines_after(app, cluster, pilot)
+        cluster.apply_command("kill", "n5")
+        await lines_after(app, cluster, pilot, 20)
         newest = cluster.leader.last
-        cluster.ask_log = lambda *_: None  # n5 gets the entries before the console can fetch them
-        cluster.order("start", "n5")
+        cluster.fetch_log = lambda *_: None  # n5 gets the entries before the console can fetch them
+        cluster.apply_command("start", "n5")
         cluster.step(0.1)
         await settle(app, pilot)
         assert f"newest: {newest} " in shown(app)
@@ -110,8 +110,8 @@ def test_panes_that_a_wider_window_reveals_are_current(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.resize_terminal(80, 24)
         cluster.scale("web", 9)
-        cluster.say_records()
-        await after(app, cluster, pilot)
+        cluster.emit_records()
+        await lines_after(app, cluster, pilot)
         await pilot.resize_terminal(160, 48)
         await pilot.pause()
         assert re.search(r"web +5/9", shown(app))
@@ -122,7 +122,7 @@ def test_panes_that_a_wider_window_reveals_are_current(ui) -> None:
 def test_a_service_in_trouble_is_shown_beside_a_fault_at_80x24(ui) -> None:
     async def scene(app, cluster, pilot):
         await troubled(app, cluster, pilot)
-        await after(app, cluster, pilot)
+        await lines_after(app, cluster, pilot)
         assert "n5 paused → " in shown(app)
         assert "✗ web: no node fits" in shown(app)
 
@@ -132,8 +132,8 @@ def test_a_service_in_trouble_is_shown_beside_a_fault_at_80x24(ui) -> None:
 def test_earlier_faults_stay_in_the_timeline_of_a_large_screen(ui) -> None:
     async def scene(app, cluster, pilot):
         for order in (("kill", "n1"), ("heal",), ("pause", "n5")):
-            cluster.order(*order)
-            await after(app, cluster, pilot)
+            cluster.apply_command(*order)
+            await lines_after(app, cluster, pilot)
         assert re.findall(r"│ \d\d:\d\d:\d\d  (n\d \w+)", shown(app)) == ["n5 paused", "n1 started", "n1 killed"]
         assert all(title in shown(app) for title in ("Writes", "Services", "Events"))
 
@@ -145,22 +145,22 @@ def test_one_manager_shows_no_raft_until_asked_and_a_crash_once() -> None:
         task = next(task for task in cluster.tasks.values() if task.service_name == "ticker")
         cluster.change(task, TaskState.FAILED, "task: non-zero exit (1): KeyError: 'SMTP_HOST'")
         cluster.tasks[task.id] = attrs.evolve(cluster.tasks[task.id], desired_state=TaskState.SHUTDOWN)
-        cluster.say_records()
-        lines = await after(app, cluster, pilot)
+        cluster.emit_records()
+        lines = await lines_after(app, cluster, pilot)
         assert not re.search(r"(?i)leader|leads|term|needed|writes|quorum|n1", shown(app))
         assert "ticker failed: exit 1: KeyError: 'SMTP_HOST'" in lines[0]
         assert shown(app).count("KeyError") == 1
         assert re.search(r"● web +:8080", shown(app))
-        assert app.cluster.output_view.window >= 18
+        assert app.main_screen.output_view.window >= 18
         await pilot.press("v")
-        assert "n1 leads term 7" in (await after(app, cluster, pilot))[0]
+        assert "n1 leads term 7" in (await lines_after(app, cluster, pilot))[0]
 
     on_cluster(scene, 1, 0)
 
 
 def test_more_than_seven_managers_get_a_table() -> None:
     async def scene(app, cluster, pilot):
-        await after(app, cluster, pilot)
+        await lines_after(app, cluster, pilot)
         assert re.search(r"▸◆ n1 +LEADER +7 +ready +active +agent, web", shown(app))
 
     on_cluster(scene, 9, 0, (120, 36))
@@ -199,7 +199,7 @@ def test_repeated_events_share_a_row_until_the_user_scrolls(ui) -> None:
         await settle(app, pilot)
         assert "×30 pre-vote asked again (29 ms)" in shown(app)
         await pilot.press("up")
-        assert app.cluster.event_stream.count == 30
+        assert app.main_screen.event_stream.count == 30
 
     ui(scene)
 
@@ -215,15 +215,15 @@ def test_a_tasks_events_are_merged_into_its_latest_report() -> None:
     events = [
         Event(at, node, at, "task", text, object=id, data=data) for at, (node, text, id, data) in enumerate(steps)
     ]
-    assert folded(events, 10) == ([events[1], events[4]], {})
+    assert merge_repeats(events, 10) == ([events[1], events[4]], {})
 
 
 def test_cards_label_unknown_and_lost_tasks(observed) -> None:
     cluster = observed.cluster
-    cluster.order("partition", "n2")
+    cluster.apply_command("partition", "n2")
     cluster.count_down("n2")
     for name in ("n3", "n4", "n1"):
-        cluster.order("kill", name)
+        cluster.apply_command("kill", name)
     picture = observed.picture()
     words = {node.name: " ".join(text for text, _ in task_words(node, picture)) for node in picture.nodes}
     assert words["n2"].startswith("unknown: agent, web")
@@ -235,7 +235,7 @@ def test_tasks_on_a_silent_node_are_unknown(observed) -> None:
     observed.cluster.silent.add("n2")
     observed.cluster.step(10.0)
     picture = observed.picture()
-    assert [word for word, _ in task_words(picture.node("n2"), picture, says_runs=True)] == [
+    assert [word for word, _ in task_words(picture.node("n2"), picture, with_runs=True)] == [
         "unknown:",
         "agent,",
         "web",
@@ -244,26 +244,26 @@ def test_tasks_on_a_silent_node_are_unknown(observed) -> None:
 
 def test_a_starting_task_is_not_shown_as_running(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now, TaskState.READY)
-    observed.cluster.say_records()
+    observed.cluster.emit_records()
     picture = observed.picture()
-    words = [word for word, _ in task_words(picture.node("n2"), picture, says_runs=True)]
+    words = [word for word, _ in task_words(picture.node("n2"), picture, with_runs=True)]
     assert words == ["runs", "agent,", "web", "starts", "flaky"]
     assert card_rows(picture, "n2", 12) == ["agent, web", "starts flaky"]
     assert card_rows(picture, "n2", 10) == ["agent, web", "starts fl…"]
 
 
 def test_a_task_on_a_cut_off_node_still_runs_while_its_process_is_measured(observed) -> None:
-    observed.cluster.order("partition", "n2")
+    observed.cluster.apply_command("partition", "n2")
     observed.cluster.count_down("n2")
     tasks = observed.picture().node("n2").tasks
     assert card_rows(observed.picture(), "n2", 10) == ["unknown:", "agent, web"]
-    observed.cluster.say(UsageSeen(tuple(TaskUsage(task.id, 0.0, 1) for task in tasks)))
+    observed.cluster.emit(UsageSeen(tuple(TaskUsage(task.id, 0.0, 1) for task in tasks)))
     assert card_rows(observed.picture(), "n2", 10) == ["still runs", "agent, web"]
     assert card_rows(observed.picture(), "n2", 16) == ["still runs agent", "still runs web"]
 
 
 def test_a_dead_node_names_its_lost_tasks_after_they_are_replaced(observed) -> None:
-    observed.cluster.order("kill", "n2")
+    observed.cluster.apply_command("kill", "n2")
     observed.cluster.step(5.0)
     assert observed.picture().service("web").running == 5
     assert card_rows(observed.picture(), "n2", 11) == ["lost agent", "lost web"]
@@ -271,19 +271,19 @@ def test_a_dead_node_names_its_lost_tasks_after_they_are_replaced(observed) -> N
 
 def test_a_narrow_card_with_three_tasks_keeps_its_verb(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now)
-    observed.cluster.say_records()
+    observed.cluster.emit_records()
     assert card_rows(observed.picture(), "n2", 10) == ["runs agent", "flaky, web"]
 
 
 def test_a_global_service_names_every_dead_node(observed) -> None:
     for name in ("n1", "n2", "n3"):
-        observed.cluster.order("kill", name)
+        observed.cluster.apply_command("kill", name)
         observed.cluster.step(2.0)
     assert observed.picture().service("agent").text == "lost with n1 n2 n3"
 
 
 def test_a_card_describes_a_pre_vote_in_plain_words(observed) -> None:
-    observed.cluster.order("partition", "n2")
+    observed.cluster.apply_command("partition", "n2")
     picture = observed.picture()
     node = attrs.evolve(picture.node("n2"), condition=NodeCondition.PRE_CANDIDATE)
     assert card_of(node, picture, (10, 2), is_selected=False).role == "△ cut off"
@@ -296,8 +296,8 @@ def test_a_card_describes_a_pre_vote_in_plain_words(observed) -> None:
 def test_the_keys_always_offer_explain_and_no_drain_of_a_dead_node(ui) -> None:
     async def scene(app, cluster, pilot):
         for order in (("partition", "n4", "n5"), ("kill", "n1")):
-            cluster.order(*order)
-            keys = (await after(app, cluster, pilot))[-1]
+            cluster.apply_command(*order)
+            keys = (await lines_after(app, cluster, pilot))[-1]
             assert keys.count("e explain") == 1
         assert "R start n1" in keys
         assert "drain" not in keys
@@ -307,7 +307,7 @@ def test_the_keys_always_offer_explain_and_no_drain_of_a_dead_node(ui) -> None:
 
 def test_the_rate_is_that_of_the_last_bar(ui) -> None:
     async def scene(app, cluster, pilot):
-        await after(app, cluster, pilot, 3)
+        await lines_after(app, cluster, pilot, 3)
         for writes in (9, 2, 2):
             cluster.step(1.0, writes=writes)
         await settle(app, pilot)
@@ -324,8 +324,8 @@ def test_a_procfile_line_shows_its_port(size: tuple[int, int]) -> None:
         program = attrs.evolve(template.container_spec, image="", env=("PORT={{add 4999 .Task.Slot}}",))
         spec = attrs.evolve(service.spec, task_template=attrs.evolve(template, container_spec=program))
         cluster.services = tuple(attrs.evolve(one, spec=spec) if one is service else one for one in cluster.services)
-        cluster.say_records()
-        await after(app, cluster, pilot)
+        cluster.emit_records()
+        await lines_after(app, cluster, pilot)
         assert re.search(r"● ticker +:5000", shown(app))
         assert bool(re.search(r"service +state +cpu +memory", shown(app))) == (size[0] == 160)
 
@@ -337,9 +337,14 @@ def test_tables_are_sorted_by_keys(ui) -> None:
         await pilot.press("2")
         await settle(app, pilot)
         await pilot.press("greater_than_sign", "greater_than_sign")
-        assert [service.name for service in app.cluster.service_list.services] == ["web", "ticker", "flaky", "agent"]
+        assert [service.name for service in app.main_screen.service_list.services] == [
+            "web",
+            "ticker",
+            "flaky",
+            "agent",
+        ]
         await pilot.press("less_than_sign", "less_than_sign")
-        assert app.cluster.service_list.sorting.order == ("", False)
+        assert app.main_screen.service_list.sorting.order == ("", False)
 
     ui(scene)
 
@@ -363,7 +368,7 @@ def test_one_command_is_one_incident_however_long_it_takes(observed, order: str,
     for number, name in enumerate(("n3", "n4"), 1):
         cluster.nodes[name].power = Power.KILLED
         cluster.faults.append(FaultReport(number, "kill", f"kill {name}", cluster.now, None, (name,), order=order))
-        cluster.say_host()
+        cluster.emit_host_report()
         cluster.step(2.0)
     assert observed.picture().banner.cause == cause
 
@@ -371,12 +376,12 @@ def test_one_command_is_one_incident_however_long_it_takes(observed, order: str,
 def test_unreachable_nodes_are_not_drawn_as_missing_a_committed_entry(observed) -> None:
     cluster, model = observed.cluster, observed.model
     for name in ("n3", "n4"):
-        cluster.say(NodeLost(name, "connection closed"))
+        cluster.emit(NodeLost(name, "connection closed"))
     for member in cluster.managers[:2]:
         member.log[149], member.commit = 7, 149
-        cluster.say(MarkSeen(member.name, cluster.mark(member)))
+        cluster.emit(MarkSeen(member.name, cluster.mark(member)))
     for member in cluster.managers:
-        cluster.ask_log(member.name, 100, 149)
+        cluster.fetch_log(member.name, 100, 149)
     view = View(observed.picture(), model.log, (), model.output, observed.now)
     figure = log_figure(view, 76, 8)
     assert [row.boxes[-1].entry.name for row in figure.rows] == ["COMMITTED"] * 2 + ["UNKNOWN"] * 2 + ["MISSING"]

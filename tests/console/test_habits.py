@@ -16,7 +16,7 @@ def test_a_service_has_one_colour_in_badge_and_row(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("2")
         await pilot.pause()
-        view, pane = app.view(), app.cluster.panes[2]
+        view, pane = app.view(), app.main_screen.panes[2]
         cases = [(state, None) for state in ServiceState if state is not ServiceState.IN_TROUBLE]
         cases += [(ServiceState.IN_TROUBLE, Trouble("agent", kind, "why", "")) for kind in Kind]
         for state, trouble in cases:
@@ -36,8 +36,8 @@ def test_a_service_has_one_colour_in_badge_and_row(ui):
 def test_ctrl_c_cancels_the_input_line_and_fg_repaints_everything(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("slash", "x", "ctrl+c")
-        assert not app.cluster.command_line.display
-        assert not app.cluster.active_pane.filter
+        assert not app.main_screen.command_line.display
+        assert not app.main_screen.active_pane.filter
         painted = []
         app.screen_diff.reduce = lambda update: painted.append(type(update).__name__)
         app.post_message(Driver.SignalResume())

@@ -15,7 +15,7 @@ from tests.console.scenes import scripted
 from tests.console.test_past import press
 
 
-def place_of(app, word: str, beside: str = "") -> tuple[int, int]:
+def position_of(app, word: str, beside: str = "") -> tuple[int, int]:
     lines = screen_text(app).splitlines()
     return next((line.index(word), y) for y, line in enumerate(lines) if word in line and beside in line)
 
@@ -25,12 +25,12 @@ def test_a_click_on_a_title_sorts_then_reverses_then_restores(ui) -> None:
         cluster.scale("ticker", 12)
         for slot in range(2, 13):
             cluster.place("ticker", slot, "n7", cluster.now)
-        cluster.say_records()
+        cluster.emit_records()
         await press(app, pilot, "2")
-        pane = app.cluster.panes[2]
+        pane = app.main_screen.panes[2]
         chosen = pane.chosen().name
         for counts in ([12, 7, 5, 1], [1, 5, 7, 12], [7, 1, 12, 5]):
-            await pilot.click(offset=place_of(app, "tasks", beside="memory"))
+            await pilot.click(offset=position_of(app, "tasks", beside="memory"))
             assert [service.running for service in pane.services] == counts
             assert pane.chosen().name == chosen
 
@@ -40,7 +40,7 @@ def test_a_click_on_a_title_sorts_then_reverses_then_restores(ui) -> None:
 @pytest.mark.parametrize("number", [2, 3])
 def test_every_column_can_be_sorted(ui, number: int) -> None:
     async def scene(app, cluster, pilot):
-        pane, view = app.cluster.panes[number], app.view()
+        pane, view = app.main_screen.panes[number], app.view()
         count = pane.load(view)
         for title in "".join(text for text, _ in pane.header(200)).split():
             pane.sorting.choose(title)
@@ -52,14 +52,14 @@ def test_every_column_can_be_sorted(ui, number: int) -> None:
 
 def test_a_click_in_the_key_bar_presses_the_key(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.click(offset=(place_of(app, ": command")[0] - 2, 23))  # between the keys
-        await pilot.click(offset=place_of(app, "pause", beside="quit"))
+        await pilot.click(offset=(position_of(app, ": command")[0] - 2, 23))  # between the keys
+        await pilot.click(offset=position_of(app, "pause", beside="quit"))
         await press(app, pilot, "down")
         assert cluster.ran == [("pause", "n1")]
-        assert app.cluster.nodes.chosen == "n2"
-        await pilot.click(offset=place_of(app, "?", beside="quit"))
+        assert app.main_screen.nodes.chosen == "n2"
+        await pilot.click(offset=position_of(app, "?", beside="quit"))
         await pilot.pause()
-        assert app.screen is not app.cluster
+        assert app.screen is not app.main_screen
 
     ui(scene)
 
@@ -79,7 +79,7 @@ def test_every_press_of_minus_counts_however_late_the_host_answers(ui) -> None:
             await pilot.press("minus")
             cluster.step(1.5)
         answers.set()
-        await app.workers.wait_for_complete([worker for worker in app.workers if worker.group == "orders"])
+        await app.workers.wait_for_complete([worker for worker in app.workers if worker.group == "commands"])
         assert paces[-1] == "20"
 
     ui(scene)
@@ -93,7 +93,7 @@ def test_output_keeps_its_colours_also_where_it_wraps(ui) -> None:
         app.observe(OutputSeen("n1", OutputLines("t", lines)))
         await press(app, pilot)
         for word in ("first", "ERROR", "wrapped", "[b]plain", "absurd"):
-            style = app.screen.get_style_at(*place_of(app, word))
+            style = app.screen.get_style_at(*position_of(app, word))
             assert (style.color.triplet == (1, 2, 3)) == (word in ("ERROR", "wrapped")), word
 
     ui(scene)
@@ -122,10 +122,10 @@ def test_a_colon_typed_while_the_console_starts_keeps_the_keys_after_it(monkeypa
 def test_a_click_on_a_pane_closes_the_input_line(ui, sign) -> None:
     async def scene(app, cluster, pilot):
         await press(app, pilot, sign, "k")
-        await pilot.click(app.cluster.nodes, offset=(20, 2))
+        await pilot.click(app.main_screen.nodes, offset=(20, 2))
         assert "q quit" in await press(app, pilot)
-        assert not app.cluster.command_line.display
-        assert not app.cluster.menu.display
-        assert app.focused is app.cluster.nodes
+        assert not app.main_screen.command_line.display
+        assert not app.main_screen.menu.display
+        assert app.focused is app.main_screen.nodes
 
     ui(scene)

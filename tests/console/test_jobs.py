@@ -29,7 +29,7 @@ def test_only_a_job_that_cannot_do_its_work_is_trouble(observed, mode, how, afte
     jobs.run(after_s)
     observed.cluster.services += (jobs.job,)
     observed.cluster.tasks.update({task.id: task for task in jobs.tasks("job")})
-    observed.cluster.say_records()
+    observed.cluster.emit_records()
     picture = observed.picture()
     assert text in picture.service("job").text
     assert word in badge(picture)[0]

@@ -114,7 +114,7 @@ def test_undo_and_heal_run_only_if_there_is_a_fault(ui) -> None:
 def test_losing_the_quorum_asks_for_confirmation_and_defaults_to_no(ui) -> None:
     async def scene(app, cluster, pilot):
         for name in ("n4", "n5"):
-            cluster.order("kill", name)
+            cluster.apply_command("kill", name)
         cluster.step(1.0)
         app.paint()
         await pilot.press("K")
@@ -190,7 +190,7 @@ def test_output_of_a_node_is_merged_and_marked(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("down", "l")
         await settle(app, pilot)
-        assert [node for node, _ in cluster.listened] == ["n2", "n2"]
+        assert [node for node, _ in cluster.followed] == ["n2", "n2"]
         assert "web.2@n2" in shown(app)
         assert "agent.n2" in shown(app)
 
@@ -201,13 +201,13 @@ def test_a_services_new_task_is_followed_too(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2", "end", "l")
         await settle(app, pilot)
-        assert len(cluster.listened) == 5
-        cluster.order("kill", "n4")
+        assert len(cluster.followed) == 5
+        cluster.apply_command("kill", "n4")
         for _ in range(6):
             cluster.step(0.5)
             app.paint()
-        assert len(cluster.listened) == 6  # the exited task is still followed
-        assert "n4" not in {node for node, _ in cluster.listened[:5]}
+        assert len(cluster.followed) == 6  # the exited task is still followed
+        assert "n4" not in {node for node, _ in cluster.followed[:5]}
 
     ui(scene)
 
@@ -231,7 +231,7 @@ def test_enter_opens_the_details_of_a_node_task_or_service(ui) -> None:
 def test_a_held_view_does_not_change_with_the_cluster(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("space")
-        cluster.order("kill", "n4")
+        cluster.apply_command("kill", "n4")
         cluster.step(2.0, writes=3)
         app.paint()
         await pilot.pause()
@@ -265,7 +265,7 @@ def test_risk_is_assessed_on_the_live_cluster_not_the_held_view(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("space")
         for name in ("n4", "n5"):
-            cluster.order("kill", name)
+            cluster.apply_command("kill", name)
         await pilot.press("K")
         await asked(app, pilot, Confirm)
 
@@ -280,11 +280,11 @@ def test_filter_shows_matching_rows_and_esc_shows_all(ui) -> None:
         app.paint()
         await pilot.press("enter")
         await settle(app, pilot)
-        assert [task.name for task in app.cluster.task_list.tasks] == ["web.3"]
+        assert [task.name for task in app.main_screen.task_list.tasks] == ["web.3"]
         assert "/web.3" in shown(app)
         await pilot.press("escape")
         await settle(app, pilot)
-        assert len(app.cluster.task_list.tasks) == 14
+        assert len(app.main_screen.task_list.tasks) == 14
 
     ui(scene)
 
@@ -293,19 +293,19 @@ def test_the_log_is_filtered_and_scrolled_and_follows_again(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("1", "pageup")
         await settle(app, pilot)
-        top = app.cluster.log_grid._bottom_index
+        top = app.main_screen.log_grid._bottom_index
         cluster.step(0.5, writes=5)
         await settle(app, pilot)
-        assert app.cluster.log_grid._bottom_index == top  # new entries do not scroll the view
-        assert app.cluster.log_grid.chosen == 150 - app.cluster.log_grid.window
+        assert app.main_screen.log_grid._bottom_index == top  # new entries do not scroll the view
+        assert app.main_screen.log_grid.chosen == 150 - app.main_screen.log_grid.window
         await pilot.press("end")
-        assert app.cluster.log_grid.chosen is None
+        assert app.main_screen.log_grid.chosen is None
         cluster.step(0.5, writes=1)
-        await until(app, pilot, lambda: app.cluster.log_grid._bottom_index == 154)
+        await until(app, pilot, lambda: app.main_screen.log_grid._bottom_index == 154)
         await pilot.press("slash", *"cart", "enter")
         await settle(app, pilot)
         await settle(app, pilot)
-        assert all("cart" in row.text for row in app.cluster.log_grid._found)
+        assert all("cart" in row.text for row in app.main_screen.log_grid._found)
 
     ui(scene)
 
@@ -358,7 +358,7 @@ def test_tab_accepts_the_suggestion(ui) -> None:
         await pilot.press("colon", *"ser")
         await pilot.pause()
         await pilot.press("tab", "space", "x")
-        typed = app.cluster.command_line.query_one("#typed")
+        typed = app.main_screen.command_line.query_one("#typed")
         assert typed.value == "service x"
         assert app.focused is typed
 
@@ -452,14 +452,14 @@ def test_a_small_window_says_how_large_it_must_be(ui) -> None:
         assert all(title in text for title in ("log <1>", "Services <2>", "Tasks <3>", "Events <5>"))
         await pilot.resize_terminal(80, 24)
         await settle(app, pilot)
-        assert not app.cluster.service_list.display
+        assert not app.main_screen.service_list.display
 
     ui(scene)
 
 
 def test_ascii_mode_draws_only_ascii(ui) -> None:
     async def scene(app, cluster, pilot):
-        cluster.order("kill", "n1")
+        cluster.apply_command("kill", "n1")
         cluster.step(1.0, writes=1)
         await settle(app, pilot)
         assert shown(app).isascii()
@@ -523,7 +523,7 @@ def test_a_click_chooses_a_task_also_after_another_was_chosen(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("3", "down", "down", "down")
         await settle(app, pilot)
-        pane = app.cluster.task_list
+        pane = app.main_screen.task_list
         await pilot.click(pane, offset=(5, pane._head + 1))
         await settle(app, pilot)
         assert pane.chosen().name == "agent.n2"
@@ -545,7 +545,7 @@ def test_a_key_right_after_tab_acts_on_the_new_pane(ui) -> None:
 def test_a_key_pressed_twice_asks_once(ui) -> None:
     async def scene(app, cluster, pilot):
         for name in ("n4", "n5"):
-            cluster.order("kill", name)
+            cluster.apply_command("kill", name)
         cluster.step(1.0)
         app.paint()
         for _ in range(3):

@@ -8,13 +8,13 @@ from swarmtui.console.model.observations import HostSeen, NodeLost
 
 def test_writes_resume_at_the_first_commit_of_a_term() -> None:
     leaderships = Leaderships()
-    leaderships.led("n1", 7, 100.0)
-    leaderships.committed(148)
-    leaderships.led("n3", 8, 160.083)
-    leaderships.wrote(8, 160.09, 148)  # only the old leader's commit index
+    leaderships.record_leader("n1", 7, 100.0)
+    leaderships.record_commit(148)
+    leaderships.record_leader("n3", 8, 160.083)
+    leaderships.record_write(8, 160.09, 148)  # only the old leader's commit index
     assert leaderships.since(160.0)[0].wrote_at is None
-    leaderships.wrote(8, 160.15, 149)
-    leaderships.wrote(8, 160.096)  # the event arrives later but has the exact time
+    leaderships.record_write(8, 160.15, 149)
+    leaderships.record_write(8, 160.096)  # the event arrives later but has the exact time
     (span,) = leaderships.since(160.0)
     assert (span.name, span.led_at, span.wrote_at) == ("n3", 160.083, 160.096)
     before = leaderships.before(160.0)
@@ -24,27 +24,27 @@ def test_writes_resume_at_the_first_commit_of_a_term() -> None:
 
 def test_a_stale_leaders_claim_is_ignored() -> None:
     leaderships = Leaderships()
-    leaderships.led("n1", 7, 100.0)
-    leaderships.led("n3", 8, 160.0)
-    leaderships.led("n1", 7, 170.0)
+    leaderships.record_leader("n1", 7, 100.0)
+    leaderships.record_leader("n3", 8, 160.0)
+    leaderships.record_leader("n1", 7, 170.0)
     assert [span.name for span in leaderships.since(150.0)] == ["n3"]
 
 
 def test_only_the_latest_leaderships_are_kept() -> None:
     leaderships = Leaderships()
     for term in range(1, 200):
-        leaderships.led("n1", term, float(term))
+        leaderships.record_leader("n1", term, float(term))
     assert len(leaderships.since(0.0)) == LEADERSHIPS_MAX
     assert leaderships.before(0.0) is None
 
 
 def test_a_fault_reported_after_the_election_is_still_measured(observed) -> None:
     cluster = observed.cluster
-    said, cluster.say_host = cluster.say_host, lambda: None  # delay the host's report
-    cluster.order("kill", "n1")
+    said, cluster.emit_host_report = cluster.emit_host_report, lambda: None  # delay the host's report
+    cluster.apply_command("kill", "n1")
     cluster.step(1.0, writes=2)
-    cluster.say_host = said
-    cluster.say_host()
+    cluster.emit_host_report = said
+    cluster.emit_host_report()
     cluster.step(0.1)
     assert observed.picture().banner.parts[:2] == (
         "n1 killed → n3 leads term 8 after 83 ms",

@@ -18,11 +18,11 @@ from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.lesson_picture import arrange_lesson
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
-from tests.console.fake_cluster import FakeCluster
+from tests.console.fake_cluster import ScriptedCluster
 
 
 def test_a_lesson_is_played_to_its_end_with_keys():
-    cluster, lesson, player = FakeCluster(), find_lesson("kill-leader", Path()), Player(AsyncMock())
+    cluster, lesson, player = ScriptedCluster(), find_lesson("kill-leader", Path()), Player(AsyncMock())
     cluster.run = AsyncMock(return_value=Answer(0))
     player.figures = {"leader": "n4", "term": "3"}
     play = AsyncMock()
@@ -40,7 +40,7 @@ def test_a_lesson_is_played_to_its_end_with_keys():
                     await pilot.pause()
                 return screen_text(app)
 
-            await cluster.observed()
+            await cluster.wait_until_started()
             cluster.open()
             assert "Lesson 2: Kill the leader" in await after()
             await after("?")
@@ -61,7 +61,7 @@ def test_a_lesson_is_played_to_its_end_with_keys():
 
 
 @given(st.integers(7, 60), st.sampled_from(PANES), st.integers(1, 9), st.booleans(), st.booleans())
-def test_a_lessons_panes_fill_the_screen_without_the_graph(height, active, managers, lists_entries, tells_story):
+def test_a_lessons_panes_fill_the_screen_without_the_graph(height, active, managers, lists_entries, shows_story):
     needs = Needs(
         layout=Layout.RAFT,
         width=80,
@@ -78,15 +78,15 @@ def test_a_lessons_panes_fill_the_screen_without_the_graph(height, active, manag
         programs_width=25,
         notice=0,
     )
-    regions = arrange_lesson(needs, tells_story=tells_story)
+    regions = arrange_lesson(needs, shows_story=shows_story)
     assert {NODES, active} <= regions.keys()
     assert WRITES not in regions
-    assert tells_story or STORY not in regions
+    assert shows_story or STORY not in regions
     assert sum(region.height for region in regions.values()) == height
 
 
 def test_a_failed_step_ends_the_lesson_and_offers_a_restart():
-    cluster, lesson = FakeCluster(), find_lesson("kill-leader", Path())
+    cluster, lesson = ScriptedCluster(), find_lesson("kill-leader", Path())
     play = AsyncMock(side_effect=[None, CommandFailed("[b]too late")])
     app = LessonApp(cluster.manifest, cluster, lesson, Player(AsyncMock()), play, paint_interval_s=None)
 
@@ -98,10 +98,10 @@ def test_a_failed_step_ends_the_lesson_and_offers_a_restart():
             await pilot.pause()
             for text in ("gone off course", "[b]too late", "restart"):
                 assert text in screen_text(app)
-            assert not app.cluster.writes.display
-            assert (app.cluster.log_grid.size.width, app.cluster.task_list.display) == (160, False)
+            assert not app.main_screen.writes.display
+            assert (app.main_screen.log_grid.size.width, app.main_screen.task_list.display) == (160, False)
             await pilot.press("3")
-            assert app.cluster.task_list.display
+            assert app.main_screen.task_list.display
             assert not app.wants_restart
             await pilot.press("pagedown")
 

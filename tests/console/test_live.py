@@ -85,7 +85,7 @@ class Console:
         await self.until("a healthy cluster with all its services", is_whole)
 
 
-def on(live: RealCluster, scene: Callable[[Console], Awaitable[None]], *, watch: bool = False) -> None:
+def run_console(live: RealCluster, scene: Callable[[Console], Awaitable[None]], *, watch: bool = False) -> None:
     """Run a scene in a headless console once the cluster is healthy."""
     manifest = read_manifest(live.data)
     app = ConsoleApp(manifest, ClusterLink(live.data, role="observer" if watch else "admin"), watch=watch)
@@ -102,7 +102,7 @@ def on(live: RealCluster, scene: Callable[[Console], Awaitable[None]], *, watch:
 def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         leader, term = console.picture.leadership.name, console.picture.leadership.term
-        await console.until("the cursor on the leader", lambda _: console.app.cluster.nodes.chosen == leader)
+        await console.until("the cursor on the leader", lambda _: console.app.main_screen.nodes.chosen == leader)
         await console.pilot.press("K")
         await console.until("the kill", lambda p: p.faults)
         told = await console.until("the whole story", lambda p: p.banner is not None and p.banner.settled and p.banner)
@@ -121,7 +121,7 @@ def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> N
             "the healing told", lambda p: p.banner and p.banner.parts[0].startswith(f"{leader} started → back")
         )
 
-    on(live, scene)
+    run_console(live, scene)
 
 
 def test_every_managers_log_is_fetched(live: RealCluster) -> None:
@@ -133,7 +133,7 @@ def test_every_managers_log_is_fetched(live: RealCluster) -> None:
 
         await console.until("five rows of three columns", all_told)
 
-    on(live, scene)
+    run_console(live, scene)
 
 
 def test_task_output_is_followed(live: RealCluster) -> None:
@@ -146,7 +146,7 @@ def test_task_output_is_followed(live: RealCluster) -> None:
             ),
         )
 
-    on(live, scene)
+    run_console(live, scene)
 
 
 def test_typed_commands_run_on_the_cluster(live: RealCluster) -> None:
@@ -164,7 +164,7 @@ def test_typed_commands_run_on_the_cluster(live: RealCluster) -> None:
         answer = await console.app.backend.run(("servce", "ls"))
         assert answer.exit_code == 2
 
-    on(live, scene)
+    run_console(live, scene)
 
 
 def test_an_observer_sees_the_host_but_cannot_kill_a_node(live: RealCluster) -> None:
@@ -174,7 +174,7 @@ def test_an_observer_sees_the_host_but_cannot_kill_a_node(live: RealCluster) -> 
         assert answer.exit_code == 1
         assert console.picture.quorum.up == 3
 
-    on(live, scene, watch=True)
+    run_console(live, scene, watch=True)
 
 
 def test_the_console_stays_live_while_the_host_is_stopped(live: RealCluster) -> None:
@@ -188,7 +188,7 @@ def test_the_console_stays_live_while_the_host_is_stopped(live: RealCluster) -> 
             os.kill(live.host_pid(), signal.SIGCONT)
         await console.until("the host again", lambda p: p.host_answers)
 
-    on(live, scene)
+    run_console(live, scene)
 
 
 class Terminal:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.console.feed import BUFFERED_MAX, Buffer
-from swarmtui.console.model.event_book import EVENTS_MAX, EventBook, matching
+from swarmtui.console.model.event_book import EVENTS_MAX, EventBook, filter_events
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.lanes import Lane, lane_cells
 from swarmtui.console.model.log_book import LogBook
@@ -13,7 +13,7 @@ from swarmtui.console.model.output_book import OutputBook
 from swarmtui.objects.events import Event
 from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLine, LogLines
 from swarmtui.wire.task_calls import OutputLine, OutputLines
-from tests.console.fake_cluster import FakeCluster
+from tests.console.fake_cluster import ScriptedCluster
 
 NODES = ("n1", "n2", "n3")
 
@@ -31,11 +31,11 @@ def diverged() -> LogBook:
     """Return logs in which n1 appended 9 and 10 in term 5 while cut off, and n2 and n3 committed 9 in term 6."""
     book = LogBook()
     for name, term, last, commit in (("n1", 5, 10, 8), ("n2", 6, 9, 9), ("n3", 6, 9, 8)):
-        book.mark(name, term=term, first=1, last=last, commit=commit)
-    book.answer("n1", lines(7, 10, 5, 8))
+        book.update_extent(name, term=term, first=1, last=last, commit=commit)
+    book.add_entries("n1", lines(7, 10, 5, 8))
     for name, commit in (("n2", 9), ("n3", 8)):
-        book.answer(name, lines(7, 8, 5, commit))
-        book.answer(name, lines(9, 9, 6, commit))
+        book.add_entries(name, lines(7, 8, 5, commit))
+        book.add_entries(name, lines(9, 9, 6, commit))
     return book
 
 
@@ -53,31 +53,31 @@ def test_each_cell_shows_its_own_nodes_term_and_commit() -> None:
 
 def test_an_overwritten_tail_is_forgotten() -> None:
     book = diverged()
-    book.mark("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
+    book.update_extent("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
     assert 9 not in book.nodes["n1"].lines
-    assert book.missing(NODES, 9, 3) == [("n1", 9, 9)]
+    assert book.missing_ranges(NODES, 9, 3) == [("n1", 9, 9)]
 
 
 def test_uncommitted_entries_are_discarded_when_the_term_changes() -> None:
     """A tail may be overwritten and grow past its old end between two marks."""
     book = LogBook()
-    book.mark("n1", term=5, first=1, last=10, commit=8)
-    book.answer("n1", lines(7, 10, 5, 8))
-    book.mark("n1", term=5, first=1, last=10, commit=9)
-    book.mark("n1", term=6, first=1, last=12, commit=12)
+    book.update_extent("n1", term=5, first=1, last=10, commit=8)
+    book.add_entries("n1", lines(7, 10, 5, 8))
+    book.update_extent("n1", term=5, first=1, last=10, commit=9)
+    book.update_extent("n1", term=6, first=1, last=12, commit=12)
     assert sorted(book.nodes["n1"].lines) == [7, 8, 9]
-    book.answer("n1", lines(10, 10, 5, 9))  # a response that was already in flight
+    book.add_entries("n1", lines(10, 10, 5, 9))  # a response that was already in flight
     assert 10 not in book.nodes["n1"].lines
 
 
 def test_a_committed_row_shows_only_a_copy_known_to_be_committed() -> None:
     book = LogBook()
-    book.mark("n1", term=5, first=1, last=10, commit=8)
-    book.mark("n2", term=6, first=1, last=10, commit=10)
-    book.answer("n1", lines(9, 10, 5, 8))
+    book.update_extent("n1", term=5, first=1, last=10, commit=8)
+    book.update_extent("n2", term=6, first=1, last=10, commit=10)
+    book.add_entries("n1", lines(9, 10, 5, 8))
     (ten,) = book.rows(("n1", "n2"), NODES, "n2", 10, 1)
     assert (ten.committed, ten.term, ten.text, ten.holders) == (True, None, "", 1)
-    book.answer("n2", lines(10, 10, 6, 10))
+    book.add_entries("n2", lines(10, 10, 6, 10))
     (ten,) = book.rows(("n1", "n2"), NODES, "n2", 10, 1)
     assert (ten.term, ten.holders) == (6, 1)
     assert [(row.index, row.note) for row in book.conflicts(NODES, "n2")] == [(10, "only on n1")]
@@ -85,87 +85,87 @@ def test_a_committed_row_shows_only_a_copy_known_to_be_committed() -> None:
 
 def test_only_visible_unknown_entries_are_requested() -> None:
     book = LogBook()
-    book.mark("n1", term=2, first=50, last=1000, commit=1000)
-    book.mark("n2", term=2, first=1, last=995, commit=995)
-    assert book.missing(NODES, 1000, 10) == [("n1", 991, 1000), ("n2", 991, 995)]
-    book.answer("n1", lines(994, 1000, 2, 1000))
-    assert book.missing(("n1",), 1000, 10) == [("n1", 991, 993)]
-    assert book.missing(("n1",), 55, 10) == [("n1", 50, 55)]
-    ((_, first, last),) = book.missing(("n2",), 995, 5000)
+    book.update_extent("n1", term=2, first=50, last=1000, commit=1000)
+    book.update_extent("n2", term=2, first=1, last=995, commit=995)
+    assert book.missing_ranges(NODES, 1000, 10) == [("n1", 991, 1000), ("n2", 991, 995)]
+    book.add_entries("n1", lines(994, 1000, 2, 1000))
+    assert book.missing_ranges(("n1",), 1000, 10) == [("n1", 991, 993)]
+    assert book.missing_ranges(("n1",), 55, 10) == [("n1", 50, 55)]
+    ((_, first, last),) = book.missing_ranges(("n2",), 995, 5000)
     assert last - first + 1 == LOG_RANGE_MAX
 
 
 def test_a_fast_growing_log_is_shown_up_to_the_last_fetched_entry() -> None:
     book = LogBook()
     for name in NODES:
-        book.mark(name, term=2, first=1, last=100, commit=100)
-        book.answer(name, lines(90, 100, 2, 100))
-    assert book.readable(NODES) == 100
-    book.mark("n3", term=2, first=1, last=90, commit=90)  # it lags, but all of its entries are fetched
-    assert book.readable(NODES) == 100
-    book.mark("n1", term=2, first=1, last=300, commit=290)
-    book.mark("n2", term=2, first=1, last=290, commit=290)
-    assert book.readable(NODES) == 100
-    book.answer("n1", lines(200, 300, 2, 290))
-    assert book.readable(NODES) == 100  # n2's entries are not fetched yet
-    book.answer("n2", lines(190, 280, 2, 290))
-    assert book.readable(NODES) == 280
-    book.mark("n1", term=2, first=1, last=9000, commit=9000)
-    assert book.readable(NODES) == 9000  # the fetched entries are too old to wait for
+        book.update_extent(name, term=2, first=1, last=100, commit=100)
+        book.add_entries(name, lines(90, 100, 2, 100))
+    assert book.displayed_end(NODES) == 100
+    book.update_extent("n3", term=2, first=1, last=90, commit=90)  # it lags, but all of its entries are fetched
+    assert book.displayed_end(NODES) == 100
+    book.update_extent("n1", term=2, first=1, last=300, commit=290)
+    book.update_extent("n2", term=2, first=1, last=290, commit=290)
+    assert book.displayed_end(NODES) == 100
+    book.add_entries("n1", lines(200, 300, 2, 290))
+    assert book.displayed_end(NODES) == 100  # n2's entries are not fetched yet
+    book.add_entries("n2", lines(190, 280, 2, 290))
+    assert book.displayed_end(NODES) == 280
+    book.update_extent("n1", term=2, first=1, last=9000, commit=9000)
+    assert book.displayed_end(NODES) == 9000  # the fetched entries are too old to wait for
 
 
 def test_a_lagging_log_has_its_own_end_fetched_and_does_not_stall_the_view() -> None:
     """n3 was cut off while the log was hidden, so its last entries were never fetched."""
     book = LogBook()
     for name in NODES:
-        book.mark(name, term=2, first=1, last=100, commit=100)
-        book.answer(name, lines(90, 100, 2, 100))
-    book.mark("n3", term=2, first=1, last=150, commit=150)
+        book.update_extent(name, term=2, first=1, last=100, commit=100)
+        book.add_entries(name, lines(90, 100, 2, 100))
+    book.update_extent("n3", term=2, first=1, last=150, commit=150)
     for name in ("n1", "n2"):
-        book.mark(name, term=2, first=1, last=600, commit=600)
-        book.answer(name, lines(590, 600, 2, 600))
-    assert ("n3", 131, 150) in book.newest(NODES, 20)
-    book.answer("n3", lines(131, 150, 2, 150))
-    assert book.readable(NODES) == 600
+        book.update_extent(name, term=2, first=1, last=600, commit=600)
+        book.add_entries(name, lines(590, 600, 2, 600))
+    assert ("n3", 131, 150) in book.tail_ranges(NODES, 20)
+    book.add_entries("n3", lines(131, 150, 2, 150))
+    assert book.displayed_end(NODES) == 600
 
 
 def test_an_entry_in_a_snapshot_is_shown_as_compacted() -> None:
     book = LogBook()
-    book.mark("n1", term=2, first=50, last=60, commit=60)
-    book.mark("n2", term=2, first=1, last=60, commit=60)
+    book.update_extent("n1", term=2, first=50, last=60, commit=60)
+    book.update_extent("n2", term=2, first=1, last=60, commit=60)
     assert [cell.state for cell in book.rows(("n1", "n2"), ("n1", "n2"), "n1", 49, 1)[0].cells] == ["compacted", "held"]
 
 
 def test_a_copy_of_the_log_book_is_independent() -> None:
     book = diverged()
     copy = book.copy()
-    book.mark("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
+    book.update_extent("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
     assert copy.nodes["n1"].last == 10
     assert copy.nodes["n1"].lines[9][0] == 5
 
 
 def test_a_lane_has_no_gap_while_the_console_connects() -> None:
     lane = Lane()
-    lane.note(1030.0, NodeCondition.ASKING, 0)
-    lane.recall(1001.0, NodeCondition.FOLLOWER, 7)
-    lane.note(1033.0, NodeCondition.FOLLOWER, 7)
+    lane.record(1030.0, NodeCondition.ASKING, 0)
+    lane.backfill(1001.0, NodeCondition.FOLLOWER, 7)
+    lane.record(1033.0, NodeCondition.FOLLOWER, 7)
     cells = lane_cells(lane.changes, 1060.0, 60)
     assert {cell.condition for cell in cells[2:]} == {NodeCondition.FOLLOWER}
 
 
 def test_a_death_before_the_console_opened_keeps_its_time() -> None:
     lane = Lane()
-    lane.note(1050.0, NodeCondition.KILLED, 0)
-    lane.recall(1010.0, NodeCondition.KILLED, 7)
+    lane.record(1050.0, NodeCondition.KILLED, 0)
+    lane.backfill(1010.0, NodeCondition.KILLED, 7)
     cells = lane_cells(lane.changes, 1059.5, 60)
     assert [position for position, cell in enumerate(cells) if cell.begins] == [10]
 
 
 def test_a_candidacy_of_80_ms_is_seen_in_a_lane_of_whole_seconds() -> None:
     lane = Lane()
-    lane.note(1000.0, NodeCondition.FOLLOWER, 7)
-    lane.note(1030.20, NodeCondition.CANDIDATE, 8)
-    lane.note(1030.28, NodeCondition.LEADER, 8)
+    lane.record(1000.0, NodeCondition.FOLLOWER, 7)
+    lane.record(1030.20, NodeCondition.CANDIDATE, 8)
+    lane.record(1030.28, NodeCondition.LEADER, 8)
     cells = lane_cells(lane.changes, 1059.5, 60)
     assert cells[29].condition is NodeCondition.FOLLOWER
     assert cells[30].condition is NodeCondition.CANDIDATE
@@ -176,7 +176,7 @@ def test_a_candidacy_of_80_ms_is_seen_in_a_lane_of_whole_seconds() -> None:
 def test_a_lane_moves_by_whole_cells() -> None:
     lane = Lane()
     for second in range(0, 60, 7):
-        lane.note(1000.0 + second, NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)
+        lane.record(1000.0 + second, NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)
     before = lane_cells(lane.changes, 1060.0, 30)
     assert lane_cells(lane.changes, 1061.9, 30) == before
     assert lane_cells(lane.changes, 1062.1, 30)[:-1] == before[1:]
@@ -184,18 +184,18 @@ def test_a_lane_moves_by_whole_cells() -> None:
 
 def test_a_lane_is_backfilled_only_before_the_first_observation() -> None:
     lane = Lane()
-    lane.recall(900.0, NodeCondition.LEADER, 1)  # ignored, because the node has not been observed yet
-    lane.note(1000.0, NodeCondition.FOLLOWER, 3)
-    lane.recall(950.0, NodeCondition.LEADER, 2)
-    lane.recall(990.0, NodeCondition.FOLLOWER, 3)
-    lane.recall(1001.0, NodeCondition.LEADER, 9)
+    lane.backfill(900.0, NodeCondition.LEADER, 1)  # ignored, because the node has not been observed yet
+    lane.record(1000.0, NodeCondition.FOLLOWER, 3)
+    lane.backfill(950.0, NodeCondition.LEADER, 2)
+    lane.backfill(990.0, NodeCondition.FOLLOWER, 3)
+    lane.backfill(1001.0, NodeCondition.LEADER, 9)
     assert [(moment, term) for moment, _, term in lane.changes] == [(950.0, 2), (990.0, 3), (1000.0, 3)]
 
 
 def test_a_lane_drops_old_changes() -> None:
     lane = Lane()
     for second in range(5000):
-        lane.note(float(second), NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)
+        lane.record(float(second), NodeCondition.LEADER if second % 2 else NodeCondition.FOLLOWER, second)
     assert len(lane.changes) < 80
     assert lane_cells(lane.changes, 4999.0, 60)[0].condition is not None
 
@@ -221,8 +221,8 @@ def test_events_are_bounded_and_counted() -> None:
 
 def test_a_filter_requires_all_words() -> None:
     events = [event(1, 1.0, "n3 leads term 8", "election"), event(2, 2.0, "n2 leads term 9", "election"), event(3, 3.0)]
-    assert [e.seq for e in matching(events, "election term 8", 10)] == [1]
-    assert [e.seq for e in matching(events, "LEADS", 1)] == [2]
+    assert [e.seq for e in filter_events(events, "election term 8", 10)] == [1]
+    assert [e.seq for e in filter_events(events, "LEADS", 1)] == [2]
 
 
 def test_output_of_several_tasks_is_merged_by_time() -> None:
@@ -252,16 +252,16 @@ def test_an_endless_line_is_split_without_loss() -> None:
 
 
 def test_a_full_buffer_drops_superseded_marks_first_and_counts_them() -> None:
-    cluster = FakeCluster()
+    cluster = ScriptedCluster()
     model, buffer = Model(cluster.manifest), Buffer()
     cluster.start(lambda observation: buffer.put(observation, cluster.now))
     for seq in range(100):
-        cluster.say(EventSeen(event(seq, float(seq))))
+        cluster.emit(EventSeen(event(seq, float(seq))))
     mark = cluster.mark(cluster.nodes["n1"])
     for _ in range(BUFFERED_MAX):
-        cluster.say(MarkSeen("n1", mark))
+        cluster.emit(MarkSeen("n1", mark))
     assert len(buffer) <= BUFFERED_MAX
-    assert buffer.shed > 0
+    assert buffer.dropped > 0
     while buffer.drain(model):
         pass
     assert model.events.count == 100

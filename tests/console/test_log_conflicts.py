@@ -18,34 +18,34 @@ def conflicts(book: LogBook) -> list[tuple[int, int | None, str]]:
 def test_a_conflicting_entry_is_overwritten_once_no_node_holds_it():
     book = diverged()
     assert conflicts(book) == [(9, 5, "only on n1")]
-    book.truncated("n3", [(9, 5, "put k9")])
+    book.record_truncation("n3", [(9, 5, "put k9")])
     assert conflicts(book) == [(9, 5, "only on n1")]
     before = book.copy()
-    book.mark("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
-    book.truncated("n1", [(9, 5, "put k9"), (10, 5, "put k10")])
+    book.update_extent("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
+    book.record_truncation("n1", [(9, 5, "put k9"), (10, 5, "put k10")])
     assert conflicts(book) == [(9, 5, "overwritten"), (10, 5, "overwritten")]
     assert conflicts(before) == [(9, 5, "only on n1")]
 
 
 def test_an_entry_that_one_node_deleted_and_a_later_leader_committed_is_not_struck_out():
     book = diverged()
-    book.truncated("n3", [(8, 5, "put k8")])
+    book.record_truncation("n3", [(8, 5, "put k8")])
     assert [index for index, _, _ in conflicts(book)] == [9]
 
 
 def test_uncommitted_entries_stay_known_during_an_election():
     book = LogBook()
-    book.mark("n1", term=5, first=1, last=10, commit=8)
-    book.answer("n1", lines(8, 10, 5, 8))
-    book.mark("n1", term=6, first=1, last=10, commit=8, follows=False)
+    book.update_extent("n1", term=5, first=1, last=10, commit=8)
+    book.add_entries("n1", lines(8, 10, 5, 8))
+    book.update_extent("n1", term=6, first=1, last=10, commit=8, follows=False)
     assert sorted(book.nodes["n1"].lines) == [8, 9, 10]
-    book.mark("n1", term=6, first=1, last=10, commit=8)
+    book.update_extent("n1", term=6, first=1, last=10, commit=8)
     assert sorted(book.nodes["n1"].lines) == [8]
 
 
 def test_an_overwritten_entry_is_struck_out_and_the_cursor_stays_in_place(ui):
     async def scene(app, cluster, pilot):
-        grid, last = app.cluster.log_grid, app.model.log.last
+        grid, last = app.main_screen.log_grid, app.model.log.last
         await pilot.press("1", "up")
         cluster.event("n4", "raft", "", what="truncated", after=last - 2, last=last - 1, entries=[[last - 1, 1, "red"]])
         app.paint()
@@ -64,10 +64,10 @@ def test_an_overwritten_entry_is_struck_out_and_the_cursor_stays_in_place(ui):
 def test_a_held_view_has_rows_up_to_the_highest_last_index(ui):
     async def scene(app, cluster, pilot):
         node = cluster.nodes["n1"]
-        cluster.ask_log = lambda *question: None
+        cluster.fetch_log = lambda *question: None
         line = LogLine(node.last, node.term, "transactions", "put a = 1", 9, True)
-        cluster.say(LogSeen("n1", LogLines((line,), 1, node.last, node.last)))
-        cluster.say(MarkSeen("n1", attrs.evolve(cluster.mark(node), last=node.last + 5)))
+        cluster.emit(LogSeen("n1", LogLines((line,), 1, node.last, node.last)))
+        cluster.emit(MarkSeen("n1", attrs.evolve(cluster.mark(node), last=node.last + 5)))
         await pilot.press("space", "1")
         app.paint()
         await pilot.pause()

@@ -10,13 +10,13 @@ import pytest
 
 import swarmtui.console.model
 from swarmtui.commands.framework.quorum import Health, Quorum
-from swarmtui.console.actions.risk import judge
-from swarmtui.console.keys.commands import Order
+from swarmtui.console.actions.risk import predict
+from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.faults import largest_side
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
 from swarmtui.console.model.picture import Connection
-from swarmtui.console.model.services import brief
+from swarmtui.console.model.services import shorten_error
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.util.durations import elapsed, measured
@@ -83,7 +83,7 @@ def test_a_healthy_cluster_says_who_leads_and_that_services_run(observed) -> Non
 
 
 def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
-    observed.cluster.order("kill", "n1")
+    observed.cluster.apply_command("kill", "n1")
     observed.cluster.step(1.0, writes=1)
     picture = observed.picture()
     assert picture.node("n1").condition is NodeCondition.KILLED
@@ -99,13 +99,15 @@ def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
 
 def test_a_global_service_loses_no_last_replica_with_its_nodes(observed) -> None:
     """A global service needs one task per live node, so with no nodes left it lacks nothing."""
-    judged = judge(Order(("kill", *(f"n{number}" for number in range(1, 8)))), observed.model, observed.picture())
-    assert judged is not None
-    assert judged.effect.last_replicas == ("flaky", "ticker", "web")
+    prediction = predict(
+        Invocation(("kill", *(f"n{number}" for number in range(1, 8)))), observed.model, observed.picture()
+    )
+    assert prediction is not None
+    assert prediction.effect.last_replicas == ("flaky", "ticker", "web")
 
 
 def test_a_follower_that_dies_stops_no_writes(observed) -> None:
-    observed.cluster.order("kill", "n4")
+    observed.cluster.apply_command("kill", "n4")
     observed.cluster.step(1.0, writes=1)
     assert observed.picture().banner.parts == (
         "n4 killed → n1 still leads term 7",
@@ -116,7 +118,7 @@ def test_a_follower_that_dies_stops_no_writes(observed) -> None:
 
 def test_losing_the_quorum_says_what_is_needed_and_that_tasks_go_on(observed) -> None:
     for name in ("n1", "n2", "n3"):
-        observed.cluster.order("kill", name)
+        observed.cluster.apply_command("kill", name)
         observed.cluster.step(2.0)
     picture = observed.picture()
     assert picture.quorum.health is Health.NO_QUORUM
@@ -126,22 +128,22 @@ def test_losing_the_quorum_says_what_is_needed_and_that_tasks_go_on(observed) ->
 
 
 def test_healing_is_summed_up_too(observed) -> None:
-    observed.cluster.order("kill", "n4")
+    observed.cluster.apply_command("kill", "n4")
     observed.cluster.step(2.0)
     observed.picture()
-    observed.cluster.order("start", "n4")
+    observed.cluster.apply_command("start", "n4")
     observed.cluster.step(0.3)
     assert observed.picture().banner.parts == ("n4 started → back after 0.3 s",)
-    observed.cluster.order("partition", "n5")
+    observed.cluster.apply_command("partition", "n5")
     observed.cluster.step(1.0)
-    observed.cluster.order("heal")
+    observed.cluster.apply_command("heal")
     observed.cluster.step(0.2)
     observed.picture()
     assert observed.picture().banner.parts[0] == "network healed → reconnected after 0.2 s"
 
 
 def test_in_a_partition_both_sides_are_seen(observed) -> None:
-    observed.cluster.order("partition", "n1", "n2")
+    observed.cluster.apply_command("partition", "n1", "n2")
     observed.cluster.step(0.5, writes=2)
     picture = observed.picture()
     assert (picture.leadership.name, picture.leadership.term) == ("n3", 8)
@@ -167,20 +169,20 @@ def test_a_refused_dial_is_evidence_of_death_without_a_host(observed) -> None:
 
 
 def test_a_node_that_was_just_started_is_no_longer_down(observed) -> None:
-    observed.cluster.order("kill", "n4")
+    observed.cluster.apply_command("kill", "n4")
     member = observed.cluster.nodes["n4"]
     observed.cluster.now += 1.0
     member.power, member.power_since = type(member.power).RUNNING, observed.cluster.now
-    observed.cluster.say_host()  # the host has started the node, which has not responded yet
+    observed.cluster.emit_host_report()  # the host has started the node, which has not responded yet
     assert observed.picture().node("n4").condition is NodeCondition.ASKING
 
 
 def test_a_node_that_is_heard_again_is_no_longer_called_killed(observed) -> None:
-    observed.cluster.order("kill", "n4")
+    observed.cluster.apply_command("kill", "n4")
     member = observed.cluster.nodes["n4"]
     observed.cluster.now += 1.0
     member.power = type(member.power).RUNNING  # the node responds before the host reports it
-    observed.cluster.say_marks()
+    observed.cluster.emit_marks()
     assert observed.picture().node("n4").condition is NodeCondition.FOLLOWER
 
 
@@ -198,7 +200,7 @@ def test_the_picture_is_stale_when_all_nodes_are_silent(observed) -> None:
 
 def test_tasks_on_a_dead_node_are_lost_since_its_death(observed) -> None:
     died = observed.now
-    observed.cluster.order("kill", "n4")
+    observed.cluster.apply_command("kill", "n4")
     observed.cluster.step(3.0)
     lost = [task for task in observed.picture().tasks if task.node == "n4" and task.lost]
     assert {task.service for task in lost} == {"agent", "web"}
@@ -207,7 +209,7 @@ def test_tasks_on_a_dead_node_are_lost_since_its_death(observed) -> None:
 
 def test_replaced_tasks_on_a_paused_node_are_unknown_rather_than_stopping(observed) -> None:
     """The managers have replaced the tasks, but the paused node cannot have stopped them."""
-    observed.cluster.order("pause", "n4")
+    observed.cluster.apply_command("pause", "n4")
     observed.cluster.step(4.0)
     observed.cluster.count_down("n4")
     picture = observed.picture()
@@ -218,7 +220,7 @@ def test_replaced_tasks_on_a_paused_node_are_unknown_rather_than_stopping(observ
     ]
     assert picture.service("web").text == "+1 unreachable on n4"
     assert [task.name for task in picture.node("n4").tasks] == ["agent.n4", "web.4"]  # still listed on their node
-    observed.cluster.order("heal")
+    observed.cluster.apply_command("heal")
     assert observed.picture().service("web").text == "1 stopping"
 
 
@@ -227,7 +229,7 @@ def test_an_update_that_was_paused_says_so(observed) -> None:
     message = "update paused due to failure of task web.1"
     paused = attrs.evolve(web, update_status=UpdateStatus(UpdateState.PAUSED, message=message))
     observed.cluster.services = (paused,)
-    observed.cluster.say_records(reset=True)
+    observed.cluster.emit_records(reset=True)
     picture = observed.picture()
     assert (str(picture.headline), picture.service("web").text) == ("web UPDATE PAUSED", message)
 
@@ -237,7 +239,7 @@ def test_a_service_whose_tasks_completed_is_complete(observed) -> None:
         if task.service_name == "ticker":
             status = attrs.evolve(task.status, state=TaskState.COMPLETE)
             observed.cluster.tasks[task.id] = attrs.evolve(task, desired_state=TaskState.SHUTDOWN, status=status)
-    observed.cluster.say_records()
+    observed.cluster.emit_records()
     picture = observed.picture()
     assert picture.service("ticker").text == "complete"
     assert not any(service.is_short for service in picture.services)
@@ -247,7 +249,7 @@ def test_a_service_whose_tasks_completed_is_complete(observed) -> None:
 def test_a_task_shut_down_before_assignment_does_not_count_as_stopping(observed) -> None:
     task = observed.cluster.place("web", 6, "", observed.now, TaskState.PENDING)
     observed.cluster.tasks[task.id] = attrs.evolve(task, desired_state=TaskState.SHUTDOWN)
-    observed.cluster.say_records()
+    observed.cluster.emit_records()
     assert observed.picture().service("web").text == "running"
 
 
@@ -260,7 +262,7 @@ def test_a_task_shut_down_before_assignment_does_not_count_as_stopping(observed)
     ],
 )
 def test_errors_are_shortened_to_their_reason(error: str, short: str) -> None:
-    assert brief(error) == short
+    assert shorten_error(error) == short
 
 
 def test_the_banner_says_all_nodes_when_the_last_one_dies(observed) -> None:

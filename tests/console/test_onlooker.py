@@ -77,4 +77,4 @@ def test_the_console_makes_no_false_claim_under_random_faults(seed: int) -> None
     assert picture.leadership.name == leader.id
     assert picture.quorum == Quorum(voters, voters, held=True)
     assert {task.id for task in picture.tasks if task.is_running} == onlooker.history[-1].tasks
-    assert onlooker.looks > 90
+    assert onlooker.checks > 90

@@ -14,32 +14,32 @@ from swarmtui.console.view import View
 
 def test_faults_of_one_outage_count_from_its_start(observed):
     cluster = observed.cluster
-    cluster.order("pause", "n3", "n4", "n5")
+    cluster.apply_command("pause", "n3", "n4", "n5")
     cluster.step(7)
-    cluster.order("kill", "n1")
+    cluster.apply_command("kill", "n1")
     cluster.step(2)
     banner = observed.picture().banner
     assert banner.parts[0].startswith("n3 n4 n5 paused, n1 killed → no quorum")
     assert "no writes for 9.0 s" in banner.parts
     assert banner.since == cluster.now - 2  # so that a dismissed banner reappears for the new fault
-    cluster.order("resume", "n3", "n4")
+    cluster.apply_command("resume", "n3", "n4")
     cluster.step(4)
     cluster.elect([node for node in cluster.managers if node.lives])
     assert "writes stopped for 13 s" in observed.picture().banner.parts
 
 
 def test_a_fault_after_writes_resumed_is_measured_separately(observed):
-    observed.cluster.order("kill", "n1")
+    observed.cluster.apply_command("kill", "n1")
     observed.cluster.step(7)
-    observed.cluster.order("kill", "n3")
+    observed.cluster.apply_command("kill", "n3")
     assert re.fullmatch(r"n3 killed → n2 leads term 9 after \d+ ms", observed.picture().banner.parts[0])
 
 
 def test_a_restarted_node_counts_as_back_once_it_has_voted(observed):
     cluster = observed.cluster
-    cluster.order("kill", "n3", "n4", "n1")
+    cluster.apply_command("kill", "n3", "n4", "n1")
     cluster.step(5)
-    cluster.order("start", "n3")
+    cluster.apply_command("start", "n3")
     cluster.now += 0.3
     cluster.event("n2", "election", "", term=8, role="leader", votes=["n2", "n3", "n5"])
     cluster.step(0.9)
@@ -48,10 +48,10 @@ def test_a_restarted_node_counts_as_back_once_it_has_voted(observed):
 
 def test_a_leader_that_wakes_behind_a_partition_is_not_called_healed(observed):
     cluster = observed.cluster
-    cluster.order("partition", "n1", "n2")
-    cluster.order("pause", "n1")
+    cluster.apply_command("partition", "n1", "n2")
+    cluster.apply_command("pause", "n1")
     cluster.step(8)
-    cluster.order("resume", "n1")
+    cluster.apply_command("resume", "n1")
     cluster.nodes["n1"].raft_role, cluster.nodes["n1"].term = "leader", 7
     cluster.step(0.1)
     assert observed.picture().banner.parts[0] == "n1 resumed → n1 is still cut off and believes it leads term 7"
@@ -62,7 +62,7 @@ def test_the_banner_names_a_term_without_a_winner(observed):
     for name in ("n2", "n3"):
         cluster.nodes[name].term = 8
         cluster.event(name, "election", "", term=8, role="candidate")
-    cluster.order("kill", "n1")
+    cluster.apply_command("kill", "n1")
     assert observed.picture().banner.why[0] == "term 8 had no winner: n2 and n3 split the votes"
 
 
@@ -70,12 +70,12 @@ def test_the_graph_shows_an_outage_up_to_now_after_a_leader_came_and_went(observ
     cluster = observed.cluster
     cluster.command = "kill n1 n2 n3"
     for name in ("n1", "n2", "n3"):
-        cluster.order("kill", name)
+        cluster.apply_command("kill", name)
     for _ in range(6):
         cluster.step(1.0)
     seconds = seconds_of(observed.picture())
     assert all(second.is_outage for second in seconds[-5:])
-    cluster.order("heal")
+    cluster.apply_command("heal")
     cluster.elect(cluster.managers)
     for _ in range(3):
         cluster.step(1.0, writes=1)
@@ -83,7 +83,7 @@ def test_the_graph_shows_an_outage_up_to_now_after_a_leader_came_and_went(observ
 
 
 def test_the_story_drops_whole_steps_and_truncates_none(observed):
-    observed.cluster.order("kill", "n1")
+    observed.cluster.apply_command("kill", "n1")
     observed.cluster.step(2.0)
     picture, model = observed.picture(), observed.model
     view = View(picture, model.log, (), model.output, observed.now)
@@ -97,7 +97,7 @@ def test_the_story_drops_whole_steps_and_truncates_none(observed):
 
 
 def test_the_story_says_why_a_replacement_waits_for_a_volume(observed):
-    observed.cluster.order("pause", "n3")
+    observed.cluster.apply_command("pause", "n3")
     observed.cluster.step(7)
     picture = observed.picture()
     reason = "waits for the old db.1 on n3, which still uses volume data; to end it: swarmtui kill n3"

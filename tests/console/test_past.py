@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.terminal.screen_files import screen_text
-from tests.console.scenes import go_on
+from tests.console.scenes import run_for
 
 
 async def press(app, pilot, *keys: str) -> str:
@@ -23,11 +23,11 @@ async def enter(app, pilot, sign: str, text: str) -> str:
 
 def test_history_keys_step_through_a_past_election(ui) -> None:
     async def scene(app, cluster, pilot) -> None:
-        await go_on(app, cluster, 7)
-        cluster.order("kill", "n1")
-        await go_on(app, cluster, 2)
-        cluster.order("start", "n1")
-        await go_on(app, cluster, 2)
+        await run_for(app, cluster, 7)
+        cluster.apply_command("kill", "n1")
+        await run_for(app, cluster, 2)
+        cluster.apply_command("start", "n1")
+        await run_for(app, cluster, 2)
 
         screen = await press(app, pilot, "escape", "space", "{")
         assert "n1 killed →" in screen  # the past banner is shown although the current one was dismissed

@@ -8,18 +8,18 @@ from typing import Any
 import pytest
 
 from swarmtui.console.app import ConsoleApp
-from tests.console.fake_cluster import FakeCluster
+from tests.console.fake_cluster import ScriptedCluster
 from tests.console.scenes import (
     Scene,
     calm,
     everything_lost,
-    go_on,
     leader_cut_off,
     leader_killed,
     not_yet_connected,
     play,
     pressing,
     quorum_lost,
+    run_for,
     scripted,
     troubled,
 )
@@ -92,20 +92,20 @@ def test_output_of_a_node_80x24_on_paper(picture) -> None:
 
 
 def test_a_question_before_the_quorum_is_lost_80x24(picture) -> None:
-    async def two_dead(app: ConsoleApp, cluster: FakeCluster, pilot: Any) -> None:
+    async def two_dead(app: ConsoleApp, cluster: ScriptedCluster, pilot: Any) -> None:
         await calm(app, cluster, pilot)
         for name in ("n4", "n5"):
-            cluster.order("kill", name)
-            await go_on(app, cluster, 1)
+            cluster.apply_command("kill", name)
+            await run_for(app, cluster, 1)
 
     picture(pressing(two_dead, "K"))
 
 
 def test_held_and_monochrome_80x24(picture) -> None:
-    async def held(app: ConsoleApp, cluster: FakeCluster, pilot: Any) -> None:
+    async def held(app: ConsoleApp, cluster: ScriptedCluster, pilot: Any) -> None:
         await pressing(leader_killed, "5", "space")(app, cluster, pilot)
-        cluster.order("start", "n1")
-        await go_on(app, cluster, 3)
+        cluster.apply_command("start", "n1")
+        await run_for(app, cluster, 3)
 
     picture(held, theme="mono")
 

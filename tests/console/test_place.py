@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.framework.effects import Effect
-from swarmtui.console.keys.commands import Target, order_for, question_for
+from swarmtui.console.keys.commands import Target, invocation_for, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.line_widget import LineWidget
@@ -19,17 +19,17 @@ def add_service(cluster, name: str) -> None:
     model = cluster.services[1]
     new = attrs.evolve(model, id=f"{name}id", spec=attrs.evolve(model.spec, name=name))
     cluster.services = (*cluster.services, new)
-    cluster.say_records()
+    cluster.emit_records()
 
 
 def test_the_selection_stays_on_its_service_when_another_is_added(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2", "down", "down")
-        assert app.cluster.target.name == "ticker"
+        assert app.main_screen.target.name == "ticker"
         add_service(cluster, "api")
         await settle(app, pilot)
-        assert app.cluster.target.name == "ticker"
-        assert app.cluster.service_list.cursor == 3
+        assert app.main_screen.target.name == "ticker"
+        assert app.main_screen.service_list.cursor == 3
 
     ui(scene)
 
@@ -38,7 +38,7 @@ def test_a_key_is_ignored_if_the_selected_service_has_disappeared(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2", "down")
         cluster.services = tuple(service for service in cluster.services if service.name != "flaky")
-        cluster.say_records(reset=True)
+        cluster.emit_records(reset=True)
         await settle(app, pilot)
         assert "↑ ↓ select" in " ".join(shown(app).split())
         await pilot.press("K")
@@ -89,15 +89,18 @@ def test_kills_with_arrows_between_them_hit_different_nodes(ui) -> None:
     ui(scene)
 
 
-def places(app) -> list[str]:
+def highlighted_titles(app) -> list[str]:
     """Return the highlighted titles, which mark where keys act."""
-    lines = [line for widget in app.cluster.query(LineWidget) if widget.display for line in widget._lines]
+    lines = [line for widget in app.main_screen.query(LineWidget) if widget.display for line in widget._lines]
     return [text.strip() for line in lines for text, ink in line if ink == "title-focus"]
 
 
 def test_notifications_are_converted_in_ascii_mode(ui) -> None:
     async def scene(app, cluster, pilot):
-        app.cluster.nodes.chosen, app.cluster.nodes._followed = "n9", False  # a node that no longer exists
+        app.main_screen.nodes.chosen, app.main_screen.nodes._selects_leader = (
+            "n9",
+            False,
+        )  # a node that no longer exists
         app.paint()
         await pilot.press("K")
         await settle(app, pilot)
@@ -115,13 +118,13 @@ def test_exactly_one_title_is_highlighted_whatever_has_the_focus(ui) -> None:
             for key in ("0", "1", "2", "3", "4", "5", "tab", "tab", "escape", "colon", "escape"):
                 await pilot.press(key)
                 await settle(app, pilot)
-                assert len(places(app)) == 1, (size, key, places(app))
-            app.cluster.set_focus(None)  # as when the terminal loses the focus
+                assert len(highlighted_titles(app)) == 1, (size, key, highlighted_titles(app))
+            app.main_screen.set_focus(None)  # as when the terminal loses the focus
             await settle(app, pilot)
-            assert places(app)
+            assert highlighted_titles(app)
         await pilot.press("0")
         await settle(app, pilot)
-        assert places(app) == ["▸ n1"]
+        assert highlighted_titles(app) == ["▸ n1"]
 
     ui(scene)
 
@@ -131,10 +134,10 @@ def test_esc_leaves_the_target_as_it_is(ui) -> None:
         await pilot.press("2", "end")
         for _ in range(3):
             await pilot.press("escape")
-            assert app.cluster.target == Target("service", "web", "webid")
+            assert app.main_screen.target == Target("service", "web", "webid")
         await pilot.press("0", "slash", "x", "escape")
         await settle(app, pilot)
-        assert app.cluster.target.kind == "node"
+        assert app.main_screen.target.kind == "node"
 
     ui(scene)
 
@@ -142,7 +145,7 @@ def test_esc_leaves_the_target_as_it_is(ui) -> None:
 def test_a_held_view_asks_before_it_kills_what_it_shows(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("down", "down", "down", "space")
-        cluster.order("pause", "n4")
+        cluster.apply_command("pause", "n4")
         await pilot.press("K")
         await asked(app, pilot, Confirm)
         assert app.screen.question.lines[1] == "n4 is now PAUSED."
@@ -167,12 +170,12 @@ def test_a_confirmation_is_repeated_if_the_risk_has_changed(ui) -> None:
         cluster.tasks = {
             id: task for id, task in cluster.tasks.items() if task.service_name != "ticker" or "n3" in task.node_id
         }
-        cluster.say_records(reset=True)
+        cluster.emit_records(reset=True)
         await pilot.press("down", "down", "K")
         await asked(app, pilot, Confirm)
         assert not any("Quorum" in line for line in app.screen.question.lines)
-        cluster.order("kill", "n4")
-        cluster.order("kill", "n5")
+        cluster.apply_command("kill", "n4")
+        cluster.apply_command("kill", "n5")
         await pilot.press("y")
         await until(
             app, pilot, lambda: any("Quorum" in line for line in getattr(app.screen, "question", Confirm).lines)
@@ -204,29 +207,29 @@ def test_a_read_only_console_refuses_typed_changes_and_runs_reads(ui) -> None:
 def test_a_name_shared_by_a_node_and_a_service_gets_a_prefix(observed) -> None:
     add_service(observed.cluster, "n1")
     picture = observed.picture()
-    assert order_for("kill", Target("service", "n1", "n1id"), picture).words == ("kill", "service/n1")
-    assert order_for("kill", Target("node", "n1"), picture).words == ("kill", "node/n1")
-    assert order_for("kill", Target("service", "web", "webid"), picture).words == ("kill", "web")
+    assert invocation_for("kill", Target("service", "n1", "n1id"), picture).words == ("kill", "service/n1")
+    assert invocation_for("kill", Target("node", "n1"), picture).words == ("kill", "node/n1")
+    assert invocation_for("kill", Target("service", "web", "webid"), picture).words == ("kill", "web")
 
 
 def test_a_key_on_an_exited_task_does_not_hit_its_replacement(observed) -> None:
     flaky = next(task for task in observed.cluster.tasks.values() if task.service_name == "flaky")
     observed.cluster.change(flaky, TaskState.FAILED, "task: non-zero exit (1)")
     observed.cluster.place("flaky", 1, "n3", observed.now)
-    observed.cluster.say_records()
-    refused = order_for("kill", Target("task", "flaky.1", flaky.id), observed.picture())
+    observed.cluster.emit_records()
+    refused = invocation_for("kill", Target("task", "flaky.1", flaky.id), observed.picture())
     assert refused.reason == "this attempt of flaky.1 has exited; select the current one in Tasks (3)"
 
 
 def test_a_harmless_effect_has_no_question(observed) -> None:
-    order = order_for("kill", Target("node", "n4"), observed.picture())
+    order = invocation_for("kill", Target("node", "n4"), observed.picture())
     assert question_for(order, Effect(), observed.picture()) is None
 
 
 def test_the_key_bar_names_the_automatically_selected_leader(ui) -> None:
 
     async def scene(app, cluster, pilot):
-        app.cluster.nodes.chosen, app.cluster.nodes._followed = "n4", True
+        app.main_screen.nodes.chosen, app.main_screen.nodes._selects_leader = "n4", True
         app.paint()
         assert "K kill n1" in " ".join(shown(app).split())
         assert "┏━ ▸ n1 " in shown(app)

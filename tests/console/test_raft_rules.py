@@ -26,10 +26,10 @@ from tests.console.raft_rules import forbidden_statements, frame_of
 )
 def test_a_false_statement_is_found(observed, part: str, true: str, false: str, times: int, found: str) -> None:
     cluster, model = observed.cluster, observed.model
-    cluster.order("kill", "n1")
+    cluster.apply_command("kill", "n1")
     cluster.step(0.1, writes=3)
     for member in cluster.managers:
-        cluster.ask_log(member.name, 100, member.last)
+        cluster.fetch_log(member.name, 100, member.last)
     picture = observed.picture()
     frame = frame_of(View(picture, model.log, (), model.output, observed.now))
     frame = frame._replace(log=frame.log.replace("[8]  ", "[8]\t"))  # marks the newest box of each row

@@ -16,8 +16,8 @@ from hypothesis import strategies as st
 
 from swarmtui.client.recording_file import RecordingError, RecordingReader, RecordingWriter
 from swarmtui.console.history import timeline as timeline_module
-from swarmtui.console.history.dating import Dated
-from swarmtui.console.history.recorder import Recorder, recorded
+from swarmtui.console.history.recorder import Recorder, read_observations
+from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.model.fold import Model
@@ -29,12 +29,12 @@ from swarmtui.objects.specs import ContainerSpec, TaskSpec
 from swarmtui.wire.node_calls import RecordsChanged
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.test_past import press
-from tests.console.test_timeline import ACTS, MANIFEST, folded, seen, stream_of, timeline_of, told
+from tests.console.test_timeline import ACTS, MANIFEST, folded, state_of, stream_of, timed_event, timeline_of
 
 FAILOVER = [("kill", "n1", 1.0), ("start", "n1", 1.0)]
 
 
-def record(path: Path, stream: list[Dated], start: int = 0) -> RecordingReader:
+def record(path: Path, stream: list[TimedObservation], start: int = 0) -> RecordingReader:
     model = Model(MANIFEST)
     recorder = Recorder(model)
     for place, (now, observation) in enumerate(stream):
@@ -46,7 +46,7 @@ def record(path: Path, stream: list[Dated], start: int = 0) -> RecordingReader:
     return RecordingReader(path)
 
 
-def whole(reader: RecordingReader) -> Replay:
+def loaded_replay(reader: RecordingReader) -> Replay:
     replay = Replay(reader, lambda: 0.0)
     replay.read_on(math.inf)
     return replay
@@ -56,16 +56,16 @@ def whole(reader: RecordingReader) -> Replay:
 @given(ACTS)
 def test_a_replay_shows_what_the_console_showed(tmp_path_factory, acts) -> None:
     stream = stream_of(acts)
-    live, replay = timeline_of(stream), whole(record(tmp_path_factory.mktemp("r") / "a.rec", stream))
+    live, replay = timeline_of(stream), loaded_replay(record(tmp_path_factory.mktemp("r") / "a.rec", stream))
     assert not replay.reader.damage
     assert replay.timeline.landmarks == live.landmarks
     for moment in (live.begins, *(mark.moment for mark in live.landmarks), live.ends):
-        assert seen(replay.timeline.at(moment)[0], moment) == seen(live.at(moment)[0], moment)
+        assert state_of(replay.timeline.at(moment)[0], moment) == state_of(live.at(moment)[0], moment)
 
 
 def test_a_recording_that_starts_late_opens_with_the_current_state(tmp_path: Path) -> None:
     stream = stream_of([("kill", "n1", 1.0), ("silence", "n4", 40.0)])
-    shown = whole(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().picture
+    shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().picture
     live = folded(stream).picture(stream[-1][0])
     assert (shown.quorum, shown.faults, shown.services) == (live.quorum, live.faults, live.services)
     assert [(n.condition, n.last) for n in shown.nodes] == [(n.condition, n.last) for n in live.nodes]
@@ -76,7 +76,7 @@ def test_a_recording_that_starts_late_opens_with_the_current_state(tmp_path: Pat
 @given(st.data(), st.sampled_from([b"", bytes(600), b"\xff" * 9]))
 def test_a_truncated_recording_keeps_every_complete_event(tmp_path_factory, data, rest: bytes) -> None:
     path = tmp_path_factory.mktemp("r") / "a.rec"
-    stream = [told(second, f"event {second}") for second in range(1, 9)]
+    stream = [timed_event(second, f"event {second}") for second in range(1, 9)]
     writer, sizes = RecordingWriter(path, MANIFEST, 1.0), []
     for now, observation in stream:
         writer.add(now, observation.event)
@@ -86,21 +86,21 @@ def test_a_truncated_recording_keeps_every_complete_event(tmp_path_factory, data
     cut = data.draw(st.integers(sizes[0], sizes[-1]))
     path.write_bytes(path.read_bytes()[:cut] + rest)
     reader, written = RecordingReader(path), sum(size <= cut for size in sizes)
-    assert list(recorded(reader))[:written] == stream[:written]
+    assert list(read_observations(reader))[:written] == stream[:written]
     assert "last complete event" in reader.damage
 
 
 def test_corruption_is_distinguished_from_truncation(tmp_path: Path) -> None:
-    path = record(tmp_path / "a.rec", [told(1, "n1 leads")]).path
+    path = record(tmp_path / "a.rec", [timed_event(1, "n1 leads")]).path
     stored = gzip.compress(gzip.decompress(path.read_bytes()), 0)
     for content, is_doubted in ((stored[:-9], False), (stored.replace(b"n1 leads", b"n3 leads"), True)):
         path.write_bytes(content)
-        assert ("may be wrong" in whole(RecordingReader(path)).reader.damage) == is_doubted
+        assert ("may be wrong" in loaded_replay(RecordingReader(path)).reader.damage) == is_doubted
 
 
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="there is no device that is always full")
 def test_a_full_disk_ends_the_recording_with_one_sentence(tmp_path: Path) -> None:
-    recorder, (now, observation) = Recorder(Model(MANIFEST)), told(2, "kept")
+    recorder, (now, observation) = Recorder(Model(MANIFEST)), timed_event(2, "kept")
     recorder.start(tmp_path / "a.rec", 1.0)
     recorder.add(observation, now)
     recorder.flush()
@@ -110,7 +110,7 @@ def test_a_full_disk_ends_the_recording_with_one_sentence(tmp_path: Path) -> Non
     with pytest.raises(RecordingError, match="No space left"):
         recorder.flush()
     assert recorder.path is None
-    assert list(recorded(RecordingReader(tmp_path / "a.rec"))) == [(now, observation)]
+    assert list(read_observations(RecordingReader(tmp_path / "a.rec"))) == [(now, observation)]
 
 
 @pytest.mark.parametrize("start", [0, 1])
@@ -120,7 +120,7 @@ def test_an_admins_console_records_no_secret(tmp_path: Path, start: int) -> None
         (1.0, RecordsSeen("n1", RecordsChanged(5, True, (task, Secret(id="x", name="x", data=b"hunter2"))))),
         (2.0, OutputSeen("n1", OutputLines("t", (OutputLine(2.0, "stdout", "hunter2"),)))),
     ]
-    everything = str(list(recorded(record(tmp_path / "a.rec", stream, start))))
+    everything = str(list(read_observations(record(tmp_path / "a.rec", stream, start))))
     text = gzip.decompress((tmp_path / "a.rec").read_bytes())
     assert "PASSWORD" in everything
     assert b"hunter2" not in text
@@ -148,7 +148,7 @@ def test_a_recording_too_long_for_memory_plays_to_its_end_and_opens_anywhere(tmp
     monkeypatch.setattr(timeline_module, "TIMELINE_BYTES_MAX", 150_000)
     monkeypatch.setattr(timeline_module, "CHUNK_WEIGHT", 30)
     stream = stream_of([])
-    stream += [told(stream[-1][0] + second, f"event {second}.") for second in range(1, 900)]
+    stream += [timed_event(stream[-1][0] + second, f"event {second}.") for second in range(1, 900)]
     reader = record(tmp_path / "a.rec", stream)
     replay = Replay(reader, itertools.count(0, 50).__next__)
     replay.read_on(math.inf)
@@ -172,7 +172,7 @@ def test_a_replay_is_played_and_slowed_with_keys(tmp_path: Path) -> None:
         async with app.run_test() as pilot:
             screen = await press(app, pilot, "K", "-", "4")
             assert all(words in screen for words in ("‖ REPLAY", "0.5x", "HEALTHY", "do not include task output"))
-            assert app.screen is app.cluster
+            assert app.screen is app.main_screen
             await pilot.press("space")
             clock[0] += 3
             assert "KILLED" in await press(app, pilot)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.console.live.record_source import best_source, is_worth_leaving
+from swarmtui.console.live.record_source import best_source, should_switch_source
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
@@ -35,15 +35,15 @@ def test_a_lagging_manager_does_not_roll_records_back(history: list[tuple[str, b
         at = data.draw(st.integers(0, len(history)))
         records = tuple(service(name, version) for name, version in state_at(history, at).items())
         cut = data.draw(st.integers(0, len(records)))
-        book.take(RecordsChanged(at, True, records[:cut], more=True))
-        book.take(RecordsChanged(at, False, records[cut:]))
+        book.apply(RecordsChanged(at, True, records[:cut], more=True))
+        book.apply(RecordsChanged(at, False, records[cut:]))
         while at < len(history) and data.draw(st.booleans()):
             before, at = at, data.draw(st.integers(at + 1, len(history)))
             state = state_at(history, at)
             names = {name for name, _ in history[before:at]}
             written = tuple(service(name, state[name]) for name in sorted(names & set(state)))
             removed = tuple(("service", name) for name in sorted(names - set(state)))
-            book.take(RecordsChanged(at, False, written, removed))
+            book.apply(RecordsChanged(at, False, written, removed))
             newest = max(newest, at)
         newest = max(newest, at)
         assert {one.id: one.version for one in book.stored(Service)} == state_at(history, newest)
@@ -51,10 +51,10 @@ def test_a_lagging_manager_does_not_roll_records_back(history: list[tuple[str, b
 
 def test_records_are_not_deleted_until_a_reset_is_complete() -> None:
     book = RecordBook()
-    book.take(RecordsChanged(5, True, (service("a", 1), service("b", 2))))
-    book.take(RecordsChanged(6, True, (service("a", 1),), more=True))
+    book.apply(RecordsChanged(5, True, (service("a", 1), service("b", 2))))
+    book.apply(RecordsChanged(6, True, (service("a", 1),), more=True))
     assert len(book.stored(Service)) == 2
-    book.take(RecordsChanged(6, False, ()))
+    book.apply(RecordsChanged(6, False, ()))
     assert [one.id for one in book.stored(Service)] == ["a"]
 
 
@@ -66,7 +66,7 @@ def test_records_are_read_from_the_leader_with_a_quorum() -> None:
     marks = {"n1": mark("n1", 7, 90), "n2": mark("n2", 8, 80, leads=True), "n3": mark("n3", 8, 80)}
     assert best_source(marks) == "n2"
     assert best_source({}) == ""
-    assert is_worth_leaving(marks["n1"], marks["n2"])  # n1 is on the minority side
-    assert not is_worth_leaving(marks["n3"], marks["n2"])
-    assert is_worth_leaving(mark("n3", 8, 79), marks["n2"])  # a follower that is cut off keeps its term
-    assert is_worth_leaving(None, marks["n2"])
+    assert should_switch_source(marks["n1"], marks["n2"])  # n1 is on the minority side
+    assert not should_switch_source(marks["n3"], marks["n2"])
+    assert should_switch_source(mark("n3", 8, 79), marks["n2"])  # a follower that is cut off keeps its term
+    assert should_switch_source(None, marks["n2"])

@@ -46,11 +46,11 @@ def test_a_search_stays_at_its_hit_with_context_while_output_continues(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
         await see(app, pilot, "GET / 200")
-        cluster.prints(*(f"line {number}" + " timeout" * (number in (20, 70)) for number in range(100)))
+        cluster.print_lines(*(f"line {number}" + " timeout" * (number in (20, 70)) for number in range(100)))
         await see(app, pilot, "line 99")
         await pilot.press("ctrl+f", *"timeout", "enter")
         assert "line 70 timeout" in await see(app, pilot, "timeout: 2 of 2")
-        cluster.prints(*["later"] * 500)
+        cluster.print_lines(*["later"] * 500)
         screen = await see(app, pilot, "line 70 timeout")
         assert all(text in screen for text in ("line 65", "line 75"))
         await pilot.press("b")
@@ -67,7 +67,7 @@ def test_a_search_shows_the_hit_in_a_long_line_and_ignores_the_time(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
         await see(app, pilot, "GET / 200")
-        cluster.prints("short needle", "x" * 5000 + "<needle>" + "y" * 5000)
+        cluster.print_lines("short needle", "x" * 5000 + "<needle>" + "y" * 5000)
         await see(app, pilot, "yyy")
         await pilot.press("ctrl+f", *"needle", "enter")
         assert "<needle>" in await see(app, pilot, "needle: 2 of 2")
@@ -75,7 +75,7 @@ def test_a_search_shows_the_hit_in_a_long_line_and_ignores_the_time(ui):
         await see(app, pilot, "needle: 1 of 2")
         await pilot.press("w", "ctrl+f", *"<needle", "enter")
         await see(app, pilot, "x<needle>y")
-        cluster.prints(*["flood"] * 3000)
+        cluster.print_lines(*["flood"] * 3000)
         assert "1 of 1" not in await see(app, pilot, "newer")
         await pilot.press("ctrl+f", "colon", "enter")
         await see(app, pilot, "no match")
@@ -87,7 +87,7 @@ def test_clearing_a_filter_shows_the_context_of_the_selected_line(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
         await see(app, pilot, "GET / 200")
-        cluster.prints(*(f"line {number}" for number in range(100)))
+        cluster.print_lines(*(f"line {number}" for number in range(100)))
         await pilot.press("slash", *"42$", "enter")
         assert "line 43" not in await see(app, pilot, "line 42")
         await pilot.press("up", "escape")
@@ -102,7 +102,7 @@ def test_a_line_a_selection_and_a_pane_are_copied_whole_and_without_colours(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
         await see(app, pilot, "GET / 200")
-        cluster.prints("job one", "job \x1b[31mtwo\x1b[0m", f"job {long}")
+        cluster.print_lines("job one", "job \x1b[31mtwo\x1b[0m", f"job {long}")
         await see(app, pilot, "END")
         await pilot.press("c")
         assert app.clipboard == f"job {long}"
@@ -120,7 +120,7 @@ def test_rows_are_selected_with_the_mouse_and_a_page_is_copied(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("v", "3")
         await see(app, pilot, "agent.n1")
-        pane = app.cluster.task_list
+        pane = app.main_screen.task_list
         await pilot.mouse_down(pane, offset=(5, 2))
         pane.post_message(MouseMove(pane, 5, 4, 0, 2, button=1, shift=False, meta=False, ctrl=False))
         await pilot.pause()

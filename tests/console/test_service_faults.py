@@ -13,7 +13,7 @@ from swarmtui.console.panes.node_cards import task_words
 from swarmtui.host.faults import FaultTable
 from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import Bypass
-from tests.console.test_first_screen import after, on_cluster
+from tests.console.test_first_screen import lines_after, on_cluster
 from tests.console.test_keys import asked, settle, shown
 
 WEB, TICKER, WEB_2 = End(EndKind.SERVICE, "web"), End(EndKind.SERVICE, "ticker"), End(EndKind.SERVICE, "web", "2")
@@ -27,12 +27,12 @@ def inject(cluster, *rules: TrafficRule, **findings) -> None:
     for rule in rules:
         table = table.between_services(rule, cluster.now)
     cluster.faults = [attrs.evolve(report, **findings) for report in table.reports()]
-    cluster.say_host()
+    cluster.emit_host_report()
 
 
 def marks(observed) -> dict[str, str]:
     picture = observed.picture()
-    return {task.name: word for task in picture.tasks if (word := picture.marks_of([task]))}
+    return {task.name: word for task in picture.tasks if (word := picture.traffic_summary([task]))}
 
 
 @pytest.mark.parametrize(
@@ -56,13 +56,13 @@ def test_the_tasks_that_a_fault_names_are_marked_and_the_cluster_is_not(observed
 def test_a_partition_of_nodes_marks_the_tasks_on_its_smaller_side(observed) -> None:
     cluster = observed.cluster
     cluster.faults = list(FaultTable(tuple(cluster.nodes)).partition([["n2"]], cluster.now).reports())
-    cluster.say_host()
+    cluster.emit_host_report()
     assert marks(observed) == {task.name: "cut" for task in observed.picture().node("n2").tasks} != {}
 
 
 def test_x_cuts_off_a_service_or_some_tasks(ui) -> None:
     async def scene(app, cluster, pilot):
-        cluster.order = lambda *words: None
+        cluster.apply_command = lambda *words: None
         for keys in (("2", "end", "X", "enter"), ("3", "end", "X", "left", "space", "enter")):
             await pilot.press(*keys[:3])
             await asked(app, pilot, Partition)
@@ -77,7 +77,7 @@ def test_cards_services_and_tasks_show_the_fault(ui) -> None:
     async def scene(app, cluster, pilot):
         inject(cluster, SLOW)
         await pilot.press("3", "end")
-        await after(app, cluster, pilot)
+        await lines_after(app, cluster, pilot)
         picture = app.live_picture()
         assert [word for word, _ in task_words(picture.node("n2"), picture)] == ["agent", "+100ms", "web"]
         assert re.search(r"web .* 1 of 5 \+100ms", shown(app))
@@ -93,7 +93,7 @@ def test_a_bypass_is_named_with_its_remedy_at_80x24(managers: int) -> None:
 
     async def scene(app, cluster, pilot):
         inject(cluster, CUT, held=2, bypasses=bypasses)
-        text = " ".join(" ".join(await after(app, cluster, pilot)).replace("│", "").split())
+        text = " ".join(" ".join(await lines_after(app, cluster, pilot)).replace("│", "").split())
         assert re.search(r"╳ cut web ticker; 2 connections held; \+\d warnings \(enter\)", text)
         assert bypasses[0].text in text
         assert managers > 1 or re.search(r"● web +cut", text)

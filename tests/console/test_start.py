@@ -9,13 +9,13 @@ import pytest
 
 from swarmtui.console import start
 from swarmtui.console.app import ConsoleApp
-from swarmtui.console.backend import NOT_YET, LazyBackend
+from swarmtui.console.backend import NOT_CONNECTED, LazyBackend
 from swarmtui.interpreter.answer import Answer
-from tests.console.fake_cluster import FakeCluster
+from tests.console.fake_cluster import ScriptedCluster
 
 
 @pytest.fixture(autouse=True)
-def as_it_was():
+def _restore_gc():
     yield
     gc.unfreeze()
     gc.enable()
@@ -39,28 +39,28 @@ def test_a_console_that_cannot_open_leaves_garbage_collection_enabled(tmp_path, 
 
 
 def test_the_backend_is_created_after_the_first_frame():
-    cluster, seen = FakeCluster(), []
+    cluster, seen = ScriptedCluster(), []
 
     def make():
-        seen.append(app.cluster.nodes.view is not None)
+        seen.append(app.main_screen.nodes.view is not None)
         return cluster
 
     app = ConsoleApp(cluster.manifest, LazyBackend(make), paint_interval_s=None)
 
     async def perform():
         async with app.run_test(size=(80, 24)):
-            await cluster.observed()
+            await cluster.wait_until_started()
 
     asyncio.run(perform())
     assert seen == [True]
 
 
 def test_commands_fail_as_not_connected_before_the_backend_starts():
-    lazy = LazyBackend(FakeCluster)
-    lazy.ask_log("n1", 1, 2)
-    lazy.listen([("n1", "t1")])
-    assert lazy.suggestions() == ()
-    assert asyncio.run(lazy.run(["heal"])) == Answer(4, error=NOT_YET)
+    lazy = LazyBackend(ScriptedCluster)
+    lazy.fetch_log("n1", 1, 2)
+    lazy.follow_output([("n1", "t1")])
+    assert lazy.command_names() == ()
+    assert asyncio.run(lazy.run(["heal"])) == Answer(4, error=NOT_CONNECTED)
     asyncio.run(lazy.stop())
 
 
@@ -73,12 +73,12 @@ def test_the_first_frame_does_not_import_the_client():
 
 
 def test_panes_show_unknown_rather_than_empty_before_a_node_responds():
-    app = ConsoleApp(FakeCluster().manifest, LazyBackend(FakeCluster), paint_interval_s=None)
+    app = ConsoleApp(ScriptedCluster().manifest, LazyBackend(ScriptedCluster), paint_interval_s=None)
 
     async def perform():
         async with app.run_test(size=(160, 48)) as pilot:
             await pilot.pause()
-            cluster = app.cluster
+            cluster = app.main_screen
             for pane in (cluster.log_grid, cluster.service_list, cluster.task_list):
                 words = "".join(text for line in pane.draw(app.view(), 60, 10) for text, _ in line)
                 assert "not known yet" in words

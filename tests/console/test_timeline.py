@@ -12,41 +12,41 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from swarmtui.console.history import timeline as timeline_module
-from swarmtui.console.history.dating import Dated, Dating
+from swarmtui.console.history.reorder_buffer import ReorderBuffer, TimedObservation
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.history.typed_time import seconds_to
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import EventSeen, MarkSeen
 from swarmtui.objects.events import Event
-from tests.console.fake_cluster import FakeCluster
+from tests.console.fake_cluster import ScriptedCluster
 
-MANIFEST = FakeCluster().manifest
+MANIFEST = ScriptedCluster().manifest
 NODES = st.sampled_from([node.name for node in MANIFEST.nodes])
 VERBS = st.sampled_from(["kill", "pause", "start", "partition", "heal", "drain", "silence", "log"])
 ACTS = st.lists(st.tuples(VERBS, NODES, st.sampled_from([0.0, 0.01, 0.7, 3.0, 40.0])), max_size=8)
 
 
-def stream_of(acts: Iterable[tuple[str, str, float]]) -> list[Dated]:
+def stream_of(acts: Iterable[tuple[str, str, float]]) -> list[TimedObservation]:
     """Return the observations that these (verb, node, pause in seconds) actions produce."""
-    cluster, stream = FakeCluster(), []
+    cluster, stream = ScriptedCluster(), []
     cluster.start(lambda observation: stream.append((cluster.now, observation)))
     cluster.open()
     for manager in cluster.managers:
-        cluster.ask_log(manager.name, manager.last - 3, manager.last)
+        cluster.fetch_log(manager.name, manager.last - 3, manager.last)
     cluster.step(1.0)
     for verb, node, seconds in acts:
         if verb == "silence":
             cluster.silent ^= {node}
         elif verb == "log":
-            cluster.ask_log(node, cluster.nodes[node].last - 3, cluster.nodes[node].last)
+            cluster.fetch_log(node, cluster.nodes[node].last - 3, cluster.nodes[node].last)
         else:
             with contextlib.suppress(ZeroDivisionError):  # no node is left for the tasks
-                cluster.order(verb, node)
+                cluster.apply_command(verb, node)
         cluster.step(seconds, writes=1)
     return stream
 
 
-def timeline_of(stream: Iterable[Dated], chunk_weight: int = 20) -> Timeline:
+def timeline_of(stream: Iterable[TimedObservation], chunk_weight: int = 20) -> Timeline:
     timeline = Timeline(MANIFEST, chunk_weight)
     for now, observation in stream:
         timeline.add(observation, now)
@@ -54,7 +54,7 @@ def timeline_of(stream: Iterable[Dated], chunk_weight: int = 20) -> Timeline:
     return timeline
 
 
-def folded(stream: Iterable[Dated], until: float = math.inf) -> Model:
+def folded(stream: Iterable[TimedObservation], until: float = math.inf) -> Model:
     model = Model(MANIFEST)
     for now, observation in stream:
         if now <= until:
@@ -62,11 +62,11 @@ def folded(stream: Iterable[Dated], until: float = math.inf) -> Model:
     return model
 
 
-def seen(model: Model, now: float) -> tuple[object, ...]:
+def state_of(model: Model, now: float) -> tuple[object, ...]:
     return model.picture(now), model.log.nodes, list(model.events.events)
 
 
-def told(moment: float, text: str, arrived: float | None = None) -> Dated:
+def timed_event(moment: float, text: str, arrived: float | None = None) -> TimedObservation:
     return arrived or moment, EventSeen(Event(moment, "n1", 1, "task", text))
 
 
@@ -78,16 +78,16 @@ def test_seeking_in_any_order_gives_the_state_folded_from_the_start(acts, chunk_
     late = data.draw(st.dictionaries(st.integers(1, len(stream)), st.sampled_from([0.05, 0.9, 5.0]), max_size=10))
     stream = [(now + late.get(at, 0), item) for at, (now, item) in enumerate(stream) if at not in lost]
     stream.sort(key=lambda dated: dated[0])
-    timeline, dating = timeline_of(stream, chunk_weight), Dating()
+    timeline, reorder_buffer = timeline_of(stream, chunk_weight), ReorderBuffer()
     for now, observation in stream:
-        dating.add(observation, now)
-    in_order = list(dating.take(math.inf))
+        reorder_buffer.add(observation, now)
+    in_order = list(reorder_buffer.pop_ready(math.inf))
     moment: float | None = timeline.ends
     while moment is not None:
-        assert seen(timeline.at(moment)[0], moment) == seen(folded(in_order, moment), moment)
+        assert state_of(timeline.at(moment)[0], moment) == state_of(folded(in_order, moment), moment)
         moment = timeline.next_event(moment, -1)
     for moment in data.draw(st.lists(st.floats(stream[0][0], timeline.ends), max_size=4)):
-        assert seen(timeline.at(moment)[0], moment) == seen(folded(in_order, moment), moment)
+        assert state_of(timeline.at(moment)[0], moment) == state_of(folded(in_order, moment), moment)
 
 
 @settings(max_examples=10, deadline=None)
@@ -98,11 +98,16 @@ def test_taking_pictures_does_not_change_the_model(acts) -> None:
     for now, observation in stream:
         watched.picture(now)
         watched.fold(observation, now)
-    assert seen(watched, now) == seen(folded(stream), now)
+    assert state_of(watched, now) == state_of(folded(stream), now)
 
 
 def test_steps_follow_the_order_in_which_things_happened() -> None:
-    stream = [told(10, "opened"), told(3, "long ago", 10.5), told(11.02, "vote", 11.03), told(11.01, "asks", 11.06)]
+    stream = [
+        timed_event(10, "opened"),
+        timed_event(3, "long ago", 10.5),
+        timed_event(11.02, "vote", 11.03),
+        timed_event(11.01, "asks", 11.06),
+    ]
     timeline = timeline_of(stream, 2)
     assert [timeline.next_event(moment, 1) for moment in (10, 11.01, 11.02)] == [11.01, 11.02, None]
     assert timeline.at(11.01)[1].text == "asks"
@@ -110,7 +115,9 @@ def test_steps_follow_the_order_in_which_things_happened() -> None:
 
 
 def test_events_before_and_after_a_clock_change_can_be_reached() -> None:
-    timeline = timeline_of([told(5000, "a"), told(5001, "b"), told(1400, "c"), told(1401, "d")])
+    timeline = timeline_of(
+        [timed_event(5000, "a"), timed_event(5001, "b"), timed_event(1400, "c"), timed_event(1401, "d")]
+    )
     moment, steps = 0.0, []
     while (moment := timeline.next_event(moment, 1)) is not None:
         steps.append((timeline.clock(moment), timeline.at(moment)[1].text))
@@ -119,7 +126,7 @@ def test_events_before_and_after_a_clock_change_can_be_reached() -> None:
 
 def test_a_full_timeline_forgets_its_beginning(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(timeline_module, "TIMELINE_BYTES_MAX", 20_000)
-    stream = [told(second, "x") for second in range(1, 300)]
+    stream = [timed_event(second, "x") for second in range(1, 300)]
     timeline = timeline_of(stream)
     timeline.forget(keep_from=10)
     assert (timeline.is_full, timeline.begins) == (True, 1)
@@ -127,7 +134,7 @@ def test_a_full_timeline_forgets_its_beginning(monkeypatch: pytest.MonkeyPatch) 
     begins = timeline.begins
     assert not timeline.is_full
     assert timeline.next_event(begins, -1) is None
-    assert seen(timeline.at(begins)[0], begins) == seen(folded(stream, begins), begins)
+    assert state_of(timeline.at(begins)[0], begins) == state_of(folded(stream, begins), begins)
 
 
 @pytest.mark.parametrize(
@@ -141,6 +148,6 @@ def test_typed_times_resolve_to_the_nearest_moment(text: str, seconds: float | N
 def test_a_picture_is_incomplete_while_a_follower_is_ahead_of_its_leader() -> None:
     stream = stream_of([])
     model, now = folded(stream), stream[-1][0]
-    for name, is_whole in (("n2", False), ("n1", True)):
+    for name, is_complete in (("n2", False), ("n1", True)):
         model.fold(MarkSeen(name, attrs.evolve(model.situation(now).nodes[name].mark, last=9999)), now)
-        assert timeline_module._is_whole(model, now) == is_whole
+        assert timeline_module._is_complete(model, now) == is_complete

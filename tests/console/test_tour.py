@@ -8,11 +8,11 @@ from swarmtui.commands.teaching.catalogue import load_tour
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.share.presenter import Share
 from swarmtui.console.tour_app import TourApp
-from tests.console.fake_cluster import FakeCluster
+from tests.console.fake_cluster import ScriptedCluster
 
 
 def test_the_tour_loops_until_a_key_takes_over():
-    cluster, tour, play = FakeCluster(), load_tour(check_command), AsyncMock()
+    cluster, tour, play = ScriptedCluster(), load_tour(check_command), AsyncMock()
     app = TourApp(
         cluster.manifest,
         cluster,
@@ -38,19 +38,19 @@ def test_the_tour_loops_until_a_key_takes_over():
                 await let_time_pass()
             assert played() == [*tour.steps, tour.reset, tour.steps[0]]
             await pilot.press("?")
-            assert app.screen is app.cluster
+            assert app.screen is app.main_screen
             page = app.course.page
             for _ in range(3):
                 await let_time_pass()
             assert app.course.page is page
             await pilot.press("?")
-            assert app.screen is not app.cluster
+            assert app.screen is not app.main_screen
 
     asyncio.run(watch())
 
 
 def test_the_first_ctrl_o_hides_a_shared_tour():
-    cluster, tour = FakeCluster(), load_tour(check_command)
+    cluster, tour = ScriptedCluster(), load_tour(check_command)
     app = TourApp(
         cluster.manifest,
         cluster,

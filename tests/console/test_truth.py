@@ -25,13 +25,13 @@ def cut_off(observed, *names: str) -> None:
     for name in names:
         cluster.nodes[name].side = 1
     cluster._fault("partition", f"partition {' '.join(names)}", list(cluster.nodes))
-    cluster.say_host()
+    cluster.emit_host_report()
 
 
 def test_a_leader_cut_off_with_a_minority_is_doubted_at_once(observed) -> None:
     for name, left in (("n3", 2.3), ("n4", 3.1), ("n5", 3.9)):
         observed.cluster.nodes[name].timer = left
-    observed.cluster.say_marks()
+    observed.cluster.emit_marks()
     cut_off(observed, "n1", "n2")
     picture = observed.picture()
     assert picture.quorum.health is Health.NO_LEADER
@@ -49,10 +49,10 @@ def test_a_follower_that_is_heard_again_counts_before_the_host_reports_the_heale
     cut_off(observed, "n4", "n5")
     for heard in (("n1id", "n2id", "n3id"), ("n1id", "n2id", "n4id")):
         cluster.now += 0.1
-        cluster.say(MarkSeen("n1", attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=heard)))
+        cluster.emit(MarkSeen("n1", attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=heard)))
     assert observed.picture().node("n1").condition is NodeCondition.LEADER
     cluster.now += 0.1
-    cluster.say_host()  # the link was cut again
+    cluster.emit_host_report()  # the link was cut again
     assert observed.picture().node("n1").condition is NodeCondition.DOUBTED
 
 
@@ -83,7 +83,7 @@ def test_a_crash_loop_is_reported_even_while_the_task_runs(observed) -> None:
         )
         observed.cluster.change(task, TaskState.FAILED, WHY)
         observed.cluster.place("ticker", 1, "n7", observed.now)
-        observed.cluster.say_records(reset=True)
+        observed.cluster.emit_records(reset=True)
         for ended in [t for t in observed.cluster.tasks.values() if t.status.state is TaskState.FAILED][:-3]:
             del observed.cluster.tasks[ended.id]  # the managers keep only the last few
     observed.cluster.step(4.0)
@@ -99,16 +99,16 @@ def test_a_crash_loop_is_reported_even_while_the_task_runs(observed) -> None:
 
 def test_the_badge_is_not_healthy_while_a_service_lacks_tasks(observed) -> None:
     observed.cluster.scale("ticker", 2)
-    observed.cluster.say_records()
+    observed.cluster.emit_records()
     assert badge(observed.picture()) == (" ◐ ticker 1/2 ", "warn-fill")
     observed.cluster.scale("web", 9)
-    observed.cluster.say_records()
+    observed.cluster.emit_records()
     assert badge(observed.picture()) == (" ◐ 2 SERVICES INCOMPLETE ", "warn-fill")
 
 
 def test_a_lost_quorum_is_worse_than_a_crashing_service(observed) -> None:
     for name in ("n1", "n2", "n3"):
-        observed.cluster.order("kill", name)
+        observed.cluster.apply_command("kill", name)
     assert badge(observed.picture())[0] == " ✗ NO QUORUM "
 
 
@@ -117,7 +117,7 @@ def test_service_colours_do_not_change_when_services_are_added(observed) -> None
     cluster, model = observed.cluster, observed.cluster.services[1]
     for name in ("aaa", "fff", "www"):
         cluster.services = (*cluster.services, attrs.evolve(model, id=name, spec=attrs.evolve(model.spec, name=name)))
-        cluster.say_records()
+        cluster.emit_records()
     after = {service.name: service.ink for service in observed.picture().services}
     assert before.items() <= after.items()
     assert len(set(after.values())) == 7
@@ -142,7 +142,7 @@ def test_services_stopped_with_down_are_neither_lost_nor_starting(observed, is_n
 
 
 def test_a_task_on_a_paused_node_does_not_count_as_running(observed) -> None:
-    observed.cluster.order("pause", "n4")
+    observed.cluster.apply_command("pause", "n4")
     picture = observed.picture()
     assert picture.service("web").text == "paused with n4"
     assert (picture.service("web").running, picture.service("web").wanted) == (4, 5)
@@ -153,16 +153,16 @@ def test_a_task_that_waits_for_its_turn_is_not_stuck(observed) -> None:
     status = attrs.evolve(task.status, message="pending task scheduling")
     observed.cluster.tasks[task.id] = attrs.evolve(task, status=status)
     observed.cluster.scale("web", 6)
-    observed.cluster.say_records()
+    observed.cluster.emit_records()
     assert observed.picture().service("web").state is ServiceState.STARTING
 
 
 def test_the_tasks_of_a_dead_node_wait_for_a_leader_or_for_their_node(observed) -> None:
     for name in ("n1", "n2"):
-        observed.cluster.order("kill", name)
+        observed.cluster.apply_command("kill", name)
         observed.cluster.step(2.0)
         observed.picture()
-    observed.cluster.order("kill", "n3")
+    observed.cluster.apply_command("kill", "n3")
     parts = observed.picture().banner.parts
     assert "1 task waits for a leader, agent waits for n3" in parts
     assert len([task for task in observed.picture().node("n3").tasks if task.lost]) == 2

@@ -25,7 +25,7 @@ def test_only_a_write_without_a_leader_shows_the_waiting_notification(ui, killed
             return [notice.message for notice in app._notifications]
 
         for number in range(1, killed + 1):
-            cluster.order("kill", f"n{number}")
+            cluster.apply_command("kill", f"n{number}")
         cluster.step(2)
         cluster.run = run
         await pilot.press(":")

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 def test_the_banner_says_who_won_and_why_a_task_has_not_moved(observed):
     observed.cluster.step(1)
-    observed.cluster.order("pause", "n1")
+    observed.cluster.apply_command("pause", "n1")
     won, waits = observed.picture().banner.why
     assert won == "n3 won: its 0.8 s timer ran out first; n2, n4 and n5 voted for it"
     assert waits.endswith("not replaced yet: a new leader gives n1 6 s to report")
@@ -13,11 +13,11 @@ def test_the_banner_says_who_won_and_why_a_task_has_not_moved(observed):
 
 def test_the_banner_names_entries_discarded_just_before_the_healing_was_reported(observed):
     cluster = observed.cluster
-    cluster.order("partition", "n4", "n5")
+    cluster.apply_command("partition", "n4", "n5")
     cluster.step(2)
     cluster.event("n4", "raft", "truncated", what="truncated", after=40, last=41)
     cluster.step(0.2)
-    cluster.order("heal")
+    cluster.apply_command("heal")
     assert observed.picture().banner.why == ("n4 discarded entry 41: never committed",)
 
 
@@ -36,7 +36,7 @@ def test_an_election_banner_waits_briefly_for_the_hosts_report_of_a_death(observ
 
 def test_a_drain_is_summed_up_as_its_tasks_move(observed):
     cluster = observed.cluster
-    cluster.order("drain", "n2")
+    cluster.apply_command("drain", "n2")
     banner = observed.picture().banner
     assert banner.parts[0].startswith("n2 drained → 0 of")
     assert not banner.settled
@@ -45,7 +45,7 @@ def test_a_drain_is_summed_up_as_its_tasks_move(observed):
     banner = observed.picture().banner
     assert banner.parts[0].endswith("in 1.0 s")
     assert (banner.parts[1:], banner.settled, banner.why) == (("1 global task stops", "n2 still votes"), True, ())
-    cluster.order("activate", "n2")
+    cluster.apply_command("activate", "n2")
     assert observed.picture().banner.parts[0].startswith("n2 no longer drained")
 
 
@@ -53,7 +53,7 @@ def test_e_explains_what_is_shown_and_not_what_has_happened_since(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("0", "space")
         cluster.step(1)
-        cluster.order("kill", "n1")
+        cluster.apply_command("kill", "n1")
         await pilot.press("e")
         assert app.screen.text.startswith("n1 leads term")
         await pilot.press("escape", "space", "e")
@@ -61,6 +61,6 @@ def test_e_explains_what_is_shown_and_not_what_has_happened_since(ui):
         await pilot.press("e")
         assert app.screen.page_title.startswith("Why? node")
         await pilot.press("e", "1", "up", "e")
-        assert app.screen.page_title == f"Why? entry {app.cluster.log_grid.chosen}"
+        assert app.screen.page_title == f"Why? entry {app.main_screen.log_grid.chosen}"
 
     ui(scene)

@@ -23,7 +23,7 @@ _DONE = {
 }
 
 
-def sentences(words: Sequence[str], lines: Sequence[str]) -> list[str]:
+def as_sentences(words: Sequence[str], lines: Sequence[str]) -> list[str]:
     """Return a command's output lines, with the one-word lines (names, numbers) merged into one sentence."""
     if tuple(words[:2]) == ("kv", "get") and len(words) == 3 and len(lines) == 1:
         return [f"{words[2]} is {lines[0] or 'empty'}"]

@@ -8,13 +8,13 @@ from textual.suggester import Suggester
 
 from swarmtui.commands.index import INDEX
 from swarmtui.console.backend import Backend
-from swarmtui.console.keys.commands import SHORT_FORMS, in_full
+from swarmtui.console.keys.commands import SHORT_FORMS, expand_short_form
 from swarmtui.console.model.picture import Picture
 from swarmtui.interpreter.completion import answers
 from swarmtui.interpreter.completion_names import ROLES, Answer
 
-FIRST = ("status", "kill", "partition", "heal", "drain", "service scale", "logs", "kv put")
-OWN_SUMMARIES = {
+COMMON_COMMANDS = ("status", "kill", "partition", "heal", "drain", "service scale", "logs", "kv put")
+CONSOLE_COMMANDS = {
     "theme": "Switch to the next theme, or to the named one",
     "save": "Save the screen as SVG and text",
     "record": "Start or stop recording",
@@ -23,11 +23,13 @@ OWN_SUMMARIES = {
 }
 
 
-def described(commands: Iterable[str], *, is_read_only: bool) -> dict[str, str]:
+def command_summaries(commands: Iterable[str], *, is_read_only: bool) -> dict[str, str]:
     """Map each command's name to its summary, the most common commands first."""
     entries = {entry.words: entry for entry in INDEX.values() if entry.risk == "read" or not is_read_only}
-    summaries = {words: entry.summary for words, entry in entries.items()} | OWN_SUMMARIES
-    ordered = sorted(commands, key=lambda words: FIRST.index(words) if words in FIRST else len(FIRST))
+    summaries = {words: entry.summary for words, entry in entries.items()} | CONSOLE_COMMANDS
+    ordered = sorted(
+        commands, key=lambda words: COMMON_COMMANDS.index(words) if words in COMMON_COMMANDS else len(COMMON_COMMANDS)
+    )
     return {words: summaries[words] for words in ordered if words in summaries}
 
 
@@ -44,17 +46,17 @@ class Completer(Suggester):
 
     async def get_suggestion(self, value: str) -> str | None:
         """Return the line with its last word completed, or None if nothing matches or the word is already complete."""
-        *before, begun = value.split() or [""]
-        if not begun or value[-1].isspace():
+        *before, prefix = value.split() or [""]
+        if not prefix or value[-1].isspace():
             return None
         words = [
-            word for word in await self._candidates(before, begun) if word.startswith(begun) and word.isprintable()
+            word for word in await self._candidates(before, prefix) if word.startswith(prefix) and word.isprintable()
         ]
-        return value + words[0].removeprefix(begun) if words and begun not in words else None
+        return value + words[0].removeprefix(prefix) if words and prefix not in words else None
 
-    async def _candidates(self, before: list[str], begun: str) -> Sequence[str]:
+    async def _candidates(self, before: list[str], prefix: str) -> Sequence[str]:
         if not before:
-            return [*(words.split()[0] for words in self._backend.suggestions()), *SHORT_FORMS, *self._own]
+            return [*(words.split()[0] for words in self._backend.command_names()), *SHORT_FORMS, *self._own]
         if own := self._own.get(before[0]):
             return own
         known = dict(self._names)
@@ -65,8 +67,8 @@ class Completer(Suggester):
                 asked[kind] = beginning
             return [Answer(name) for name in known.get(kind, ())]
 
-        words = [*in_full(before), begun]
+        words = [*expand_short_form(before), prefix]
         answers(words, names)  # a first pass finds which kinds of names must be fetched
         for kind, beginning in asked.items():
-            known[kind] = list(await self._backend.names(kind, beginning))
+            known[kind] = list(await self._backend.complete_names(kind, beginning))
         return [answer.word for answer in answers(words, names)]

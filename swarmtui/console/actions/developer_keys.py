@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from string import Template
 
-from swarmtui.console.actions.dispatch import OrderDispatch
+from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.actions.programs import open_in_browser, run_on_terminal
 from swarmtui.console.cluster_app import ClusterApp
-from swarmtui.console.keys.commands import Order, Target, word_for
-from swarmtui.console.keys.user_keys import OwnKey
+from swarmtui.console.keys.commands import Invocation, Target, argument_for
+from swarmtui.console.keys.user_keys import CustomKey
 from swarmtui.console.layouts import OUTPUT, Layout, remember_layout
-from swarmtui.console.listener import last_ended
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import ServiceRow
+from swarmtui.console.output_follower import last_exited_task
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.terminal.clipboard import copy_text
 from swarmtui.objects.states import TaskState
@@ -22,7 +22,7 @@ HINT_SECONDS = 30.0
 SHELL = ("sh", "-c", 'exec "${SHELL:-$(command -v bash || echo sh)}"')  # containers rarely set $SHELL
 
 
-def variables_of(target: Target | None, picture: Picture) -> dict[str, str]:
+def target_variables(target: Target | None, picture: Picture) -> dict[str, str]:
     """Return the variables, such as $NAME and $PID, that keys in `keys.toml` can use for this target."""
     if target is None:
         return {}
@@ -43,22 +43,22 @@ class DeveloperKeys:
     def __init__(
         self,
         app: ClusterApp,
-        orders: OrderDispatch,
+        dispatcher: CommandDispatcher,
         *,
         prompt: Callable[[str], None],
-        run_words: Callable[[list[str]], None],
-        listen_to: Callable[[Target], None],
+        run_typed: Callable[[list[str]], None],
+        show_output: Callable[[Target], None],
     ) -> None:
         self._app = app
-        self._orders = orders
+        self._dispatcher = dispatcher
         self._prompt = prompt
-        self._run_words = run_words
-        self._listen_to = listen_to
-        self._screen = app.cluster
-        self.up_words: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
+        self._run_typed = run_typed
+        self._show_output = show_output
+        self._screen = app.main_screen
+        self.up_arguments: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
 
     def _variables(self) -> dict[str, str]:
-        return variables_of(self._screen.target, self._app.live_picture())
+        return target_variables(self._screen.target, self._app.live_picture())
 
     def _service(self) -> ServiceRow | None:
         """Return the selected service or the selected task's service. Notify the user if there is none."""
@@ -70,14 +70,14 @@ class DeveloperKeys:
     # ----------------------------------------------------------------------------------------------------- changes
 
     def deploy(self) -> None:
-        self._orders.carry_out(Order(("up", *self.up_words)))
+        self._dispatcher.submit(Invocation(("up", *self.up_arguments)))
 
     def rollback(self) -> None:
         if service := self._service():
-            self._orders.carry_out(Order(("service", "rollback", service.name)))
+            self._dispatcher.submit(Invocation(("service", "rollback", service.name)))
 
     def scale(self) -> None:
-        if self._orders.is_read_only("scale") or not (service := self._service()):
+        if self._dispatcher.refuse_if_read_only("scale") or not (service := self._service()):
             return
         if service.mode.startswith("global"):
             self._app.notify(f"{service.name} is global: it has one task on every node")
@@ -88,7 +88,7 @@ class DeveloperKeys:
         target, picture = self._screen.target, self._app.live_picture()
         if not self._service() or target is None:
             return
-        word = word_for(target, picture)
+        word = argument_for(target, picture)
         tasks = (task for task in picture.tasks if task.id == target.id or task.service == target.name)
         alive = [
             task
@@ -99,17 +99,17 @@ class DeveloperKeys:
             hints = (f"on {task.node}, run: docker exec -it $(docker ps -qf name={task.id}) sh" for task in alive)
             self._app.notify(next(hints, f"{target.name} is not running"), timeout=HINT_SECONDS)
         elif word and alive:
-            self._orders.carry_out(Order(("exec", word, "--", *SHELL), shown=f"exec {word} -- $SHELL"))
+            self._dispatcher.submit(Invocation(("exec", word, "--", *SHELL), shown=f"exec {word} -- $SHELL"))
         else:
             self._app.notify(
                 f"{target.name} is not running; :run {self._variables()['SERVICE']} sh opens a shell with its environment"
             )
 
     def as_in_k9s(self) -> None:
-        place = self._screen.place
-        if isinstance(place, StreamPane):
+        current_pane = self._screen.current_pane
+        if isinstance(current_pane, StreamPane):
             self.follow()
-        elif place is self._screen.task_list:
+        elif current_pane is self._screen.task_list:
             self.shell()
         else:
             self.scale()
@@ -117,17 +117,17 @@ class DeveloperKeys:
     def restart_hint(self) -> None:
         self._app.notify("R restarts it: keys that change something are upper case")
 
-    async def own(self, key: OwnKey) -> None:
+    async def run_custom(self, key: CustomKey) -> None:
         app, variables = self._app, self._variables()
         if missing := [name for name in key.variables if name not in variables]:
             app.notify(f"{key.shown} needs ${missing[0]}: select something that has one")
         elif key.built_in is not None:
             await app.run_action(key.built_in.action)
         elif key.command:
-            self._run_words([Template(word).safe_substitute(variables) for word in key.command])
+            self._run_typed([Template(word).safe_substitute(variables) for word in key.command])
         elif key.shell and not app.model.can.is_local:
             app.notify("custom shell keys are not available on a Docker swarm")
-        elif key.shell and not self._orders.is_read_only(key.shown) and app.directory is not None:
+        elif key.shell and not self._dispatcher.refuse_if_read_only(key.shown) and app.directory is not None:
             variables["SWARMTUI_CLUSTER"] = str(app.directory.parent)
             app.run_worker(run_on_terminal(app, f"$ {key.shell}", ["sh", "-c", key.shell], variables))
 
@@ -151,28 +151,28 @@ class DeveloperKeys:
         target = self._screen.target
         if target is None:
             self._app.notify(self._screen.why_no_target)
-        elif task := last_ended(target, self._app.live_picture()):
-            self._listen_to(Target("task", task.name, task.id))
+        elif task := last_exited_task(target, self._app.live_picture()):
+            self._show_output(Target("task", task.name, task.id))
         else:
             self._app.notify(f"{target.name} has no previous attempt")
 
     def wrap(self) -> None:
         if not self._screen.output_view.display:
-            self._screen.pick(OUTPUT)
+            self._screen.show_pane(OUTPUT)
         self._screen.output_view.toggle_wrap()
 
     def follow(self) -> None:
-        place = self._screen.place
-        pane = place if isinstance(place, StreamPane) else self._screen.output_view
+        current_pane = self._screen.current_pane
+        pane = current_pane if isinstance(current_pane, StreamPane) else self._screen.output_view
         pane.follow(not pane.following)
 
     def full_screen(self) -> None:
         self._screen.is_full = not self._screen.is_full
-        self._screen.pick(self._screen.active)
+        self._screen.show_pane(self._screen.active)
 
     def layout(self) -> None:
         with_nodes = Layout.SWARM if self._screen.is_swarm else Layout.RAFT
         layout = with_nodes if self._screen.pane_layout is Layout.SERVICES else Layout.SERVICES
         self._screen.use_layout(layout)
-        if self._app.directory is not None and not self._app.watch_only:
+        if self._app.directory is not None and not self._app.read_only:
             remember_layout(layout, self._app.directory)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from swarmtui.console.actions.answers import sentences
-from swarmtui.console.actions.programs import run_behind, run_on_terminal, swarmtui_argv
+from swarmtui.console.actions.answers import as_sentences
+from swarmtui.console.actions.programs import run_in_background, run_on_terminal, swarmtui_argv
 from swarmtui.console.cluster_app import ClusterApp
-from swarmtui.console.keys.commands import Order, Question, question_for
+from swarmtui.console.keys.commands import Invocation, Question, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.interpreter.answer import Answer
@@ -18,101 +18,101 @@ DEPLOYMENTS = tuple(("service", verb) for verb in ("create", "update", "rollback
 THROUGH_LEADER = ("kv", "service", "secret", "config", "stack", "node", "swarm", "drain", "activate")
 WAITING_SECONDS = 3600.0  # the result replaces the notification earlier
 ERROR_SECONDS = 10.0
-ANSWER_EDGES = 3  # cells of border and padding around a notification
+NOTIFICATION_PADDING = 3  # cells of border and padding around a notification
 LAST_LINES = 3  # output lines shown for a command that failed without an error message
 
 
-class OrderDispatch:
+class CommandDispatcher:
     """Runs commands on behalf of one application."""
 
     def __init__(self, app: ClusterApp) -> None:
         self._app = app
 
-    def carry_out(self, order: Order, *, typed: bool = False) -> None:
+    def submit(self, invocation: Invocation, *, typed: bool = False) -> None:
         """Run the command in a background worker: confirm it if necessary, echo it, run it and show the result."""
-        if order.words[0] == "up" and "--watch" in order.words:
+        if invocation.words[0] == "up" and "--watch" in invocation.words:
             self._app.notify("up --watch keeps running: run it in another terminal")
-        elif order not in self._app.under_way:  # a second key press while the command runs is ignored
-            self._app.under_way.add(order)
-            self._app.run_worker(self._carry_out(order, typed), group="orders", exit_on_error=False)
+        elif invocation not in self._app.pending_commands:  # a second key press while the command runs is ignored
+            self._app.pending_commands.add(invocation)
+            self._app.run_worker(self._execute(invocation, typed), group="commands", exit_on_error=False)
 
-    async def complete(self, order: Order) -> None:
+    async def run_and_wait(self, invocation: Invocation) -> None:
         """Run the command and wait until it has finished. The caller must be a Textual worker."""
-        self._app.under_way.add(order)
-        await self._carry_out(order, typed=False)
+        self._app.pending_commands.add(invocation)
+        await self._execute(invocation, typed=False)
 
-    async def _carry_out(self, order: Order, typed: bool) -> None:
+    async def _execute(self, invocation: Invocation, typed: bool) -> None:
         from swarmtui.interpreter.captured_run import refusal_of_other_cluster  # keeps start-up fast
 
         try:
-            if refused := refusal_of_other_cluster(order.words, self._app.directory):
-                self._tell(order, refused, typed, self._app.now())
+            if refused := refusal_of_other_cluster(invocation.words, self._app.directory):
+                self._show_result(invocation, refused, typed, self._app.now())
                 return
-            if not await self._may_be_done(order):
+            if not await self._confirm(invocation):
                 return
             self._app.clear_notifications()
-            self._app.echo(order.line)
+            self._app.echo(invocation.line)
             began = self._app.now()
-            waits = self._waits_for_leader(order)
+            waits = self._waits_for_leader(invocation)
             if waits:
-                self._app.notify("waiting for a leader…", title=order.line, timeout=WAITING_SECONDS)
-            answer = await self._run(order, typed)
+                self._app.notify("waiting for a leader…", title=invocation.line, timeout=WAITING_SECONDS)
+            answer = await self._run(invocation, typed)
             if waits:
                 self._app.clear_notifications()
         except Exception as error:  # a bug must be reported without crashing the console
             answer = Answer(1, error=f"internal error: {type(error).__name__}: {error}; try it in a shell")
             began = self._app.now()
         finally:
-            self._app.under_way.discard(order)
-        self._tell(order, answer, typed, began)
+            self._app.pending_commands.discard(invocation)
+        self._show_result(invocation, answer, typed, began)
 
-    def _waits_for_leader(self, order: Order) -> bool:
-        from swarmtui.console.actions.risk import judge  # keeps start-up fast
+    def _waits_for_leader(self, invocation: Invocation) -> bool:
+        from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
         picture = self._app.live_picture()
-        if order.words[0] not in THROUGH_LEADER or (picture.leadership.name and picture.quorum.held):
+        if invocation.words[0] not in THROUGH_LEADER or (picture.leadership.name and picture.quorum.held):
             return False
-        judged = judge(order, self._app.model, picture)
-        return judged is not None and judged.changes
+        prediction = predict(invocation, self._app.model, picture)
+        return prediction is not None and prediction.changes
 
-    async def _run(self, order: Order, typed: bool) -> Answer:
+    async def _run(self, invocation: Invocation, typed: bool) -> Answer:
         """Run the command. Interactive commands get their own process, and so does `up`, whose builds print output."""
-        app, (verb, *rest) = self._app, order.words
+        app, (verb, *rest) = self._app, invocation.words
         if app.directory is not None and verb == "up":
-            return await run_behind(swarmtui_argv(app.directory, ("up", "--detach", *rest)))
+            return await run_in_background(swarmtui_argv(app.directory, ("up", "--detach", *rest)))
         if app.directory is not None and verb in ON_TERMINAL:
-            title = f"$ {order.line}" + ("" if typed else "    (exit returns to the console)")
-            return await run_on_terminal(app, title, swarmtui_argv(app.directory, order.words), {}, waits=typed)
-        return await app.backend.run(order.words)
+            title = f"$ {invocation.line}" + ("" if typed else "    (exit returns to the console)")
+            return await run_on_terminal(app, title, swarmtui_argv(app.directory, invocation.words), {}, waits=typed)
+        return await app.backend.run(invocation.words)
 
-    def is_read_only(self, what: str) -> bool:
+    def refuse_if_read_only(self, what: str) -> bool:
         """Whether the console is read-only. If so, notify the user that `what` is refused."""
-        if self._app.watch_only:
+        if self._app.read_only:
             self._app.notify(f"read-only: {what} changes the cluster; open the console without --watch")
-        return self._app.watch_only
+        return self._app.read_only
 
-    async def _may_be_done(self, order: Order) -> bool:
+    async def _confirm(self, invocation: Invocation) -> bool:
         """Return whether the command may run, asking for confirmation if it is risky.
 
         If the question has changed by the time the user answers, the new one is asked. A held view returns to live, so
         that it shows the command's effect.
         """
-        from swarmtui.console.actions.risk import judge  # keeps start-up fast
+        from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
         app, answered = self._app, None
         while True:
             picture = app.live_picture()
-            judged = judge(order, app.model, picture)
-            if judged is None or not judged.changes:
+            prediction = predict(invocation, app.model, picture)
+            if prediction is None or not prediction.changes:
                 return True
-            if self.is_read_only(judged.command.words):
+            if self.refuse_if_read_only(prediction.command.words):
                 return False
             question: Question | None = question_for(
-                order,
-                judged.effect,
+                invocation,
+                prediction.effect,
                 picture,
-                verb=judged.command.name[-1],
-                undo=judged.command.undo,
+                verb=prediction.command.name[-1],
+                undo=prediction.command.undo,
                 held_at=clock_text(app.held.picture.now, utc=app.utc) if app.held is not None else "",
             )
             if question is None or question == answered:
@@ -122,31 +122,33 @@ class OrderDispatch:
                 return False
             answered = question
 
-    def _tell(self, order: Order, answer: Answer, typed: bool, began: float) -> None:
+    def _show_result(self, invocation: Invocation, answer: Answer, typed: bool, began: float) -> None:
         app = self._app
         failed = answer.exit_code != 0
-        app.echo(order.line, "bad" if failed else "good")
+        app.echo(invocation.line, "bad" if failed else "good")
         if failed:
             text = answer.error or "\n".join(answer.lines[-LAST_LINES:]) or f"exit code {answer.exit_code}"
-            self._say(order, text, "error")
+            self._notify(invocation, text, "error")
             return
-        lines = sentences(order.words, answer.lines)
-        is_deployment = order.words[0] == "up" or order.words[:2] in DEPLOYMENTS
-        is_help = "--help" in order.words
+        lines = as_sentences(invocation.words, answer.lines)
+        is_deployment = invocation.words[0] == "up" or invocation.words[:2] in DEPLOYMENTS
+        is_help = "--help" in invocation.words
         if typed and len(lines) > 1 and (is_help or not is_deployment):
-            app.push_screen(TextPage(order.line, [*lines, *answer.error.splitlines()], ascii_only=app.speaks_ascii))
-        elif answer.error and (typed or order.words[0] != "partition"):  # the story pane shows a partition's warnings
-            self._say(order, " · ".join([*lines, *answer.error.splitlines()]), "warning")
+            app.push_screen(TextPage(invocation.line, [*lines, *answer.error.splitlines()], ascii_only=app.ascii_only))
+        elif answer.error and (
+            typed or invocation.words[0] != "partition"
+        ):  # the story pane shows a partition's warnings
+            self._notify(invocation, " · ".join([*lines, *answer.error.splitlines()]), "warning")
         elif lines and (typed or is_deployment):
             banner = app.live_picture().banner
             if is_deployment or banner is None or banner.since < began:  # a newer banner already shows the result
-                self._say(order, " · ".join(lines), "information")
+                self._notify(invocation, " · ".join(lines), "information")
 
-    def _say(self, order: Order, text: str, severity: str) -> None:
+    def _notify(self, invocation: Invocation, text: str, severity: str) -> None:
         """Show a result in a two-row notification. A long text also takes the title's row, as the command is echoed
         anyway.
         """
-        title = order.line if len(text) + ANSWER_EDGES <= self._app.size.width else ""
+        title = invocation.line if len(text) + NOTIFICATION_PADDING <= self._app.size.width else ""
         self._app.notify(
             text, severity=severity, title=title, timeout=None if severity == "information" else ERROR_SECONDS
         )

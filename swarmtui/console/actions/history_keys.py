@@ -10,7 +10,7 @@ from pathlib import Path
 
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.cluster_app import ClusterApp
-from swarmtui.console.history.journals import read_into
+from swarmtui.console.history.journals import prepend_journals
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.model.observations import EventSeen
 from swarmtui.console.terminal.screen_files import free_names
@@ -37,7 +37,7 @@ class HistoryKeys:
         self._move(self._app.travel.toggle)
 
     def step(self, direction: int) -> None:
-        self._move(partial(self._app.travel.step, direction, self._app.cluster.event_stream.filter))
+        self._move(partial(self._app.travel.step, direction, self._app.main_screen.event_stream.filter))
 
     def leap(self, direction: int) -> None:
         self._move(partial(self._app.travel.leap, direction))
@@ -52,7 +52,7 @@ class HistoryKeys:
         self._marked_at = app.travel.ends if app.held is None else app.held.moment
         self._prompt(MARK, "marker title")
 
-    def entered(self, sign: str, text: str) -> None:
+    def handle_input(self, sign: str, text: str) -> None:
         """Handle the text typed after `@` or `m`."""
         app = self._app
         if sign == MARK:
@@ -96,8 +96,8 @@ class HistoryKeys:
 
     async def _read_journals(self) -> None:
         app = self._app
-        journals = await app.backend.journals()
-        for _ in read_into(app.travel.timeline, app.model.manifest, journals, app.now()):
+        journals = await app.backend.fetch_journals()
+        for _ in prepend_journals(app.travel.timeline, app.model.manifest, journals, app.now()):
             await asyncio.sleep(0.001)
         self._reads_journals, self._wants_journals = False, not journals  # retry next time if the host did not respond
         if self._waiting_move is not None and app.held is not None:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from swarmtui.console.actions.dispatch import OrderDispatch
+from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.cluster_app import ClusterApp
-from swarmtui.console.keys.commands import Order
+from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.faults import pace_of
 from swarmtui.objects.slow_motion import stepped
 
@@ -14,8 +14,8 @@ REPORT_DELAY_S = 2.0  # from the command's completion until the host's report sh
 class PaceKeys:
     """Runs one `pace` command at a time, because concurrent ones can overtake each other."""
 
-    def __init__(self, app: ClusterApp, orders: OrderDispatch) -> None:
-        self._app, self._orders = app, orders
+    def __init__(self, app: ClusterApp, dispatcher: CommandDispatcher) -> None:
+        self._app, self._dispatcher = app, dispatcher
         self._wanted = 1.0
         self._is_sending = False
         self._answered_at = 0.0
@@ -23,7 +23,7 @@ class PaceKeys:
     def step(self, steps: int) -> None:
         """Slow down by this many steps, or speed up if `steps` is negative."""
         app = self._app
-        if self._orders.is_read_only("pace"):
+        if self._dispatcher.refuse_if_read_only("pace"):
             return
         if not self._is_sending and app.now() - self._answered_at > REPORT_DELAY_S:
             self._wanted = pace_of(app.model.host)
@@ -34,13 +34,13 @@ class PaceKeys:
             )
         elif not self._is_sending:
             self._is_sending = True
-            app.run_worker(self._send(), group="orders", exit_on_error=False)
+            app.run_worker(self._send(), group="commands", exit_on_error=False)
 
     async def _send(self) -> None:
         sent = None
         try:
             while sent != self._wanted:
                 sent = self._wanted
-                await self._orders.complete(Order(("pace", f"{sent:g}")))
+                await self._dispatcher.run_and_wait(Invocation(("pace", f"{sent:g}")))
         finally:
             self._is_sending, self._answered_at = False, self._app.now()

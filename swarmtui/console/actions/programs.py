@@ -20,7 +20,7 @@ from swarmtui.program import command
 
 POLL_S = 0.05
 OUTPUT_BYTES_MAX = 64 * 1024  # only the end of a background program's output is kept
-BROWSER_PATIENCE_S = 3.0  # a browser that has not failed by then is assumed to have opened
+BROWSER_TIMEOUT_S = 3.0  # a browser that has not failed by then is assumed to have opened
 _WAIT = 'printf "\\nenter returns to the console "; read -r _'
 # Matches the routine progress lines of `PlainProgress`, which are outdated once the command has ended.
 _PROGRESS = re.compile(
@@ -49,35 +49,35 @@ async def run_on_terminal(
         with app.batch_update(), app.suspend():
             print(title, flush=True)
             try:
-                if await _lend(argv, variables) or waits:
-                    await _lend(["sh", "-c", _WAIT], {})
+                if await _run_in_foreground(argv, variables) or waits:
+                    await _run_in_foreground(["sh", "-c", _WAIT], {})
             except (OSError, ValueError) as error:
                 return Answer(1, error=f"cannot start the program: {error}")
             return Answer(0)
     finally:
-        app.screen_diff.forget()
+        app.screen_diff.invalidate()
         for number, handler in before.items():
             signal.signal(number, handler)
 
 
-async def _lend(argv: Sequence[str], variables: Mapping[str, str]) -> int:
+async def _run_in_foreground(argv: Sequence[str], variables: Mapping[str, str]) -> int:
     terminal = LentTerminal()
     process = subprocess.Popen(argv, env={**os.environ, **variables})  # noqa: ASYNC220
     try:
-        return await _ended(process)
+        return await _wait_for_exit(process)
     finally:
         process.send_signal(signal.SIGHUP)  # in case the console exits first
         terminal.take_back()
 
 
-async def run_behind(argv: Sequence[str]) -> Answer:
+async def run_in_background(argv: Sequence[str]) -> Answer:
     """Run a program without a terminal. Its output goes to files, so it can finish even if the console exits."""
     try:
         with tempfile.TemporaryFile() as out, tempfile.TemporaryFile() as errors:
             process = subprocess.Popen(  # noqa: ASYNC220
                 argv, stdin=subprocess.DEVNULL, stdout=out, stderr=errors, start_new_session=True
             )
-            code, texts = await _ended(process), []
+            code, texts = await _wait_for_exit(process), []
             for file in (out, errors):
                 file.seek(max(0, file.seek(0, os.SEEK_END) - OUTPUT_BYTES_MAX))
                 texts.append(file.read().decode(errors="replace").splitlines())
@@ -93,13 +93,13 @@ async def open_in_browser(url: str) -> bool:
     if not IS_MACOS and not any(map(os.environ.get, ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"))):
         return False
     try:
-        answer = await asyncio.wait_for(run_behind([sys.executable, "-I", "-c", _OPEN, url]), BROWSER_PATIENCE_S)
+        answer = await asyncio.wait_for(run_in_background([sys.executable, "-I", "-c", _OPEN, url]), BROWSER_TIMEOUT_S)
     except TimeoutError:
         return True
     return answer.exit_code == 0
 
 
-async def _ended(process: subprocess.Popen[bytes]) -> int:
+async def _wait_for_exit(process: subprocess.Popen[bytes]) -> int:
     """Poll until the process exits. An asyncio subprocess would be killed when the event loop closes."""
     while (code := process.poll()) is None:  # noqa: ASYNC110
         await asyncio.sleep(POLL_S)

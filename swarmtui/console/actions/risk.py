@@ -14,7 +14,7 @@ from swarmtui.commands.framework.effects import Effect, View
 from swarmtui.commands.logs.sources import with_stacks_expanded
 from swarmtui.commands.query.target_effects import effect_of
 from swarmtui.commands.query.targets import resolve
-from swarmtui.console.keys.commands import Order, Target
+from swarmtui.console.keys.commands import Invocation, Target
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
@@ -35,7 +35,7 @@ _STATES = {
 
 
 @attrs.frozen
-class Judged:
+class Prediction:
     """A parsed command and the effect that it would have now."""
 
     command: Command
@@ -46,26 +46,26 @@ class Judged:
         return self.command.risk is not Risk.READ
 
 
-def judge(order: Order, model: Model, picture: Picture) -> Judged | None:
+def predict(invocation: Invocation, model: Model, picture: Picture) -> Prediction | None:
     """Predict the command's effect. Return None for a help request or an invalid command, which is harmless to run."""
     try:
-        parsed = parse(order.words)
+        parsed = parse(invocation.words)
     except UsageProblem:
         return None
     command = parsed.command
     if command is None or parsed.help is not None:
         return None
-    return Judged(command, effect_of(command, view_of(model, picture), parsed.arguments))
+    return Prediction(command, effect_of(command, command_view(model, picture), parsed.arguments))
 
 
-def outputs_named(words: Sequence[str], model: Model, picture: Picture) -> list[Target]:
+def resolve_log_targets(words: Sequence[str], model: Model, picture: Picture) -> list[Target]:
     """Resolve the arguments of `logs` to targets, expanding each stack to its services. Raises CommandFailed."""
-    view = view_of(model, picture)
+    view = command_view(model, picture)
     found = (resolve(word, view) for word in with_stacks_expanded(words, view))
     return [Target(str(one.kind), one.name, one.id) for one in found]
 
 
-def view_of(model: Model, picture: Picture) -> View:
+def command_view(model: Model, picture: Picture) -> View:
     """Convert the console's state to the `View` that the commands use to predict their effect."""
     from swarmtui.client.status import ClusterStatus, NodeStatus, Quorum  # keeps start-up fast
 

@@ -22,13 +22,13 @@ class TextKeys:
     """The action `text('NAME')` calls the method of that name. What is typed at the prompt is passed to `entered`."""
 
     def __init__(self, app: ClusterApp, prompt: Callable[[str, str], None]) -> None:
-        self._app, self._screen, self._prompt = app, app.cluster, prompt
+        self._app, self._screen, self._prompt = app, app.main_screen, prompt
 
     def search(self) -> None:
         self._focused_pane()
         self._prompt(SEARCH, f"search for {PATTERN_HINT}")
 
-    def entered(self, text: str) -> None:
+    def handle_input(self, text: str) -> None:
         pane = self._screen.panes[self._screen.active]
         pane.search = text or pane.search
         # A stream is searched from its newest row.
@@ -44,16 +44,18 @@ class TextKeys:
         self._focused_pane().toggle_selection()
 
     def copy(self) -> None:
-        place = self._screen.place
-        if isinstance(place, ListPane):
-            self._copy(place.lines_to_copy())
-            place.selection_start = None
+        current_pane = self._screen.current_pane
+        if isinstance(current_pane, ListPane):
+            self._copy(current_pane.lines_to_copy())
+            current_pane.selection_start = None
         else:
-            self._copy([line for name, line in self._node_lines().items() if name == place.chosen])
+            self._copy([line for name, line in self._node_lines().items() if name == current_pane.chosen])
 
     def copy_pane(self) -> None:
-        place = self._screen.place
-        self._copy(place.all_lines() if isinstance(place, ListPane) else list(self._node_lines().values()))
+        current_pane = self._screen.current_pane
+        self._copy(
+            current_pane.all_lines() if isinstance(current_pane, ListPane) else list(self._node_lines().values())
+        )
 
     def _focused_pane(self) -> ListPane:
         pane = self._screen.active_pane
@@ -65,7 +67,7 @@ class TextKeys:
             self._app.notify("no search yet: ctrl+f starts one")
             return
         was_following = isinstance(pane, StreamPane) and pane.following
-        pane.stand_still()
+        pane.ensure_cursor()
         hits = row_filter(pane.search).select(pane.line_starts(range(pane.count)), pane.searched_fields)
         if hits:
             start = pane.line_starts(range(pane.cursor, pane.cursor + 1))[0] - direction * may_stay

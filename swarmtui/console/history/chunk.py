@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from array import array
 
-from swarmtui.console.history.dating import Dated
 from swarmtui.console.history.packed import Packed
+from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation, RecordsSeen
 from swarmtui.console.model.row_filter import row_filter
@@ -27,10 +27,10 @@ class Chunk:
         self.shift = shift
         self.weight = 0
         self.size = self.state.size
-        self._items: list[Dated] = []
+        self._items: list[TimedObservation] = []
         self._moments = array("d")
         self._texts: list[str] = []
-        self._sealed: tuple[Packed[list[Dated]], Packed[list[str]]] | None = None
+        self._sealed: tuple[Packed[list[TimedObservation]], Packed[list[str]]] | None = None
 
     def add(self, moment: float, observation: Observation) -> None:
         self._items.append((moment, observation))
@@ -50,7 +50,7 @@ class Chunk:
         self._items, self._texts = [], []
         self.size += sum(part.size for part in self._sealed) + self._moments.itemsize * len(self._moments)
 
-    def items(self) -> list[Dated]:
+    def items(self) -> list[TimedObservation]:
         return self._items if self._sealed is None else self._sealed[0].unpack()
 
     def event_moments(self, words: str) -> list[float]:

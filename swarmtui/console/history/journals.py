@@ -6,7 +6,7 @@ import heapq
 from collections.abc import Iterable, Iterator, Mapping
 from operator import itemgetter
 
-from swarmtui.console.history.dating import Dated
+from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.observations import (
     EventSeen,
@@ -26,10 +26,12 @@ Journal = Iterable[tuple[float, object]]
 READ_AT_ONCE = 200  # observations per step; keys are handled between steps
 
 
-def read_into(timeline: Timeline, manifest: Manifest, journals: Mapping[str, Journal], now: float) -> Iterator[None]:
+def prepend_journals(
+    timeline: Timeline, manifest: Manifest, journals: Mapping[str, Journal], now: float
+) -> Iterator[None]:
     """Prepend the journals' contents to the timeline, yielding between batches. The key "" is the host's journal."""
     earlier = Timeline(manifest)
-    earlier.is_whole = True  # include the start, so that a cluster's first election is shown
+    earlier.is_complete = True  # include the start, so that a cluster's first election is shown
     sources = (_observations(node, journal) for node, journal in journals.items())
     latest = 0.0
     for number, (moment, observation) in enumerate(heapq.merge(*sources, key=itemgetter(0))):
@@ -47,7 +49,7 @@ def read_into(timeline: Timeline, manifest: Manifest, journals: Mapping[str, Jou
         timeline.prepend(earlier)
 
 
-def _observations(node: str, journal: Journal) -> Iterator[Dated]:
+def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
     not_kept_at = 0.0 if node else max((moment for moment, item in journal if item == RECORDS_NOT_KEPT), default=0.0)
     has_records = False  # changes before the first full set would look like the whole state
     for moment, item in journal:

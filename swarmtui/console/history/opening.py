@@ -7,7 +7,7 @@ from operator import itemgetter
 
 import attrs
 
-from swarmtui.console.history.dating import Dated
+from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.incident import SHOWN_FOR_S
 from swarmtui.console.model.log_book import NO_COMMIT
@@ -30,11 +30,11 @@ OPENING_ROWS = 200  # earlier events, and earlier entries of each log, that are 
 UNSETTLED_BANNER_S = 1.0  # an unsettled banner is shown only briefly, because a replay cannot update its figures
 MARK_FIELDS = attrs.fields_dict(Mark).keys() & attrs.fields_dict(NodeReport).keys()
 
-Latest = Mapping[tuple[type, str], Dated]
+Latest = Mapping[tuple[type, str], TimedObservation]
 """The newest NodeLinked of each node, and the newest HostSeen and NodesSeen under the name ""."""
 
 
-def opening(model: Model, latest: Latest, now: float) -> Iterator[Dated]:
+def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[TimedObservation]:
     long_ago = now - SILENT_AFTER_S - 1
     for moment, seen in sorted(_nodes_and_host(model, latest), key=itemgetter(0)):
         yield min(max(moment, long_ago), now), seen
@@ -45,7 +45,7 @@ def opening(model: Model, latest: Latest, now: float) -> Iterator[Dated]:
     for node, log in model.log.nodes.items():
         told = sorted(log.lines)[-OPENING_ROWS:]
         lines = tuple(
-            LogLine(index, *log.lines[index], 0, index not in log.open, *log.commits.get(index, NO_COMMIT))
+            LogLine(index, *log.lines[index], 0, index not in log.uncommitted, *log.commits.get(index, NO_COMMIT))
             for index in told
         )
         yield now, LogSeen(node, LogLines(lines, log.first, log.last, log.commit))
@@ -54,10 +54,10 @@ def opening(model: Model, latest: Latest, now: float) -> Iterator[Dated]:
     if records:
         yield now, RecordsSeen("", RecordsChanged(model.records.index, True, records))
         yield now, UsageSeen(tuple(model.usage.values()))
-        yield now, _remembered(model, now)
+        yield now, _accumulated_state(model, now)
 
 
-def _nodes_and_host(model: Model, latest: Latest) -> Iterator[Dated]:
+def _nodes_and_host(model: Model, latest: Latest) -> Iterator[TimedObservation]:
     for moment, seen in latest.values():
         if not isinstance(seen, NodeLinked):
             yield 0.0 if isinstance(seen, NodesSeen) else moment, seen
@@ -71,10 +71,10 @@ def _nodes_and_host(model: Model, latest: Latest) -> Iterator[Dated]:
             yield node.link_since, NodeLost(node.name, node.link_reason, node.link is LinkState.REFUSED)
 
 
-def _remembered(model: Model, now: float) -> OpeningSeen:
+def _accumulated_state(model: Model, now: float) -> OpeningSeen:
     picture, recorded = model.picture(now), None
     if (banner := picture.banner) is not None:
         until = banner.since + SHOWN_FOR_S if banner.settled else now + UNSETTLED_BANNER_S
         recorded = RecordedBanner(banner.parts, banner.settled, banner.ink, banner.since, banner.why, now, until)
-    nodes = tuple(node.past() for node in model.nodes.values())
+    nodes = tuple(node.history() for node in model.nodes.values())
     return OpeningSeen(nodes, {task.id: task.path for task in picture.tasks}, recorded)

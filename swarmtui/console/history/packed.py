@@ -22,7 +22,7 @@ T = TypeVar("T")
 
 POINTER_BYTES = 8
 SHARED = (Task, Service)  # not copied: they are frozen, large and rarely change
-NUMEROUS = {
+TUPLE_GETTERS = {
     cls: attrgetter(*attrs.fields_dict(cls)) for cls in (Event, Mark, LogLine, MarkSeen)
 }  # pickled as tuples, which is twice as fast
 
@@ -40,10 +40,10 @@ class Packed(Generic[T]):
         pickler = pickle.Pickler(file, pickle.HIGHEST_PROTOCOL)
         pickler.dispatch_table = {
             **dict.fromkeys(SHARED, self._share),
-            **dict.fromkeys(NUMEROUS, _as_tuple),
+            **dict.fromkeys(TUPLE_GETTERS, _as_tuple),
             EventSeen: lambda seen: (EventSeen, (seen.event,)),
         }
-        with uncollected():
+        with gc_suspended():
             pickler.dump(value)
         self._data = zlib.compress(file.getbuffer(), 1)
         self.size = len(self._data) + POINTER_BYTES * len(self._shared)
@@ -55,12 +55,12 @@ class Packed(Generic[T]):
     def unpack(self) -> T:
         unpickler = _Unpickler(io.BytesIO(zlib.decompress(self._data)))
         unpickler.shared = self._shared
-        with uncollected():
+        with gc_suspended():
             return cast(T, unpickler.load())
 
 
 @contextlib.contextmanager
-def uncollected() -> Iterator[None]:
+def gc_suspended() -> Iterator[None]:
     """Suspend garbage collection. Scanning thousands of new, live objects takes as long as creating them."""
     was_enabled = gc.isenabled()
     gc.disable()
@@ -72,7 +72,7 @@ def uncollected() -> Iterator[None]:
 
 
 def _as_tuple(value: Any) -> Any:
-    return type(value), NUMEROUS[type(value)](value)
+    return type(value), TUPLE_GETTERS[type(value)](value)
 
 
 class _Unpickler(pickle.Unpickler):

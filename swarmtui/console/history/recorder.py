@@ -12,8 +12,8 @@ from typing import get_args
 import attrs
 
 from swarmtui.client.recording_file import RecordingReader, RecordingWriter
-from swarmtui.console.history.dating import Dated
-from swarmtui.console.history.opening import opening
+from swarmtui.console.history.opening import opening_observations
+from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import (
     EventSeen,
@@ -45,7 +45,7 @@ class Recorder:
         self.events = 0  # the number of events recorded
         self._model = model
         self._writer: RecordingWriter | None = None
-        self._latest: dict[tuple[type, str], Dated] = {}
+        self._latest: dict[tuple[type, str], TimedObservation] = {}
 
     @property
     def path(self) -> Path | None:
@@ -60,7 +60,7 @@ class Recorder:
 
     def start(self, path: Path, now: float) -> None:
         self._writer, self.events = RecordingWriter(path, self._model.manifest, now), 0
-        for moment, observation in opening(self._model, self._latest, now):
+        for moment, observation in opening_observations(self._model, self._latest, now):
             self._write(observation, moment)
         self.flush()
 
@@ -100,14 +100,14 @@ def _parts(change: RecordsChanged) -> Iterator[RecordsChanged]:
     yield change
 
 
-def log_ends(model: Model, now: float) -> list[tuple[str, int, int]]:
+def log_tail_requests(model: Model, now: float) -> list[tuple[str, int, int]]:
     """Return the (node, first, last) requests for the newest log entries, which must be read before they are
     overwritten.
     """
-    return model.log.newest(sorted(model.situation(now).answering), LOG_END_ROWS)
+    return model.log.tail_ranges(sorted(model.situation(now).answering), LOG_END_ROWS)
 
 
-def recorded(reader: RecordingReader) -> Iterator[Dated]:
+def read_observations(reader: RecordingReader) -> Iterator[TimedObservation]:
     """Yield a recording's observations with their arrival times."""
     for moment, item in reader.items(RECORDED):
         yield moment, EventSeen(item) if isinstance(item, Event) else item

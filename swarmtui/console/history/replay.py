@@ -14,7 +14,7 @@ from itertools import islice
 import attrs
 
 from swarmtui.client.recording_file import RecordingError, RecordingReader
-from swarmtui.console.history.recorder import recorded
+from swarmtui.console.history.recorder import read_observations
 from swarmtui.console.history.travel import NoSuchMoment, Travel
 from swarmtui.console.history.typed_time import seconds_to
 from swarmtui.console.model.fold import Model
@@ -38,10 +38,10 @@ class Replay(Travel):
         self.speed = 1.0
         self.is_read = False
         self._played_at: float | None = None
-        self._observations = recorded(reader)
-        while not self.is_read and not self.timeline.is_whole:
+        self._observations = read_observations(reader)
+        while not self.is_read and not self.timeline.is_complete:
             self._read()
-        self.show(self.timeline.begins if self.timeline.is_whole else self.ends)
+        self.show(self.timeline.begins if self.timeline.is_complete else self.ends)
         if at:
             self._read_up_to(at)
             self.go_to(at)
@@ -90,7 +90,7 @@ class Replay(Travel):
     def toggle(self) -> None:
         """Play or pause. At the end of the recording, restart from the beginning."""
         self._played_at = self._now() if self._played_at is None else None
-        if self.is_read and self.hold().moment >= self.ends and self.timeline.is_whole:
+        if self.is_read and self.hold().moment >= self.ends and self.timeline.is_complete:
             self.show(self.timeline.begins)
 
     def change_speed(self, steps: int) -> None:

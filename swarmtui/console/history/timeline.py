@@ -14,7 +14,7 @@ from operator import attrgetter
 import attrs
 
 from swarmtui.console.history.chunk import Chunk
-from swarmtui.console.history.dating import LATE_MAX_S, Dated, Dating
+from swarmtui.console.history.reorder_buffer import LATE_MAX_S, ReorderBuffer, TimedObservation
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import EventSeen, Observation, OpeningSeen, OutputSeen
@@ -25,7 +25,7 @@ from swarmtui.objects.manifest import Manifest
 TIMELINE_BYTES_MAX = 12_000_000  # the process grows by two to three times as much
 CHUNK_WEIGHT = 2_000
 CHUNK_FOLD_S = 0.03  # a chunk that takes this long to fold is sealed early, so that a jump takes under 0.1 s
-WHOLE_AFTER_S = 5.0  # the picture counts as complete after this long, even if some nodes have not responded
+COMPLETE_AFTER_S = 5.0  # the picture counts as complete after this long, even if some nodes have not responded
 LANDMARKS_MAX = 5_000
 MARKER = "marker"  # the event kind of the user's markers
 
@@ -45,7 +45,7 @@ class _Cursor:
     """The state after the last jump. Moving forward from it folds only the observations in between."""
 
     chunk: Chunk
-    items: list[Dated]
+    items: list[TimedObservation]
     model: Model
     folded: int = 0
     moment: float = -math.inf
@@ -53,17 +53,17 @@ class _Cursor:
 
 
 class Timeline:
-    """The recorded history from `begins` to `ends`. Once `is_whole` is set, `begins` is the first complete picture."""
+    """The recorded history from `begins` to `ends`. Once `is_complete` is set, `begins` is the first complete picture."""
 
     def __init__(self, manifest: Manifest, chunk_weight: int | None = None) -> None:
         self.begins = self.ends = 0.0
-        self.is_whole = False
+        self.is_complete = False
         self.has_forgotten = False
         self.landmarks: list[Landmark] = []
         self._chunk_weight = chunk_weight or CHUNK_WEIGHT
         self._model = Model(manifest)
         self._chunks = [Chunk(self._model, 0.0, 0.0)]
-        self._dating = Dating()
+        self._reorder_buffer = ReorderBuffer()
         self._first = math.inf
         self._arrived = 0.0
         self._shift = 0.0
@@ -85,12 +85,12 @@ class Timeline:
             self.flush()
             self._shift += self._arrived - now + LATE_MAX_S
         self._arrived = now
-        self._dating.add(observation, now)
+        self._reorder_buffer.add(observation, now)
         self.flush(now)
 
     def flush(self, now: float = math.inf) -> None:
         """Append the observations that the reorder buffer releases by `now`; by default all of them."""
-        for happened, observation in self._dating.take(now):
+        for happened, observation in self._reorder_buffer.pop_ready(now):
             self.ends = max(self.ends, happened + self._shift)
             self._append(self.ends, observation)
 
@@ -107,9 +107,9 @@ class Timeline:
         if isinstance(observation, EventSeen):
             self._index(chunk, moment, observation.event)
         elif isinstance(observation, OpeningSeen) or (
-            not self.is_whole and (moment > self._first + WHOLE_AFTER_S or _is_whole(self._model, moment))
+            not self.is_complete and (moment > self._first + COMPLETE_AFTER_S or _is_complete(self._model, moment))
         ):
-            self.begins, self.is_whole = moment, True
+            self.begins, self.is_complete = moment, True
 
     def _index(self, chunk: Chunk, moment: float, event: Event) -> None:
         is_landmark = event.kind in (("fault",) if self._model.can.injects_faults else ("node", "gap"))
@@ -139,7 +139,7 @@ class Timeline:
             chunk.start = max(chunk.start, self.begins)
         self._chunks[:0] = earlier._chunks
         self.landmarks = earlier.landmarks + [mark for mark in self.landmarks if mark.moment >= self.begins]
-        self.begins, self.is_whole = earlier.begins, True
+        self.begins, self.is_complete = earlier.begins, True
 
     @property
     def is_full(self) -> bool:
@@ -161,11 +161,11 @@ class Timeline:
 
     def clock(self, moment: float) -> float:
         """Convert a moment to the wall-clock time that was shown then."""
-        return moment - self._chunks[self._place(moment)].shift
+        return moment - self._chunks[self._chunk_index(moment)].shift
 
     def at(self, moment: float) -> tuple[Model, Event | None]:
         """Return the model at this moment and the last event up to it. The model is valid only until the next call."""
-        chunk, cursor = self._chunks[self._place(moment)], self._cursor
+        chunk, cursor = self._chunks[self._chunk_index(moment)], self._cursor
         if cursor is None or cursor.chunk is not chunk or cursor.moment > moment:
             items = cursor.items if cursor is not None and cursor.chunk is chunk else chunk.items()
             cursor = self._cursor = _Cursor(chunk, items, chunk.state.unpack())
@@ -184,7 +184,7 @@ class Timeline:
         """Return the moment of the next (1) or previous (-1) event that matches the filter `words`."""
         markers = (mark for mark in self.landmarks if mark.event.kind == MARKER)
         found = [mark.moment for mark in row_filter(words).select(markers, lambda mark: (MARKER, mark.event.text))]
-        for chunk in self._chunks[self._place(moment) :: direction]:
+        for chunk in self._chunks[self._chunk_index(moment) :: direction]:
             if (nearest := self._nearest(chunk.event_moments(words), moment, direction)) is not None:
                 found.append(nearest)
                 break
@@ -197,11 +197,11 @@ class Timeline:
         beyond = (other for other in moments if (other - moment) * direction > 0 and other >= self.begins)
         return min(beyond, default=None) if direction > 0 else max(beyond, default=None)
 
-    def _place(self, moment: float) -> int:
+    def _chunk_index(self, moment: float) -> int:
         return max(0, bisect_right(self._chunks, moment, key=_START) - 1)
 
 
-def _is_whole(model: Model, now: float) -> bool:
+def _is_complete(model: Model, now: float) -> bool:
     """Whether the model has the host's report, the records, every node, every log's end and a current leader's mark."""
     if model.swarm is not None:
         return bool(model.records.index or model.swarm.failure)
@@ -213,4 +213,4 @@ def _is_whole(model: Model, now: float) -> bool:
         if any(mark.term == leader.term and mark.last > leader.last for mark in marks):
             return False
     logs = (log for name, log in model.log.nodes.items() if name in situation.answering)
-    return NodeCondition.ASKING not in situation.bare.values() and all(log.told for log in logs)
+    return NodeCondition.ASKING not in situation.own_conditions.values() and all(log.last_fetched for log in logs)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 
-from swarmtui.console.history.packed import uncollected
+from swarmtui.console.history.packed import gc_suspended
 from swarmtui.console.history.timeline import MARKER, Timeline
 from swarmtui.console.history.typed_time import seconds_to
 from swarmtui.console.model.fold import Model
@@ -60,7 +60,7 @@ class Travel:
         return self.show(self.ends, is_past=False)
 
     def show(self, moment: float, *, is_past: bool = True) -> HeldView:
-        with uncollected():  # freeing the old model offsets allocating the new one, so no collection is due afterwards
+        with gc_suspended():  # freeing the old model offsets allocating the new one, so no collection is due afterwards
             model, event = self.timeline.at(moment)
             model.reuse_rows_of(self.held.model if self.held else self._live)
             self.held = HeldView(
@@ -79,7 +79,7 @@ class Travel:
 
     def _show_found(self, moment: float | None, direction: int, what: str) -> None:
         if moment is None:
-            raise NoSuchMoment(f"no {'later' if direction > 0 else 'earlier'} {what} {self._span()}")
+            raise NoSuchMoment(f"no {'later' if direction > 0 else 'earlier'} {what} {self._range_text()}")
         self.show(moment)
 
     def go_to(self, text: str) -> None:
@@ -95,7 +95,7 @@ class Travel:
         elif self.timeline.begins - 1 <= held.moment + seconds <= self.ends + 1:
             self.show(min(max(held.moment + seconds, self.timeline.begins), self.ends))
         else:
-            raise NoSuchMoment(f"{text} is not {self._span()}")
+            raise NoSuchMoment(f"{text} is not {self._range_text()}")
 
     def _search(self, words: str, moment: float, direction: int = -1) -> None:
         """Move to the nearest matching event in this direction, wrapping around at the end."""
@@ -103,9 +103,9 @@ class Travel:
             if (found := self.timeline.next_event(start, direction, words)) is not None:
                 self.show(found)
                 return
-        raise NoSuchMoment(f"no event matching {words!r} {self._span()}")
+        raise NoSuchMoment(f"no event matching {words!r} {self._range_text()}")
 
-    def _span(self) -> str:
+    def _range_text(self) -> str:
         view = self.time_view()
         return f"between {clock_text(view.begins, utc=self._utc)} and {clock_text(view.ends, utc=self._utc)}"
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 SHORT_FORMS = ("scale", "rollback")  # `service` subcommands that can be typed without `service`
 PARTITION_SEPARATOR = "/"
-LAST_REPLICAS_TOLD_MAX = 4  # services named in a question, so that the dialog fits on the screen
+LAST_REPLICAS_LISTED_MAX = 4  # services named in a question, so that the dialog fits on the screen
 
 
 @attrs.frozen
@@ -35,7 +35,7 @@ class Target:
 
 
 @attrs.frozen
-class Order:
+class Invocation:
     """The arguments of a swarmtui command, such as `("kill", "n1")`."""
 
     words: tuple[str, ...]
@@ -47,7 +47,7 @@ class Order:
 
 
 @attrs.frozen
-class NoOrder:
+class NotApplicable:
     """The result for a key that does not apply. `reason` explains why, and is empty if nothing is selected."""
 
     reason: str
@@ -63,54 +63,56 @@ class Question:
     verb: str
     lines: tuple[str, ...]
     undo: str
-    order: Order
+    invocation: Invocation
 
 
-def in_full(words: Sequence[str]) -> tuple[str, ...]:
+def expand_short_form(words: Sequence[str]) -> tuple[str, ...]:
     """Expand a short form: `scale web=3` becomes `service scale web=3`."""
     return ("service", *words) if words and words[0] in SHORT_FORMS else tuple(words)
 
 
-def order_for(action: str, target: Target | None, picture: Picture) -> Order | NoOrder:
+def invocation_for(action: str, target: Target | None, picture: Picture) -> Invocation | NotApplicable:
     """Return the command that a change key stands for, given the target's current state."""
     if action in ("undo", "heal"):
         if not picture.faults and picture.host_answers:
-            return NoOrder("no faults to heal")
-        return Order((action,))
+            return NotApplicable("no faults to heal")
+        return Invocation((action,))
     if target is None:
-        return NoOrder("")
-    word = word_for(target, picture)
+        return NotApplicable("")
+    word = argument_for(target, picture)
     if word is None:
-        return NoOrder(f"{target.name} no longer exists: select something else")
+        return NotApplicable(f"{target.name} no longer exists: select something else")
     if not picture.can.injects_faults:
         if action == "restart" and target.kind != "service":
-            return NoOrder("on a Docker swarm, only a service can be restarted")
+            return NotApplicable("on a Docker swarm, only a service can be restarted")
         word = target.name  # Docker commands take one kind of target each, so need no prefix
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
-        return _node_order(action, node, word)
+        return _node_invocation(action, node, word)
     if action == "drain":
-        return NoOrder("only a node can be drained")
+        return NotApplicable("only a node can be drained")
     if action == "role":
-        return NoOrder("only a node can be promoted or demoted")
+        return NotApplicable("only a node can be promoted or demoted")
     service = picture.service(target.name) if target.kind == "service" else None
     if action == "restart" and service is not None and service.state is ServiceState.STOPPED:
-        return Order(("start", word))
+        return Invocation(("start", word))
     task = picture.task(target.id) if target.kind == "task" else None
     if task is not None and task.state.is_terminal:
-        return _exited_task_order(action, task, picture)
-    return Order((action, word))
+        return _exited_task_invocation(action, task, picture)
+    return Invocation((action, word))
 
 
-def _exited_task_order(action: str, task: TaskRow, picture: Picture) -> Order | NoOrder:
+def _exited_task_invocation(action: str, task: TaskRow, picture: Picture) -> Invocation | NotApplicable:
     if any(other.name == task.name and not other.past for other in picture.tasks):
-        return NoOrder(f"this attempt of {task.name} has exited; select the current one in Tasks (3)")
-    service = word_for(Target("service", task.service), picture)
+        return NotApplicable(f"this attempt of {task.name} has exited; select the current one in Tasks (3)")
+    service = argument_for(Target("service", task.service), picture)
     if service is None or not picture.can.injects_faults:
-        return NoOrder(f"{task.name} has exited")
-    return Order(("start", service)) if action == "restart" else NoOrder(f"{task.name} has exited: R starts it")
+        return NotApplicable(f"{task.name} has exited")
+    return (
+        Invocation(("start", service)) if action == "restart" else NotApplicable(f"{task.name} has exited: R starts it")
+    )
 
 
-def word_for(target: Target, picture: Picture) -> str | None:
+def argument_for(target: Target, picture: Picture) -> str | None:
     """Return an unambiguous command-line argument for the target, or None if it no longer exists.
 
     That is its name, `kind/name` if the name is ambiguous, or the ID for a task that has been replaced.
@@ -126,21 +128,21 @@ def word_for(target: Target, picture: Picture) -> str | None:
     return f"{target.kind}/{target.name}" if is_shared else target.name
 
 
-def _node_order(action: str, node: NodeRow, word: str) -> Order | NoOrder:
+def _node_invocation(action: str, node: NodeRow, word: str) -> Invocation | NotApplicable:
     condition = node.condition
     if action == "role":
-        return Order(("node", "demote" if node.is_manager else "promote", node.name))
+        return Invocation(("node", "demote" if node.is_manager else "promote", node.name))
     if action == "drain":
-        return Order(("activate" if node.availability is not Availability.ACTIVE else "drain", word))
+        return Invocation(("activate" if node.availability is not Availability.ACTIVE else "drain", word))
     if action == "restart":
         if condition is NodeCondition.PAUSED:
-            return Order(("resume", word))
-        return Order(("start" if condition.is_dead else "restart", word))
+            return Invocation(("resume", word))
+        return Invocation(("start" if condition.is_dead else "restart", word))
     if condition.is_dead:
-        return NoOrder(f"{node.name} is already {LOOKS[condition].word.lower()}: R starts it")
+        return NotApplicable(f"{node.name} is already {LOOKS[condition].word.lower()}: R starts it")
     if action == "pause":
-        return Order(("resume" if condition is NodeCondition.PAUSED else "pause", word))
-    return Order((action, word))
+        return Invocation(("resume" if condition is NodeCondition.PAUSED else "pause", word))
+    return Invocation((action, word))
 
 
 def parse_sides(words: Sequence[str]) -> tuple[tuple[str, ...], ...]:
@@ -157,7 +159,7 @@ def parse_sides(words: Sequence[str]) -> tuple[tuple[str, ...], ...]:
 
 
 def question_for(
-    order: Order, effect: Effect, picture: Picture, *, verb: str = "", undo: str = "", held_at: str = ""
+    invocation: Invocation, effect: Effect, picture: Picture, *, verb: str = "", undo: str = "", held_at: str = ""
 ) -> Question | None:
     """Return the confirmation question for a command, or None if it needs none.
 
@@ -166,19 +168,19 @@ def question_for(
     """
     if not effect.needs_confirmation and not held_at:
         return None
-    verb = verb or order.words[0]
-    names = " ".join(order.words[1:])
+    verb = verb or invocation.words[0]
+    names = " ".join(invocation.words[1:])
     lines: list[str] = []
     if held_at:
         lines.append(f"The view shows {held_at}; this returns to the live view and acts on the current cluster.")
         lines.extend(
             f"{node.name} is now {LOOKS[node.condition].word}."
             for node in picture.nodes
-            if node.name in order.words[1:]
+            if node.name in invocation.words[1:]
         )
     if effect.loses_quorum and (voters := effect.voters) is not None:
         lead = picture.leadership.name
-        if lead and lead in order.words:
+        if lead and lead in invocation.words:
             lines.append(f"{lead} leads term {picture.leadership.term}.")
         lines.append(
             f"Managers up: {voters.before} of {voters.voters} becomes {voters.after} of {voters.voters};"
@@ -188,22 +190,22 @@ def question_for(
         lines.append("Tasks keep running.")
     elif effect.loses_quorum:
         lines.append(effect.text)
-    if verb == "partition" and any(map(picture.node, order.words[1:])):
-        sides = sides_of(parse_sides(order.words[1:]), [node.name for node in picture.nodes])
+    if verb == "partition" and any(map(picture.node, invocation.words[1:])):
+        sides = sides_of(parse_sides(invocation.words[1:]), [node.name for node in picture.nodes])
         lines.extend(side_sentence(side, picture) for side in sides)
     lines.extend(_ending_lines(effect))
-    way_back = UNDO.get(order.words[0], undo) or "not possible"
-    if verb == "stop" and all(map(picture.service, order.words[1:])):
+    way_back = UNDO.get(invocation.words[0], undo) or "not possible"
+    if verb == "stop" and all(map(picture.service, invocation.words[1:])):
         way_back = "R starts it again"
-    return Question(f"{order.words[0].capitalize()} {names}?", verb, tuple(lines), way_back, order)
+    return Question(f"{invocation.words[0].capitalize()} {names}?", verb, tuple(lines), way_back, invocation)
 
 
 def _ending_lines(effect: Effect) -> Iterator[str]:
     """Describe the services that would lose their last replica, and whether they will restart."""
     endings = effect.endings
-    for ending in endings[:LAST_REPLICAS_TOLD_MAX]:
+    for ending in endings[:LAST_REPLICAS_LISTED_MAX]:
         yield f"{ending.service}: {ending.running} of {ending.wanted} running becomes 0."
-    if (more := len(endings) - LAST_REPLICAS_TOLD_MAX) > 0:
+    if (more := len(endings) - LAST_REPLICAS_LISTED_MAX) > 0:
         yield f"{more} more {'service loses its' if more == 1 else 'services lose their'} last replica too."
     if endings and not effect.loses_quorum and all(ending.comes_back for ending in endings):
         yield (

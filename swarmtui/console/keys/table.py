@@ -100,7 +100,7 @@ OUTPUT_KEYS: tuple[Key, ...] = (
     Key("output.previous", "p", "p", "work('previous')", "crashed", "show the output of the last crashed attempt"),
     Key("view.follow", "f5", "F5", "work('follow')", "", "toggle following new lines"),
 )
-LOOK_KEYS: tuple[Key, ...] = (
+VIEW_KEYS: tuple[Key, ...] = (
     Key("view.output", "l", "l", "output", "output", "show the output of the task, service or node"),
     Key("view.why", "e", "e", "explain", "explain", "explain the last fault, or the selected node, task or entry"),
     Key("view.hold", "space", "space", "hold", "hold", "freeze the view; the cluster keeps running"),
@@ -135,7 +135,7 @@ TIME_KEYS: tuple[Key, ...] = (
     Key("time.marker", "m", "m", "marker", "", "set a marker at this time"),
     Key("time.record", "ctrl+r", "ctrl+r", "record", "", "start or stop recording; :record FILE names the file"),
 )
-QUIET_KEYS: tuple[Key, ...] = (
+OTHER_KEYS: tuple[Key, ...] = (
     Key("view.detail", "enter", "enter", "detail", "detail", "show details of the node, service or task"),
     Key("view.election", "d", "d", "election", "diagram", "draw the selected or latest election as a sequence diagram"),
     Key("pane.raft", "1", "0  1–5", "pane(1)", "", "go to Nodes, Log, Services, Tasks, Output, Events"),
@@ -184,10 +184,10 @@ KEYS: tuple[Key, ...] = (
     *OUTPUT_KEYS,
     *HEAL_KEYS,
     *PACE_KEYS,
-    *LOOK_KEYS,
+    *VIEW_KEYS,
     *TEXT_KEYS,
     *TIME_KEYS,
-    *QUIET_KEYS,
+    *OTHER_KEYS,
 )
 KEY_BY_ID = {key.id: key for key in KEYS}
 

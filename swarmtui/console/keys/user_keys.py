@@ -27,7 +27,7 @@ _SENT_AS = {"ctrl+h": "backspace", "ctrl+i": "tab", "ctrl+m": "enter", "return":
 
 
 @attrs.frozen
-class OwnKey:
+class CustomKey:
     """A binding from `keys.toml`. `key` is Textual's name for the key.
 
     It runs the action of a `built_in` key, a swarmtui `command` or a `shell` line. With none of them, the key is
@@ -51,60 +51,62 @@ class OwnKey:
         return [name for name in Template(self.shell or " ".join(self.command)).get_identifiers() if name in VARIABLES]
 
 
-def shown_key(key: Key, own_keys: Iterable[OwnKey]) -> str:
+def shown_key(key: Key, custom_keys: Iterable[CustomKey]) -> str:
     """Return the key to display for a built-in action, or "" if the user has rebound that key and assigned no other."""
     shown = key.shown
-    for own in own_keys:
-        if own.built_in == key:
-            return own.shown
-        if own.key == key.key:
+    for custom in custom_keys:
+        if custom.built_in == key:
+            return custom.shown
+        if custom.key == key.key:
             shown = ""
     return shown
 
 
-def load_own_keys() -> tuple[list[OwnKey], list[str]]:
+def load_custom_keys() -> tuple[list[CustomKey], list[str]]:
     """Load `keys.toml` and return its valid bindings and its error messages."""
     try:
-        return parse_own_keys(read_user_file(platformdirs.user_config_path("swarmtui") / FILE_NAME).decode("utf-8-sig"))
+        return parse_custom_keys(
+            read_user_file(platformdirs.user_config_path("swarmtui") / FILE_NAME).decode("utf-8-sig")
+        )
     except (FileNotFoundError, NotADirectoryError):
         return [], []
     except (OSError, ValueError, RecursionError) as error:
         return [], [f"cannot read {FILE_NAME}: {error}"]
 
 
-def parse_own_keys(text: str) -> tuple[list[OwnKey], list[str]]:
+def parse_custom_keys(text: str) -> tuple[list[CustomKey], list[str]]:
     """Return the valid bindings and a message for each invalid one. Raises ValueError for invalid TOML."""
     keys, problems = [], []
     for name, value in tomllib.loads(text).items():
         try:
-            keys.append(_entry(name, value))
+            keys.append(_parse_binding(name, value))
         except ValueError as error:
             line = line_of(text, name)
             problems.append(f"{FILE_NAME}{f', line {line}' if line else ''}: {error}")
     return keys, problems
 
 
-def _entry(name: str, value: object) -> OwnKey:
-    key = _key(name)
+def _parse_binding(name: str, value: object) -> CustomKey:
+    key = _parse_key_name(name)
     match value:
         case "":
-            return OwnKey(key, name)
+            return CustomKey(key, name)
         case str():
             actions = {known.id: known for known in KEYS}
             if value not in actions:
                 raise ValueError(f"unknown action {value!r}; {nearest(value, actions)}")
-            return OwnKey(key, name, actions[value])
+            return CustomKey(key, name, actions[value])
         case {"command": str(line), **rest} if line.strip() and rest.keys() <= {"label"}:
             for variable in Template(line).get_identifiers():
                 if variable not in VARIABLES:
                     raise ValueError(f"unknown variable ${variable}; {nearest(variable, VARIABLES)}")
-            return OwnKey(key, name, command=tuple(shlex.split(line)), label=one_line(str(rest.get("label", ""))))
+            return CustomKey(key, name, command=tuple(shlex.split(line)), label=one_line(str(rest.get("label", ""))))
         case {"shell": str(line), **rest} if line.strip() and rest.keys() <= {"label"}:
-            return OwnKey(key, name, shell=line, label=one_line(str(rest.get("label", ""))))
+            return CustomKey(key, name, shell=line, label=one_line(str(rest.get("label", ""))))
     raise ValueError(f'invalid binding for {name}: expected an action name, {{ command = "…" }} or {{ shell = "…" }}')
 
 
-def _key(name: str) -> str:
+def _parse_key_name(name: str) -> str:
     if name == ",":
         return "comma"
     if re.fullmatch(r"\S", name) and name.isprintable():

@@ -25,9 +25,9 @@ from swarmtui.client.errors import ClientError, NoCluster, NotReached
 from swarmtui.client.journals import FetchedJournal, fetch_journals
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.console.backend import Sink
-from swarmtui.console.live.log_requests import LogQuestions
+from swarmtui.console.live.log_requests import LogRequests
 from swarmtui.console.live.output_streams import OutputStreams
-from swarmtui.console.live.record_source import best_source, is_worth_leaving
+from swarmtui.console.live.record_source import best_source, should_switch_source
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 from swarmtui.console.live.usage_meter import measure_usage
 from swarmtui.console.model.observations import (
@@ -57,10 +57,10 @@ STARTING_RETRY_S = 0.1
 RETRY_MAX_S = 1.0
 REPORT_TIMEOUT_S = 2.0
 HOST_POLL_S = 0.5
-NODES_LOOK_S = 0.25  # how often the manifest is checked for nodes that joined or left
+NODES_POLL_S = 0.25  # how often the manifest is checked for nodes that joined or left
 
 HOST_POLL_MAX_S = 3.0  # the longest backoff while the host does not respond
-SOURCE_LOOK_S = 0.25  # how often to check for a better source of records
+SOURCE_CHECK_S = 0.25  # how often to check for a better source of records
 SOURCE_SILENT_S = 2.5
 
 Failure = (ClientError, CallFailed)
@@ -80,15 +80,15 @@ class ClusterLink:
         self._records = RecordBook()
         self._directory = directory
         self._role = role
-        self._trio = TrioHost(self._over)
+        self._trio = TrioHost(self._on_trio_exit)
         self._sink: Sink | None = None
         self._cluster: Cluster | None = None
         self._failure = ""
         self._marks: dict[str, tuple[Mark, float]] = {}
-        self._questions: LogQuestions | None = None
+        self._log_requests: LogRequests | None = None
         self._outputs: OutputStreams | None = None
-        self._host_moved = trio.Event()
-        self._marked = trio.Event()  # set by any node's mark, which may provide a source of records
+        self._host_changed = trio.Event()
+        self._mark_received = trio.Event()  # set by any node's mark, which may provide a source of records
 
     # ---------------------------------------------------------------------------------------------- from the screen
 
@@ -98,81 +98,81 @@ class ClusterLink:
     async def stop(self) -> None:
         await self._trio.stop()
 
-    def ask_log(self, node: str, first: int, last: int) -> None:
-        if self._questions is not None:
-            self._questions.ask(node, first, last)
+    def fetch_log(self, node: str, first: int, last: int) -> None:
+        if self._log_requests is not None:
+            self._log_requests.request(node, first, last)
 
-    def listen(self, tasks: Sequence[tuple[str, str]], *, anew: bool = True) -> None:
+    def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         if self._outputs is not None:
-            self._outputs.follow(tasks, anew=anew)
+            self._outputs.follow(tasks, restart=restart)
 
     async def run(self, words: Sequence[str]) -> Answer:
         cluster = self._cluster
         if cluster is None:
             return Answer(4, error=self._failure or "not connected yet")
         try:
-            answer = await self._trio.ask(partial(self._run_order, cluster, words))
+            answer = await self._trio.call(partial(self._run_command, cluster, words))
         except TrioStopped as error:
             return Answer(4, error=str(error))
-        self._host_moved.set()
+        self._host_changed.set()
         return answer
 
-    async def journals(self) -> Mapping[str, FetchedJournal]:
+    async def fetch_journals(self) -> Mapping[str, FetchedJournal]:
         if (cluster := self._cluster) is None:
             return {}
         try:
-            return await self._trio.ask(partial(fetch_journals, cluster.host, cluster.manifest))
+            return await self._trio.call(partial(fetch_journals, cluster.host, cluster.manifest))
         except TrioStopped:
             return {}
 
-    async def names(self, kind: str, begun: str) -> Sequence[str]:
+    async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
         async def ask(cluster: Cluster) -> list[str]:
             with trio.move_on_after(ANSWER_LIMIT_S):
-                return [found.word for found in await names_in(cluster, kind, begun)]
+                return [found.word for found in await names_in(cluster, kind, prefix)]
             return []
 
         try:
-            return await self._trio.ask(partial(ask, self._cluster)) if self._cluster is not None else ()
+            return await self._trio.call(partial(ask, self._cluster)) if self._cluster is not None else ()
         except (ClientError, CallFailed, TrioStopped):
             return ()
 
-    def suggestions(self) -> Sequence[str]:
+    def command_names(self) -> Sequence[str]:
         return command_words()
 
     # -------------------------------------------------------------------------------------------------------- trio
 
-    async def _run_order(self, cluster: Cluster, words: Sequence[str]) -> Answer:
+    async def _run_command(self, cluster: Cluster, words: Sequence[str]) -> Answer:
         return await run_order(cluster, words)
 
-    def _say(self, observation: Observation) -> None:
+    def _emit(self, observation: Observation) -> None:
         if self._sink is not None:
             self._sink(observation)
 
-    def _over(self, error: BaseException | None) -> None:
+    def _on_trio_exit(self, error: BaseException | None) -> None:
         """Handle the end of the trio run. After a crash, report every node as lost with the error as the reason."""
         self._cluster = None
         if error is not None:
-            self._failure = f"the console's connection failed: {_named(leading_error(error))}"
+            self._failure = f"the console's connection failed: {_describe_error(leading_error(error))}"
             for node in self._marks:
-                self._say(NodeLost(node, self._failure))
+                self._emit(NodeLost(node, self._failure))
 
     async def observe(self, sink: Sink) -> None:
         """Pass observations to `sink` until cancelled. `swarmtui record` calls this directly, without Textual."""
         self._sink = sink
         async with connect(self._directory, role=self._role) as cluster, trio.open_nursery() as nursery:
-            await self._connected(cluster, nursery)
-            self._questions = LogQuestions(cluster, self._say, nursery)
-            self._outputs = OutputStreams(cluster, self._say, nursery)
+            await self._on_connected(cluster, nursery)
+            self._log_requests = LogRequests(cluster, self._emit, nursery)
+            self._outputs = OutputStreams(cluster, self._emit, nursery)
             nursery.start_soon(self._follow_nodes, cluster, nursery)
             nursery.start_soon(self._follow_records, cluster)
             nursery.start_soon(self._follow_host, cluster)
             nursery.start_soon(self._poll_host, cluster)
-            nursery.start_soon(measure_usage, ThisMachine(), cluster, self._records, self._say, self._role == "admin")
+            nursery.start_soon(measure_usage, ThisMachine(), cluster, self._records, self._emit, self._role == "admin")
             if self._starting is not None:
                 await self._starting()
                 self._starting = None
 
-    async def _connected(self, cluster: Cluster, nursery: trio.Nursery) -> None:
+    async def _on_connected(self, cluster: Cluster, nursery: trio.Nursery) -> None:
         self._cluster = cluster
 
     async def _follow_nodes(self, cluster: Cluster, nursery: trio.Nursery) -> None:
@@ -182,34 +182,34 @@ class ClusterLink:
         while True:
             nodes = cluster.manifest.nodes
             if nodes != seen:
-                self._say(NodesSeen(nodes))
+                self._emit(NodesSeen(nodes))
                 for node_id in scopes.keys() - {node.id for node in nodes}:
                     scopes.pop(node_id).cancel()
                 for node in nodes:
                     if node.id not in scopes:
                         scope = scopes[node.id] = trio.CancelScope()
-                        nursery.start_soon(self._observe_in, scope, cluster, node.name)
+                        nursery.start_soon(self._observe_until_removed, scope, cluster, node.name)
                 seen = nodes
-            await trio.sleep(NODES_LOOK_S)
+            await trio.sleep(NODES_POLL_S)
 
-    async def _observe_in(self, scope: trio.CancelScope, cluster: Cluster, node: str) -> None:
+    async def _observe_until_removed(self, scope: trio.CancelScope, cluster: Cluster, node: str) -> None:
         with scope:
-            await self._observe(cluster, node)
+            await self._observe_node(cluster, node)
         self._marks.pop(node, None)
 
-    async def _report(self, cluster: Cluster, node: str) -> NodeReport | None:
+    async def _fetch_report(self, cluster: Cluster, node: str) -> NodeReport | None:
         report = await cluster.ask(node, GetStatus(), REPORT_TIMEOUT_S)
         if isinstance(report, NodeReport):
-            self._say(NodeLinked(node, report))
+            self._emit(NodeLinked(node, report))
             return report
         return None
 
-    async def _observe(self, cluster: Cluster, node: str) -> None:
+    async def _observe_node(self, cluster: Cluster, node: str) -> None:
         """Stream one node's marks and events, reconnecting with backoff."""
         seq, started, pause = -1, 0.0, RETRY_S
         while True:
             try:
-                report = await self._report(cluster, node)
+                report = await self._fetch_report(cluster, node)
                 if report is not None:
                     if report.started_at != started:  # a restarted node numbers its events from 1 again
                         seq, started = -1, report.started_at
@@ -217,21 +217,21 @@ class ClusterLink:
                 async for item in cluster.stream(node, Observe(seq, marks=True)):
                     if isinstance(item, Mark):
                         self._marks[node] = (item, time.monotonic())
-                        self._marked.set()
-                        self._say(MarkSeen(node, item))
+                        self._mark_received.set()
+                        self._emit(MarkSeen(node, item))
                     elif isinstance(item, Event):
                         seq = item.seq
-                        self._say(EventSeen(item))
+                        self._emit(EventSeen(item))
                         if event_subtype(item) == "members":
-                            await self._report(cluster, node)  # only the report lists the voters
-                self._say(NodeLost(node, "connection closed"))
+                            await self._fetch_report(cluster, node)  # only the report lists the voters
+                self._emit(NodeLost(node, "connection closed"))
             except Failure as error:
                 if self._starting is not None and not started:
                     await trio.sleep(STARTING_RETRY_S)
                     continue
                 self._marks.pop(node, None)
                 refused = isinstance(error, NotReached) and error.refused
-                self._say(NodeLost(node, getattr(error, "reason", "") or str(error), refused))
+                self._emit(NodeLost(node, getattr(error, "reason", "") or str(error), refused))
             await trio.sleep(pause)
             pause = min(RETRY_MAX_S, pause * 1.5)
 
@@ -242,30 +242,30 @@ class ClusterLink:
         while True:
             source = best_source(self._fresh_marks())
             if not source:
-                self._marked = trio.Event()
-                await self._marked.wait()
+                self._mark_received = trio.Event()
+                await self._mark_received.wait()
                 continue
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._leave_when_worse, source, nursery.cancel_scope)
-                await self._records_of(cluster, source)
+                nursery.start_soon(self._cancel_when_outdated, source, nursery.cancel_scope)
+                await self._stream_records(cluster, source)
                 await trio.sleep(RETRY_S)
                 nursery.cancel_scope.cancel()
 
-    async def _records_of(self, cluster: Cluster, source: str) -> None:
+    async def _stream_records(self, cluster: Cluster, source: str) -> None:
         try:
             async for change in cluster.stream(source, WatchRecords(TABLES)):
                 if isinstance(change, RecordsChanged):
-                    self._records.take(change)
-                    self._say(RecordsSeen(source, change))
+                    self._records.apply(change)
+                    self._emit(RecordsSeen(source, change))
         except Failure:
             return  # the node's observer task reports the failure
 
-    async def _leave_when_worse(self, source: str, scope: trio.CancelScope) -> None:
+    async def _cancel_when_outdated(self, source: str, scope: trio.CancelScope) -> None:
         while True:
-            await trio.sleep(SOURCE_LOOK_S)
+            await trio.sleep(SOURCE_CHECK_S)
             marks = self._fresh_marks()
             best = best_source(marks)
-            if best and best != source and is_worth_leaving(marks.get(source), marks[best]):
+            if best and best != source and should_switch_source(marks.get(source), marks[best]):
                 scope.cancel()
                 return
 
@@ -284,8 +284,8 @@ class ClusterLink:
                 async for item in cluster.host.observe(Observe(seq, marks=False)):
                     if isinstance(item, Event):
                         seq, pause = item.seq, RETRY_S
-                        self._say(EventSeen(item))
-                        self._host_moved.set()
+                        self._emit(EventSeen(item))
+                        self._host_changed.set()
             except Failure:
                 seq = -1  # the host may have restarted, so request all of its events again
             await trio.sleep(pause)
@@ -295,21 +295,21 @@ class ClusterLink:
         pause = HOST_POLL_S
         while True:
             try:
-                self._say(HostSeen(await cluster.host.report()))
+                self._emit(HostSeen(await cluster.host.report()))
                 pause = HOST_POLL_S
             except Failure as error:
                 if self._starting is not None:
                     await trio.sleep(STARTING_RETRY_S)
                     continue
-                gone = self._gone(cluster)
-                self._say(HostSeen(None, gone or str(error), final=bool(gone)))
+                gone = self._why_gone(cluster)
+                self._emit(HostSeen(None, gone or str(error), final=bool(gone)))
                 pause = min(HOST_POLL_MAX_S, pause * 1.5)
             with trio.move_on_after(pause):
-                await self._host_moved.wait()
-            self._host_moved = trio.Event()
+                await self._host_changed.wait()
+            self._host_changed = trio.Event()
 
     @staticmethod
-    def _gone(cluster: Cluster) -> str:
+    def _why_gone(cluster: Cluster) -> str:
         """Return why this cluster is permanently gone, or "" if it may come back."""
         try:
             now_here = read_manifest(cluster.directory)
@@ -320,5 +320,5 @@ class ClusterLink:
         return ""
 
 
-def _named(error: BaseException) -> str:
+def _describe_error(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__

@@ -11,7 +11,7 @@ import trio
 from swarmtui.client import Cluster
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.player import Player
-from swarmtui.console.backend import NOT_YET
+from swarmtui.console.backend import NOT_CONNECTED
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import run_order
@@ -25,12 +25,12 @@ class LessonLink(ClusterLink):
 
     async def play(self, step: Step) -> None:
         if self._cluster is None:
-            raise CommandFailed(self._failure or NOT_YET)
-        await self._trio.ask(partial(self._player.play, step, self._cluster))
+            raise CommandFailed(self._failure or NOT_CONNECTED)
+        await self._trio.call(partial(self._player.play, step, self._cluster))
 
-    async def _connected(self, cluster: Cluster, nursery: trio.Nursery) -> None:
+    async def _on_connected(self, cluster: Cluster, nursery: trio.Nursery) -> None:
         await nursery.start(self._player.run_client, cluster)
-        await super()._connected(cluster, nursery)
+        await super()._on_connected(cluster, nursery)
 
-    async def _run_order(self, cluster: Cluster, words: Sequence[str]) -> Answer:
+    async def _run_command(self, cluster: Cluster, words: Sequence[str]) -> Answer:
         return await run_order(cluster, words, request_log=self._player.request_log)

@@ -11,11 +11,11 @@ from swarmtui.console.model.observations import LogSeen
 from swarmtui.wire.node_calls import LogLines, LogRange
 from swarmtui.wire.rpc import CallFailed
 
-QUESTION_INTERVAL_S = 0.1  # between two requests to the same node
-ANSWER_TIMEOUT_S = 2.0
+REQUEST_INTERVAL_S = 0.1  # between two requests to the same node
+RESPONSE_TIMEOUT_S = 2.0
 
 
-class LogQuestions:
+class LogRequests:
     """Keeps the latest requested range for each node. One task per node sends it once the previous request is done."""
 
     def __init__(self, cluster: Cluster, sink: Sink, nursery: trio.Nursery) -> None:
@@ -26,7 +26,7 @@ class LogQuestions:
         self._new = trio.Event()  # set when a node needs its first task
         nursery.start_soon(self._run)
 
-    def ask(self, node: str, first: int, last: int) -> None:
+    def request(self, node: str, first: int, last: int) -> None:
         """Request a range of a node's log, replacing any request that has not been sent yet."""
         self._requests[node] = (first, last)
         if node in self._wakeups:
@@ -40,19 +40,19 @@ class LogQuestions:
                 for node in [node for node in self._requests if node not in self._wakeups]:
                     self._wakeups[node] = trio.Event()
                     self._wakeups[node].set()
-                    nursery.start_soon(self._put, node)
+                    nursery.start_soon(self._send_requests, node)
                 await self._new.wait()
                 self._new = trio.Event()
 
-    async def _put(self, node: str) -> None:
+    async def _send_requests(self, node: str) -> None:
         while True:
             await self._wakeups[node].wait()
             self._wakeups[node] = trio.Event()
             first, last = self._requests.pop(node)
             try:
-                answer = await self._cluster.ask(node, LogRange(first, last), ANSWER_TIMEOUT_S)
+                answer = await self._cluster.ask(node, LogRange(first, last), RESPONSE_TIMEOUT_S)
                 if isinstance(answer, LogLines):
                     self._sink(LogSeen(node, answer))
             except (ClientError, CallFailed):
                 pass  # the screen repeats the request while it lacks these rows
-            await trio.sleep(QUESTION_INTERVAL_S)
+            await trio.sleep(REQUEST_INTERVAL_S)

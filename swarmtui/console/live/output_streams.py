@@ -30,9 +30,9 @@ class OutputStreams:
         self._changed = trio.Event()
         nursery.start_soon(self._run)
 
-    def follow(self, tasks: Sequence[tuple[str, str]], *, anew: bool) -> None:
-        """Follow exactly these tasks. Streams that are already open continue, unless `anew` restarts them."""
-        if anew:
+    def follow(self, tasks: Sequence[tuple[str, str]], *, restart: bool) -> None:
+        """Follow exactly these tasks. Streams that are already open continue, unless `restart` restarts them."""
+        if restart:
             self._stop(set(self._streams))
         self._wanted = tuple(tasks)
         self._changed.set()

@@ -13,7 +13,7 @@ def best_source(marks: Mapping[str, Mark]) -> str:
     return max(managers, key=lambda node: (managers[node].holds_quorum, managers[node].applied, node), default="")
 
 
-def is_worth_leaving(mine: Mark | None, best: Mark | None) -> bool:
+def should_switch_source(mine: Mark | None, best: Mark | None) -> bool:
     """Whether to switch sources because the current one is silent, behind or on the minority side of a partition.
 
     Being one entry behind is enough, because an idle cluster may never write another.

@@ -30,7 +30,7 @@ class SwarmLink:
     def __init__(self, swarm: DockerSwarm) -> None:
         self.swarm = swarm
         self.poller = Poller(swarm)
-        self._trio = TrioHost(self._ended)
+        self._trio = TrioHost(self._on_exit)
         self._sink: Sink = lambda _: None
         self._last = Update(0, Link.LIVE)
         self._output: SwarmOutput | None = None
@@ -41,12 +41,12 @@ class SwarmLink:
     async def stop(self) -> None:
         await self._trio.stop()
 
-    def ask_log(self, node: str, first: int, last: int) -> None:
+    def fetch_log(self, node: str, first: int, last: int) -> None:
         """Do nothing, because Docker does not expose its Raft log."""
 
-    def listen(self, tasks: Sequence[tuple[str, str]], *, anew: bool = True) -> None:
+    def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         if self._output is not None and self._last.snapshot is not None:
-            self._output.follow({id for _, id in tasks}, self._last.snapshot, anew=anew)
+            self._output.follow({id for _, id in tasks}, self._last.snapshot, restart=restart)
 
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
         """Run a command. A change first returns a question, and is made only when that question is passed as
@@ -55,19 +55,19 @@ class SwarmLink:
         if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
             return Answer(4, error=self._last.reason)  # Docker would take 20 s to fail
         try:
-            answer = await self._trio.ask(partial(run_docker_order, self.swarm, words, agreed=agreed))
+            answer = await self._trio.call(partial(run_docker_order, self.swarm, words, agreed=agreed))
         except TrioStopped as error:
             return Answer(4, error=str(error))
         self.poller.hurry()
         return answer
 
-    async def journals(self) -> Mapping[str, Journal]:
+    async def fetch_journals(self) -> Mapping[str, Journal]:
         return {}
 
-    async def names(self, kind: str, begun: str) -> Sequence[str]:
+    async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
         return ()
 
-    def suggestions(self) -> Sequence[str]:
+    def command_names(self) -> Sequence[str]:
         return docker_command_words()
 
     async def observe(self, sink: Sink) -> None:
@@ -75,18 +75,18 @@ class SwarmLink:
         self._sink = sink
         async with trio.open_nursery() as nursery:
             self._output = SwarmOutput(self.swarm, sink, nursery)
-            await self.poller.run(self._report)
+            await self.poller.run(self._emit_update)
 
-    def _report(self, update: Update) -> None:
+    def _emit_update(self, update: Update) -> None:
         before, self._last = self._last, update
         for observation in _observations(before, update, self.swarm.context):
             self._sink(observation)
 
-    def _ended(self, error: BaseException | None) -> None:
+    def _on_exit(self, error: BaseException | None) -> None:
         self._output = None
         if error is not None:
             reason = f"the console's connection failed; quit and reopen it: {leading_error(error)!r}"
-            self._report(Update(self._last.number + 1, Link.UNREACHABLE, reason, self._last.snapshot))
+            self._emit_update(Update(self._last.number + 1, Link.UNREACHABLE, reason, self._last.snapshot))
 
 
 def _observations(before: Update, update: Update, context: str) -> Iterator[Observation]:

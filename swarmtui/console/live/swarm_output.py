@@ -33,10 +33,10 @@ class SwarmOutput:
         self._unclaimed: deque[LogLine] = deque(maxlen=OUTPUT_LINES_MAX)
         nursery.start_soon(self._deliver)
 
-    def follow(self, task_ids: Collection[str], snapshot: Snapshot, *, anew: bool) -> None:
-        """Follow exactly these tasks. With `anew`, read their earlier lines again."""
+    def follow(self, task_ids: Collection[str], snapshot: Snapshot, *, restart: bool) -> None:
+        """Follow exactly these tasks. With `restart`, read their earlier lines again."""
         self._task_ids = task_ids
-        waiting = [] if anew else [*self._ready, *self._unclaimed]
+        waiting = [] if restart else [*self._ready, *self._unclaimed]
         self._ready.clear()
         self._unclaimed.clear()
         for line in waiting:
@@ -45,7 +45,7 @@ class SwarmOutput:
             if task.id in task_ids and (why := why_unreadable(task.spec)):
                 self._sink(OutputSeen("", OutputLines(task.id, (), missing=why)))
         wanted = {task.service_id for task in snapshot.tasks if task.id in task_ids}
-        if anew:
+        if restart:
             while self._streams:
                 self._streams.popitem()[1].cancel()
         elif wanted:  # between two tasks of a service, its stream stays open so that no line is repeated

@@ -2,7 +2,7 @@
 
 Textual uses asyncio and the client uses trio. In guest mode both run in one thread, so no locking is needed:
 - trio calls into Textual synchronously (`sink(observation)`) and never awaits anything of asyncio;
-- Textual calls `ask(function)`, which runs the function in a new trio task and awaits its result in a future.
+- Textual calls `call(function)`, which runs the function in a new trio task and awaits its result in a future.
 
 A thread can have only one guest run at a time. trio must leave the signal wakeup descriptor to asyncio, or their signal
 handlers conflict. The run must end before the loop closes, so `stop` cancels it and waits.
@@ -18,7 +18,7 @@ import trio
 from outcome import Error, Outcome
 
 STOP_SECONDS = 2.0
-QUESTIONS_MAX = 100  # calls that are queued but not started
+QUEUED_CALLS_MAX = 100  # calls that are queued but not started
 
 T = TypeVar("T")
 Main = Callable[[], Awaitable[None]]
@@ -35,10 +35,10 @@ class TrioHost:
     """
 
     def __init__(self, ended: Callable[[BaseException | None], None]) -> None:
-        self._ended = ended
+        self._on_exit = ended
         self._scope: trio.CancelScope | None = None
         self._done: asyncio.Future[None] | None = None
-        self._open: set[asyncio.Future[Any]] = set()  # the futures of unfinished calls
+        self._pending: set[asyncio.Future[Any]] = set()  # the futures of unfinished calls
         self._send: trio.MemorySendChannel[tuple[Callable[[], Awaitable[Any]], asyncio.Future[Any]]] | None = None
 
     def start(self, main: Main) -> None:
@@ -46,15 +46,15 @@ class TrioHost:
         loop = asyncio.get_running_loop()
         self._done = loop.create_future()
         self._scope = trio.CancelScope()
-        self._send, questions = trio.open_memory_channel[tuple[Callable[[], Awaitable[Any]], "asyncio.Future[Any]"]](
-            QUESTIONS_MAX
+        self._send, calls = trio.open_memory_channel[tuple[Callable[[], Awaitable[Any]], "asyncio.Future[Any]"]](
+            QUEUED_CALLS_MAX
         )
 
         async def guarded() -> None:
             assert self._scope is not None
             with self._scope:
                 async with trio.open_nursery() as nursery:
-                    nursery.start_soon(self._answer, questions, nursery)
+                    nursery.start_soon(self._serve_calls, calls, nursery)
                     await main()
                     nursery.cancel_scope.cancel()
 
@@ -62,31 +62,31 @@ class TrioHost:
             guarded,
             run_sync_soon_threadsafe=loop.call_soon_threadsafe,
             run_sync_soon_not_threadsafe=loop.call_soon,
-            done_callback=self._over,
+            done_callback=self._on_trio_exit,
             host_uses_signal_set_wakeup_fd=True,
         )
 
-    def _over(self, outcome: Outcome[None]) -> None:
+    def _on_trio_exit(self, outcome: Outcome[None]) -> None:
         self._send = None
-        for future in tuple(self._open):  # including calls that are still in the channel
+        for future in tuple(self._pending):  # including calls that are still in the channel
             if not future.done():
                 future.set_exception(TrioStopped("the connection to the cluster was closed"))
         assert self._done is not None
         if not self._done.done():
             self._done.set_result(None)
-        self._ended(outcome.error if isinstance(outcome, Error) else None)
+        self._on_exit(outcome.error if isinstance(outcome, Error) else None)
 
-    async def _answer(
+    async def _serve_calls(
         self,
-        questions: trio.MemoryReceiveChannel[tuple[Callable[[], Awaitable[Any]], asyncio.Future[Any]]],
+        calls: trio.MemoryReceiveChannel[tuple[Callable[[], Awaitable[Any]], asyncio.Future[Any]]],
         nursery: trio.Nursery,
     ) -> None:
-        async with questions:
-            async for function, future in questions:
-                nursery.start_soon(self._carry_out, function, future)
+        async with calls:
+            async for function, future in calls:
+                nursery.start_soon(self._run_call, function, future)
 
     @staticmethod
-    async def _carry_out(function: Callable[[], Awaitable[Any]], future: asyncio.Future[Any]) -> None:
+    async def _run_call(function: Callable[[], Awaitable[Any]], future: asyncio.Future[Any]) -> None:
         try:
             value = await function()
         except Exception as error:  # goes to the caller, and must not cancel the other tasks
@@ -100,13 +100,13 @@ class TrioHost:
             if not future.done():
                 future.set_result(value)
 
-    async def ask(self, function: Callable[[], Awaitable[T]]) -> T:
+    async def call(self, function: Callable[[], Awaitable[T]]) -> T:
         """Run an async function in trio and await its result or exception in asyncio."""
         if self._send is None:
             raise TrioStopped("not connected to the cluster")
         future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
-        self._open.add(future)
-        future.add_done_callback(self._open.discard)
+        self._pending.add(future)
+        future.add_done_callback(self._pending.discard)
         try:
             self._send.send_nowait((function, future))
         except (trio.WouldBlock, trio.BrokenResourceError, trio.ClosedResourceError) as error:

@@ -35,7 +35,7 @@ class Confirm(Dialog[bool]):
                 yield Label(line, markup=False, classes="dialog--line")
             if question.undo:
                 yield Label(f"Undo: {question.undo}.", markup=False, classes="dialog--quiet")
-            yield Label(f"Same as: {question.order.line}", markup=False, classes="dialog--quiet")
+            yield Label(f"Same as: {question.invocation.line}", markup=False, classes="dialog--quiet")
             with Horizontal(classes="dialog--buttons"):
                 yield Button("No", id="no", compact=True)
                 yield Button(f"Yes, {question.verb} (y)", id="yes", compact=True)

@@ -10,7 +10,7 @@ from textual.containers import Vertical
 from textual.widgets import Label
 
 from swarmtui.client.targets import word_for
-from swarmtui.console.keys.commands import Order, Target, side_sentence
+from swarmtui.console.keys.commands import Invocation, Target, side_sentence
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.traffic_marks import place_of
@@ -22,7 +22,7 @@ FOR_TASKS = [
 ]
 
 
-class Partition(Dialog[Order | None]):
+class Partition(Dialog[Invocation | None]):
     """Shows the names in two groups, and space moves the highlighted one. The result is the command, or None on Esc."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
@@ -55,17 +55,17 @@ class Partition(Dialog[Order | None]):
 
     def on_mount(self) -> None:
         self.app.clear_notifications()  # a notification would cover part of the dialog
-        self._tell()
+        self._update_labels()
 
     @property
-    def order(self) -> Order | None:
+    def invocation(self) -> Invocation | None:
         """The `partition` command, or None while one side is empty."""
         one = [name for name in self.names if name in self.left]
         if not one or len(one) == len(self.names):
             return None
-        return Order(("partition", *(word_for(self.ends[name]) for name in one)))
+        return Invocation(("partition", *(word_for(self.ends[name]) for name in one)))
 
-    def _tell(self) -> None:
+    def _update_labels(self) -> None:
         def part(names: list[str]) -> str:
             return (
                 "  ".join(f"[reverse] {name} [/]" if name == self.names[self.at] else f" {name} " for name in names)
@@ -82,20 +82,22 @@ class Partition(Dialog[Order | None]):
         )
         self.query_one("#side-one", Label).update(sentences[0])
         self.query_one("#side-two", Label).update(sentences[1])
-        order = self.order
-        self.query_one("#same", Label).update(f"Same as: {order.line}" if order else f"both sides need a {self.kind}")
+        invocation = self.invocation
+        self.query_one("#same", Label).update(
+            f"Same as: {invocation.line}" if invocation else f"both sides need a {self.kind}"
+        )
 
     def action_move(self, step: int) -> None:
         self.at = (self.at + step) % max(1, len(self.names))
-        self._tell()
+        self._update_labels()
 
     def action_switch(self) -> None:
         self.left ^= set(self.names[self.at : self.at + 1])
-        self._tell()
+        self._update_labels()
 
     def action_cut(self) -> None:
-        if self.order is not None:
-            self.dismiss(self.order)
+        if self.invocation is not None:
+            self.dismiss(self.invocation)
 
     def action_leave(self) -> None:
         self.dismiss(None)

@@ -16,7 +16,7 @@ from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.terminal.clipboard import copy_text
 
 TEXT_LINES_MAX = 2000
-LOOK_AGAIN_S = 1.0  # how often a live page is refreshed
+RELOAD_INTERVAL_S = 1.0  # how often a live page is refreshed
 
 
 class TextPage(Dialog[None]):
@@ -64,12 +64,12 @@ class TextPage(Dialog[None]):
         self.app.clear_notifications()  # a notification would cover part of the page
         self.query_one("#page").focus()
         if self.source is not None:
-            self.set_interval(LOOK_AGAIN_S, self.look_again)
+            self.set_interval(RELOAD_INTERVAL_S, self.reload)
 
     def on_resize(self) -> None:
-        self.call_after_refresh(self._say_keys)
+        self.call_after_refresh(self._show_key_hints)
 
-    def _say_keys(self) -> None:
+    def _show_key_hints(self) -> None:
         """List the page's keys in its frame. The arrows appear only if the page can scroll."""
         page = self.query_one("#page", VerticalScroll)
         keys = [
@@ -80,7 +80,7 @@ class TextPage(Dialog[None]):
         ]
         page.border_subtitle = self._text(["   ".join(keys)])
 
-    def look_again(self) -> None:
+    def reload(self) -> None:
         assert self.source is not None
         text = self._text(self.source())
         if text != self.text:

@@ -30,13 +30,13 @@ class Drain:
     moved: dict[str, tuple[str, float]] = attrs.field(factory=dict)
     closed: bool = False
 
-    def answered(self, node: str, moment: float) -> None:
+    def record_response(self, node: str, moment: float) -> None:
         """Do nothing: a drained node keeps responding."""
 
-    def led(self, leaderships: Sequence[LeadershipSpan]) -> None:
+    def record_leaders(self, leaderships: Sequence[LeadershipSpan]) -> None:
         """Do nothing: a drain causes no election."""
 
-    def runs(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
+    def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
         """Record the slots that now run on another node and have no current task on the drained ones."""
         staying = {task.name for task in tasks if task.node in self.nodes and not task.past}
         for task in tasks:
@@ -49,11 +49,11 @@ class Drain:
             name for name in self.nodes if (one := situation.nodes.get(name)) and one.availability is Availability.DRAIN
         ]
         if not drained:
-            told = (
+            parts = (
                 f"{names} no longer drained → running tasks stay where they are",
                 "`service rebalance` spreads them out",
             )
-            return Banner(told, settled=True, ink="good", since=self.began)
+            return Banner(parts, settled=True, ink="good", since=self.began)
         parts = [f"{names} drained → {self._tasks()}"]
         if self.bound:
             parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")

@@ -9,7 +9,7 @@ from operator import attrgetter
 from typing import TypeVar
 
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.console.model.services import brief
+from swarmtui.console.model.services import shorten_error
 from swarmtui.objects.events import Event
 from swarmtui.util.screen_text import one_line
 
@@ -42,24 +42,24 @@ class EventBook:
             events.append(event)
 
 
-def seen_text(event: Event) -> str:
+def event_text(event: Event) -> str:
     """Return an event's text without the leading node and kind, which have their own columns."""
     if event.data.get("derived"):  # from a Docker swarm, whose errors are quoted unchanged
         return one_line(event.text.removeprefix(f"{event.kind} "))
     text = event.text.removeprefix(f"{event.node} ").removeprefix(f"{event.kind} ")
-    return one_line(brief(text))
+    return one_line(shorten_error(text))
 
 
 def event_columns(event: Event) -> tuple[str, ...]:
-    return event.node, event.kind, seen_text(event)
+    return event.node, event.kind, event_text(event)
 
 
-def matching(events: Iterable[Event], words: str, limit: int) -> list[Event]:
+def filter_events(events: Iterable[Event], words: str, limit: int) -> list[Event]:
     """Return the last `limit` events that match the filter, oldest first."""
     return row_filter(words).select(events, event_columns)[-limit:]
 
 
-def folded(events: Reversible[Event], limit: int) -> tuple[list[Event], dict[int, int]]:
+def merge_repeats(events: Reversible[Event], limit: int) -> tuple[list[Event], dict[int, int]]:
     """Return the last `limit` distinct events, oldest first, and the repeat count of each by its `id()`.
 
     Only a task's latest state change is kept, and granted pre-votes are dropped.

@@ -41,7 +41,7 @@ from swarmtui.console.model.reasons import Reasons, facts_of
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.rollback_banner import with_rollbacks
 from swarmtui.console.model.service_book import ServiceBook
-from swarmtui.console.model.service_table import ServiceTable, Surroundings
+from swarmtui.console.model.service_table import NodeContext, ServiceTable
 from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.swarm_situation import SWARM_PROFILE, SwarmSituation
 from swarmtui.console.model.traffic_marks import traffic_marks
@@ -67,7 +67,7 @@ class Model:
         self.manifest = manifest
         self.nodes: dict[str, NodeKnowledge] = {}
         self.names: dict[str, str] = {}  # by node ID; includes removed nodes, whose tasks are still listed
-        self._meet(manifest.nodes)
+        self._set_nodes(manifest.nodes)
         self.log = LogBook()
         self.events = EventBook()
         self.output = OutputBook()
@@ -103,29 +103,29 @@ class Model:
 
     def fold(self, observation: Observation, now: float) -> None:
         """Apply one observation that arrived at `now`."""
-        self._take(observation, now)
+        self._apply(observation, now)
         if abs(now - self._settled_at) >= SETTLE_S:
-            self._settle(now)
+            self._record_state(now)
 
-    def _settle(self, now: float) -> None:
+    def _record_state(self, now: float) -> None:
         """Record the current state in the lanes and the current incident."""
         self._settled_at = now
         situation = self.situation(now)
         for name, node in self.nodes.items():
             condition = situation.lane_condition(name)
-            node.lane.note(node.became_at(condition, now), condition, node.term)
-        self.incidents.settle(situation)
+            node.lane.record(node.became_at(condition, now), condition, node.term)
+        self.incidents.update(situation)
 
-    def _take(self, observation: Observation, now: float) -> None:
+    def _apply(self, observation: Observation, now: float) -> None:
         match observation:
             case MarkSeen(node, mark):
                 if (known := self._node(node)) is not None:
                     before, quiet_for = known.mark, now - known.mark_at
-                    known.marked(mark, now)
-                    self.incidents.answered(known.name, mark.time)
-                    self.write_rate.marked(mark, now)
+                    known.apply_mark(mark, now)
+                    self.incidents.record_response(known.name, mark.time)
+                    self.write_rate.apply_mark(mark, now)
                     if known.is_manager:
-                        self.log.mark(
+                        self.log.update_extent(
                             known.name,
                             term=mark.term,
                             first=mark.first,
@@ -135,45 +135,45 @@ class Model:
                             follows=mark.raft_role != "leader" and bool(mark.leader_id),
                         )
                     if before is None or quiet_for > QUIET_S or _condition_may_differ(before, mark):
-                        self._note_lane(known, now)
+                        self._record_lane(known, now)
                     self._after_mark(known, mark.time)
                     if before is not None and before.heard != mark.heard:
-                        self._settle(now)
+                        self._record_state(now)
             case EventSeen(event):
                 self.events.add(event)
                 self._after_event(event)
             case RecordsSeen(_, change):
-                self._records(change, now)
+                self._apply_records(change, now)
             case NodeLinked(node, report):
                 if (known := self._node(node)) is not None:
-                    known.linked(report, now)
+                    known.apply_connect(report, now)
                     if known.is_manager:
-                        self.log.mark(
+                        self.log.update_extent(
                             known.name, term=report.term, first=report.first, last=report.last, commit=report.commit
                         )
-                    self._note_lane(known, now)
+                    self._record_lane(known, now)
                     if not known.is_manager:  # a manager's past comes from its election events
-                        known.lane.recall(report.started_at, NodeCondition.WORKER, 0)
+                        known.lane.backfill(report.started_at, NodeCondition.WORKER, 0)
                     self._after_mark(known, now)
             case NodeLost(node, reason, refused):
                 if (known := self._node(node)) is not None:
                     was_known_dead = known.condition(now).is_dead
-                    known.lost(reason, refused, now)
-                    self._note_lane(known, now)
+                    known.apply_disconnect(reason, refused, now)
+                    self._record_lane(known, now)
                     if refused and not was_known_dead and self.host is None and known.heard_at is not None:
                         self.incidents.open(
                             now, "ended", (known.name,), True, self.state(now)
                         )  # no host is there to report the cause
             case SwarmSeen():
                 self.swarm = observation
-                self._settle(now)
+                self._record_state(now)
             case NodesSeen(nodes):
-                self._meet(nodes)
+                self._set_nodes(nodes)
             case HostSeen(report, reason, final):
                 self.gone = reason if final else ""
-                self._host(report, reason, now)
+                self._apply_host_report(report, reason, now)
             case LogSeen(node, lines):
-                self.log.answer(node, lines)
+                self.log.add_entries(node, lines)
             case UsageSeen(tasks):
                 self.usage = {task.task_id: task for task in tasks}
             case OutputSeen(_, lines):
@@ -185,7 +185,7 @@ class Model:
                 self._paths, self._is_table_current = dict(paths), False
                 self._recorded_banner, self.incidents.current = banner, None
 
-    def _meet(self, nodes: Iterable[NodeEntry]) -> None:
+    def _set_nodes(self, nodes: Iterable[NodeEntry]) -> None:
         """Replace the set of nodes, keeping what is known of existing IDs. A reused name with a new ID is a new
         node.
         """
@@ -206,47 +206,51 @@ class Model:
         mark = node.mark
         assert mark is not None
         if mark.raft_role == "leader":
-            self.leaderships.led(node.name, mark.term, node.leader_since or moment)
+            self.leaderships.record_leader(node.name, mark.term, node.leader_since or moment)
             if mark.holds_quorum:
-                self.leaderships.wrote(mark.term, moment, mark.commit)
-        self.leaderships.committed(mark.commit)
+                self.leaderships.record_write(mark.term, moment, mark.commit)
+        self.leaderships.record_commit(mark.commit)
 
-    def _note_lane(self, node: NodeKnowledge, now: float) -> None:
-        node.lane.note(now, self.situation(now).conditions[node.name], node.term)
+    def _record_lane(self, node: NodeKnowledge, now: float) -> None:
+        node.lane.record(now, self.situation(now).conditions[node.name], node.term)
 
     def _after_event(self, event: Event) -> None:
-        self.reasons.heard(event)
+        self.reasons.add_event(event)
         if is_truncation(event):
-            self.log.truncated(event.node, event.data.get("entries", ()))
+            self.log.record_truncation(event.node, event.data.get("entries", ()))
         if event_subtype(event) == "shutdown" and self.host is not None:
             self.down_by = self.host.pid
         condition = CONDITION_OF_RAFT_ROLE.get(str(event.data.get("role"))) if event.kind == "election" else None
         if condition is not None and (known := self._node(event.node)) is not None:
-            known.lane.recall(event.time, condition, event.term)
+            known.lane.backfill(event.time, condition, event.term)
         if condition is NodeCondition.LEADER:
-            self.leaderships.led(event.node, event.term, event.time).votes = tuple(event.data.get("votes", ()))
+            self.leaderships.record_leader(event.node, event.term, event.time).votes = tuple(
+                event.data.get("votes", ())
+            )
         elif event.kind == "raft" and event.data.get("milestone") == "leading":
-            self.leaderships.wrote(event.term, event.time)
+            self.leaderships.record_write(event.term, event.time)
 
-    def _records(self, change: RecordsChanged, now: float) -> None:
+    def _apply_records(self, change: RecordsChanged, now: float) -> None:
         if self.swarm is None:
-            self._note_drains(change, now)
-        self.records.take(change)
+            self._track_drains(change, now)
+        self.records.apply(change)
         if self.swarm is not None:
             nodes = self.records.stored(Node)
-            self._meet(NodeEntry(id=one.id, name=one.name, role=one.role, address=one.status.address) for one in nodes)
+            self._set_nodes(
+                NodeEntry(id=one.id, name=one.name, role=one.role, address=one.status.address) for one in nodes
+            )
         for record in change.records:
             if isinstance(record, Task):
-                self._walked(record)
+                self._extend_path(record)
         for node in self.records.stored(Node):
             if (known := self.nodes.get(self.names.get(node.id, ""))) is not None:
                 known.availability, known.stored = node.spec.availability, node.status.state
         self.service_inks.inks(self._services())  # assigns colours in the order in which services appear
         self._is_table_current, self._records_at = False, now
         if self.incidents.current is not None and not self.incidents.current.closed:
-            self.incidents.runs(self.state(now))
+            self.incidents.record_tasks(self.state(now))
 
-    def _note_drains(self, change: RecordsChanged, now: float) -> None:
+    def _track_drains(self, change: RecordsChanged, now: float) -> None:
         """Start tracking the drains in this change. Nodes that were already drained at start-up are ignored.
 
         Call this before applying the change, which may already shut down the drained node's tasks.
@@ -257,9 +261,9 @@ class Model:
             if isinstance(node, Node) and node.spec.availability is Availability.DRAIN:
                 known = self._node(node.id)
                 if known is not None and known.availability is not Availability.DRAIN:
-                    self.incidents.drained(known.name, node.updated_at or now, self.state(now))
+                    self.incidents.open_drain(known.name, node.updated_at or now, self.state(now))
 
-    def _walked(self, task: Task) -> None:
+    def _extend_path(self, task: Task) -> None:
         letter = services.path_letter(task.status.state)
         path = self._paths.get(task.id, "")
         if not path.endswith(letter):
@@ -267,22 +271,22 @@ class Model:
             if len(self._paths) > PATHS_MAX:
                 del self._paths[next(iter(self._paths))]
 
-    def _host(self, report: HostReport | None, reason: str, now: float) -> None:
+    def _apply_host_report(self, report: HostReport | None, reason: str, now: float) -> None:
         before = self.host
         self.host, self.host_reason = report, reason
         if report is None:
             return
         for power in report.nodes:
             if (known := self._node(power.name)) is not None:
-                known.powered(power, now)
-        self._settle(now)
+                known.apply_power(power, now)
+        self._record_state(now)
         for power in report.nodes:
             if (known := self._node(power.name)) is not None:
                 condition = known.condition(now)
                 if power.since and not condition.answers:
-                    known.lane.recall(power.since, condition, known.term)
-        self.incidents.heard_host(report, self.state(now), is_first=before is None)
-        self.incidents.runs(self.state(now))  # tasks may have moved before the fault was reported
+                    known.lane.backfill(power.since, condition, known.term)
+        self.incidents.apply_host_report(report, self.state(now), is_first=before is None)
+        self.incidents.record_tasks(self.state(now))  # tasks may have moved before the fault was reported
 
     # ------------------------------------------------------------------------------------------------------ judge
 
@@ -308,18 +312,18 @@ class Model:
     def state(self, now: float) -> ClusterState:
         """Return the situation at `now` together with the task rows."""
         situation = self.situation(now)
-        return ClusterState(situation, self._rows(situation).tasks)
+        return ClusterState(situation, self._service_table(situation).tasks)
 
     def _services(self) -> list[Service]:
         return sorted(self.records.stored(Service), key=lambda service: service.name)
 
-    def _rows(self, situation: Situation) -> ServiceTable:
+    def _service_table(self, situation: Situation) -> ServiceTable:
         """Return the service table, rebuilding it if the records or a node's state have changed."""
         outages = situation.outages
-        if self._table is None or not self._is_table_current or outages != self._table.around.outages:
-            around = Surroundings(self.records.stored(Node), dict(self.names), outages, self.swarm is not None)
+        if self._table is None or not self._is_table_current or outages != self._table.context.outages:
+            context = NodeContext(self.records.stored(Node), dict(self.names), outages, self.swarm is not None)
             inks = self.service_inks.inks(self._services())
-            self._table = ServiceTable(self.records, inks, self._paths, around, self._records_at, self._table)
+            self._table = ServiceTable(self.records, inks, self._paths, context, self._records_at, self._table)
             self._is_table_current = True
         return self._table
 
@@ -328,14 +332,14 @@ class Model:
     def picture(self, now: float) -> Picture:
         """Return everything that the panes draw, as of `now`."""
         situation = self.situation(now)
-        table = self._rows(situation)
+        table = self._service_table(situation)
         connection, connection_since, connection_reason = situation.connection
         facts = facts_of(situation, self.records.everything(), faults.pace_of(self.host))
         if isinstance(situation, SwarmSituation):
             banner = situation.banner
         else:
             banner = self.incidents.banner(ClusterState(situation, table.tasks))
-            banner = self._or_recorded(self.reasons.added_to(banner, self.incidents.current, facts), now)
+            banner = self._prefer_recorded_banner(self.reasons.with_reasons(banner, self.incidents.current, facts), now)
         banner = with_rollbacks(banner, self.records.stored(Service), now)
         in_force = self.host.faults if self.host is not None else ()
         return Picture(
@@ -370,7 +374,7 @@ class Model:
             can=self.can,
         )
 
-    def _or_recorded(self, banner: Banner | None, now: float) -> Banner | None:
+    def _prefer_recorded_banner(self, banner: Banner | None, now: float) -> Banner | None:
         """Return the banner from a recording's opening until it expires or something new happens, else `banner`."""
         old = self._recorded_banner
         if old is None or now > old.until or self.incidents.current or (banner and banner.since > old.recorded_at):

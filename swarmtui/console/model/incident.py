@@ -39,7 +39,7 @@ class Incident:
     loses_tasks: bool
     bound: tuple[str, ...] = ()
     subject: str = ""
-    order: str = ""  # identifies the command, if it affected several nodes
+    command_id: str = ""  # identifies the command, if it affected several nodes
     earlier: tuple[str, ...] = ()
     last_fault_at: float = attrs.Factory(lambda self: self.began, takes_self=True)
     leader_after_s: float | None = None
@@ -50,7 +50,7 @@ class Incident:
     closed: bool = False  # whether measuring has ended
 
     def is_one_step_with(self, later: Incident) -> bool:
-        is_one_command = bool(self.order) and self.order == later.order
+        is_one_command = bool(self.command_id) and self.command_id == later.command_id
         return self.verb == later.verb and (is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S)
 
     def followed_by(self, later: Incident) -> Incident:
@@ -67,10 +67,10 @@ class Incident:
             loses_tasks=self.loses_tasks or later.loses_tasks,
         )
 
-    def answered(self, node: str, moment: float) -> None:
+    def record_response(self, node: str, moment: float) -> None:
         """Do nothing: only a recovery tracks which nodes respond."""
 
-    def led(self, leaderships: Sequence[LeadershipSpan]) -> None:
+    def record_leaders(self, leaderships: Sequence[LeadershipSpan]) -> None:
         """Record the new leader: the first since the fault that committed an entry, or else the latest one."""
         if self.closed or not leaderships:
             return
@@ -79,7 +79,7 @@ class Incident:
         self.leader_after_s = max(0.001, span.led_at - self.began)
         self.writes_after_s = None if span.wrote_at is None else max(self.leader_after_s, span.wrote_at - self.began)
 
-    def runs(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
+    def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
         """Record the lost slots that now run on a live node."""
         if self.closed or not self.slots:
             return

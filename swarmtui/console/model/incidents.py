@@ -49,27 +49,27 @@ class Incidents:
         self._without_writes = 0.0  # the last time without a quorum
         self._outage: Incident | None = None  # the incident that stopped writes, until they resume
         self.outages: dict[float, float | None] = {}  # end time by start time; None while it lasts
-        self._told: dict[float, Banner] = {}  # the last banner of each recent incident, by start time
+        self._banners: dict[float, Banner] = {}  # the last banner of each recent incident, by start time
 
-    def answered(self, node: str, moment: float) -> None:
+    def record_response(self, node: str, moment: float) -> None:
         """Record that a node responded at `moment`."""
         if self.current is not None:
-            self.current.answered(node, moment)
+            self.current.record_response(node, moment)
 
-    def runs(self, state: ClusterState) -> None:
+    def record_tasks(self, state: ClusterState) -> None:
         """Check whether tasks have moved, after a change to the records."""
         if self.current is not None:
-            self.current.runs(state.tasks, state.situation.dead)
+            self.current.record_tasks(state.tasks, state.situation.dead)
 
-    def heard_host(self, report: HostReport, state: ClusterState, *, is_first: bool) -> None:
+    def apply_host_report(self, report: HostReport, state: ClusterState, *, is_first: bool) -> None:
         """Open an incident or a recovery for each change in the host's report.
 
         `is_first` means that there is no previous report to compare with, so old faults are ignored.
         """
-        self._faults(report, state, is_first)
-        self._endings(report, state, is_first)
+        self._track_faults(report, state, is_first)
+        self._track_exits(report, state, is_first)
 
-    def _faults(self, report: HostReport, state: ClusterState, is_first: bool) -> None:
+    def _track_faults(self, report: HostReport, state: ClusterState, is_first: bool) -> None:
         current = {fault.id: fault for fault in report.faults if fault.nodes}  # skip faults that affect no node
         new = [fault for fault_id, fault in current.items() if fault_id not in self._known_faults]
         ended = [fault for fault_id, fault in self._known_faults.items() if fault_id not in current]
@@ -110,7 +110,7 @@ class Incidents:
         spans = self._leaderships.since(self._outage.began)
         return None if any(span.wrote_at is not None and span.wrote_at <= moment for span in spans) else self._outage
 
-    def _endings(self, report: HostReport, state: ClusterState, is_first: bool) -> None:
+    def _track_exits(self, report: HostReport, state: ClusterState, is_first: bool) -> None:
         ended = {power.name for power in report.nodes if power.power is Power.EXITED}
         fresh = ended - self._ended
         self._ended = ended
@@ -127,7 +127,7 @@ class Incidents:
         loses_tasks: bool,
         state: ClusterState,
         subject: str = "",
-        order: str = "",
+        command_id: str = "",
     ) -> None:
         """Start measuring a fault that occurred at `began`.
 
@@ -147,7 +147,7 @@ class Incidents:
             bound=bound,
             loses_tasks=loses_tasks,
             subject=subject,
-            order=order,
+            command_id=command_id,
         )
         if isinstance(current, Incident) and current.is_one_step_with(opened):
             opened = current.followed_by(opened)
@@ -156,7 +156,7 @@ class Incidents:
         self.current = opened
         self._outage = None if situation.quorum.held else opened
 
-    def drained(self, node: str, began: float, state: ClusterState) -> None:
+    def open_drain(self, node: str, began: float, state: ClusterState) -> None:
         """Start tracking a drain, given the `state` before it. Nodes that are drained together share a banner."""
         slots, bound = incident.tasks_on([task for task in state.tasks if not task.past], (node,))
         last = self.current
@@ -165,7 +165,7 @@ class Incidents:
         else:
             self.current = Drain(began, (node,), slots, bound)
 
-    def settle(self, situation: Situation) -> None:
+    def update(self, situation: Situation) -> None:
         """Record the outages and the current incident's figures, and close the incident once it is over."""
         current, now = self.current, situation.now
         if situation.quorum.held:
@@ -177,12 +177,12 @@ class Incidents:
                 self.outages[now if has_written else self._outage.began] = None
             elif situation.quorum.health is Health.NO_QUORUM:
                 self.outages[now] = None
-        for kept in (self._told, self.outages):
+        for kept in (self._banners, self.outages):
             if len(kept) > REMEMBERED_MAX:
                 del kept[min(kept)]
         if current is None or current.closed:
             return
-        banner = self._measured(current, situation)
+        banner = self._measure(current, situation)
         self._remember(current, banner)
         if isinstance(current, Drain):  # a replacement task may take long to become healthy
             current.closed = banner.settled or now - current.began > incident.SHOWN_FOR_S
@@ -192,11 +192,11 @@ class Incidents:
             current.closed = True
 
     def _remember(self, current: Incident | Recovery | Drain, banner: Banner) -> None:
-        told = self._told.get(current.began)
+        previous = self._banners.get(current.began)
         # Keep a settled banner: nodes react to the next fault before the host reports it, which would be blamed on this
         # one.
-        if told is None or not told.settled or banner.settled:
-            self._told[current.began] = banner
+        if previous is None or not previous.settled or banner.settled:
+            self._banners[current.began] = banner
         if isinstance(current, Recovery) and current.outage_began is not None and current.outage_s is not None:
             self.outages[current.outage_began] = current.outage_began + current.outage_s
         elif (
@@ -208,15 +208,15 @@ class Incidents:
 
     def earlier(self, shown: Banner | None) -> tuple[Banner, ...]:
         """Return the banners that preceded `shown`, oldest first."""
-        return tuple(banner for banner in self._told.values() if shown is None or banner.since < shown.since)
+        return tuple(banner for banner in self._banners.values() if shown is None or banner.since < shown.since)
 
     def banner(self, state: ClusterState) -> Banner | None:
         """Return the current banner, or None if nothing happened recently. This does not change any state."""
         if self.current is None:
             return None
-        banner = self._measured(copy.copy(self.current), state.situation)
+        banner = self._measure(copy.copy(self.current), state.situation)
         return banner if state.now - banner.since <= incident.SHOWN_FOR_S else None
 
-    def _measured(self, current: Incident | Recovery | Drain, situation: Situation) -> Banner:
-        current.led(self._leaderships.since(current.began))
+    def _measure(self, current: Incident | Recovery | Drain, situation: Situation) -> Banner:
+        current.record_leaders(self._leaderships.since(current.began))
         return current.banner(situation)

@@ -46,24 +46,26 @@ class Lane:
 
     def __init__(self) -> None:
         self.changes: Changes = ()
-        self._came = 0.0  # when the console first observed the node
+        self._first_seen_at = 0.0  # when the console first observed the node
 
-    def recall(self, moment: float, condition: NodeCondition, term: int) -> None:
+    def backfill(self, moment: float, condition: NodeCondition, term: int) -> None:
         """Insert a change from before the console first observed the node. Later moments are ignored."""
-        if not self.changes or moment >= self._came:
+        if not self.changes or moment >= self._first_seen_at:
             return
         if (moment, condition, term) in self.changes:
             return  # every host report repeats it
-        later = next(position for position, change in enumerate(self.changes) if change[0] >= min(moment, self._came))
+        later = next(
+            position for position, change in enumerate(self.changes) if change[0] >= min(moment, self._first_seen_at)
+        )
         self.changes = (*self.changes[:later], (moment, condition, term), *self.changes[later:])
 
-    def note(self, now: float, condition: NodeCondition, term: int) -> None:
+    def record(self, now: float, condition: NodeCondition, term: int) -> None:
         """Record the node's condition from `now` on, if it has changed. The past is never rewritten."""
         if not self.changes:
-            self._came = now
-        self.changes = self.as_of(now, condition, term)
+            self._first_seen_at = now
+        self.changes = self.with_change(now, condition, term)
 
-    def as_of(self, now: float, condition: NodeCondition, term: int) -> Changes:
+    def with_change(self, now: float, condition: NodeCondition, term: int) -> Changes:
         """Return the changes with this condition appended, without storing them."""
         if self.changes:
             last = self.changes[-1]

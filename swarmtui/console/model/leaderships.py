@@ -33,11 +33,11 @@ class Leaderships:
         self._leaderships: dict[int, LeadershipSpan] = {}
         self._commit = 0
 
-    def committed(self, commit: int) -> None:
+    def record_commit(self, commit: int) -> None:
         """Record a commit index that any node reported."""
         self._commit = max(self._commit, commit)
 
-    def led(self, name: str, term: int, moment: float) -> LeadershipSpan:
+    def record_leader(self, name: str, term: int, moment: float) -> LeadershipSpan:
         """Record that a node has led `term` since `moment`. The earliest reported time wins."""
         span = self._leaderships.get(term)
         if span is None:
@@ -48,7 +48,7 @@ class Leaderships:
             span.led_at = min(span.led_at, moment)
         return span
 
-    def wrote(self, term: int, moment: float, commit: int | None = None) -> None:
+    def record_write(self, term: int, moment: float, commit: int | None = None) -> None:
         """Record that the leader of `term` committed up to `commit`, or its first entry if `commit` is None."""
         span = self._leaderships.get(term)
         if span is None or (commit is not None and commit <= span.base):

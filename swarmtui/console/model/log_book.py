@@ -32,7 +32,7 @@ NO_COMMIT: Commit = ((), 0, 0)
 class NodeLog:
     """The known part of one node's log. `lines` maps each fetched index to (term, kind, text).
 
-    `open` has the indexes of the lines that were uncommitted when they were fetched.
+    `uncommitted` has the indexes of the lines that were uncommitted when they were fetched.
     """
 
     first: int = 1
@@ -40,35 +40,35 @@ class NodeLog:
     commit: int = 0
     term: int = 0
     lines: dict[int, tuple[int, str, str]] = attrs.field(factory=dict)
-    open: set[int] = attrs.field(factory=set)
-    told: int = 0  # the highest index fetched
+    uncommitted: set[int] = attrs.field(factory=set)
+    last_fetched: int = 0  # the highest index fetched
     commits: dict[int, Commit] = attrs.field(factory=dict)  # for the entries that this node committed as leader
     follows: bool = True  # whether another node leads, and may overwrite its entries
 
     def copy(self) -> NodeLog:
-        return attrs.evolve(self, lines=dict(self.lines), open=set(self.open), commits=dict(self.commits))
+        return attrs.evolve(self, lines=dict(self.lines), uncommitted=set(self.uncommitted), commits=dict(self.commits))
 
     def forget(self, indexes: Iterable[int]) -> None:
         """Discard entries that may have been overwritten."""
         for index in indexes:
             self.lines.pop(index, None)
             self.commits.pop(index, None)
-            self.open.discard(index)
-            self.told = min(self.told, index - 1)
+            self.uncommitted.discard(index)
+            self.last_fetched = min(self.last_fetched, index - 1)
 
-    def is_told(self, index: int) -> bool:
+    def is_fetched(self, index: int) -> bool:
         """Whether the cached entry is current. One committed since it was fetched is not: its text now has the
         result.
         """
-        return index in self.lines and not (index in self.open and index <= self.commit)
+        return index in self.lines and not (index in self.uncommitted and index <= self.commit)
 
-    def certain(self, index: int) -> tuple[int, str, str] | None:
+    def committed_entry(self, index: int) -> tuple[int, str, str] | None:
         """Return the entry at `index` if it is certainly the committed one.
 
         An entry that was fetched before its commit qualifies only if it is from the node's current term.
         """
         entry = self.lines.get(index) if index <= self.commit else None
-        return None if entry is None or (index in self.open and entry[0] != self.term) else entry
+        return None if entry is None or (index in self.uncommitted and entry[0] != self.term) else entry
 
 
 @attrs.frozen
@@ -122,7 +122,7 @@ class LogBook:
         other._deleted, other.term_starts = dict(self._deleted), dict(self.term_starts)
         return other
 
-    def mark(
+    def update_extent(
         self, node: str, *, term: int, first: int, last: int, commit: int, truncated_from: int = 0, follows: bool = True
     ) -> None:
         """Update a node's log extent and discard the cached entries that may have been overwritten.
@@ -143,14 +143,14 @@ class LogBook:
             log.forget([index for index in log.lines if index >= cut])
         if term == log.term + 1 and commit == log.commit and not follows:
             # An election: no leader of the new term has written to this log, so the last leader's entries are intact.
-            log.forget([index for index in log.open if index > commit and log.lines[index][0] != log.term])
+            log.forget([index for index in log.uncommitted if index > commit and log.lines[index][0] != log.term])
         elif term != log.term or (follows and not log.follows):
-            log.forget([index for index in log.open if index > log.commit])
+            log.forget([index for index in log.uncommitted if index > log.commit])
         elif commit > log.commit:  # an earlier leader's entry may have been overwritten before the commit
-            log.forget([index for index in log.open if index <= commit and log.lines[index][0] != term])
+            log.forget([index for index in log.uncommitted if index <= commit and log.lines[index][0] != term])
         log.first, log.last, log.commit, log.term, log.follows = first, last, commit, term, follows
 
-    def truncated(self, node: str, entries: Iterable[tuple[int, int, str]]) -> None:
+    def record_truncation(self, node: str, entries: Iterable[tuple[int, int, str]]) -> None:
         """Remember the entries (index, term, text) that a node deleted because they conflicted with the leader's."""
         for index, term, text in entries:
             _, nodes = self._deleted.get((index, term), ("", frozenset[str]()))
@@ -158,7 +158,7 @@ class LogBook:
         for key in sorted(self._deleted)[:-DELETED_MAX]:
             del self._deleted[key]
 
-    def answer(self, node: str, answer: LogLines) -> None:
+    def add_entries(self, node: str, answer: LogLines) -> None:
         """Store entries that were fetched from a node."""
         log = self.nodes.setdefault(node, NodeLog())
         self.version += 1
@@ -168,8 +168,8 @@ class LogBook:
             log.lines[line.index] = (line.term, line.kind, line.text)
             if line.holders:
                 log.commits[line.index] = tuple(map(sys.intern, line.holders)), line.counted_index, line.counted_term
-            log.told = max(log.told, line.index)
-            (log.open.discard if line.committed else log.open.add)(line.index)
+            log.last_fetched = max(log.last_fetched, line.index)
+            (log.uncommitted.discard if line.committed else log.uncommitted.add)(line.index)
             if line.committed and log.lines.get(line.index - 1, (line.term,))[0] < line.term:
                 self.term_starts[line.term] = line.index
         if len(self.term_starts) > TERM_STARTS_MAX:
@@ -181,21 +181,23 @@ class LogBook:
             for index in sorted(log.lines)[: len(log.lines) - KEPT_LINES_MAX]:
                 del log.lines[index]
                 log.commits.pop(index, None)
-                log.open.discard(index)
+                log.uncommitted.discard(index)
 
     @property
     def last(self) -> int:
         return max((log.last for log in self.nodes.values()), default=0)
 
-    def readable(self, nodes: Sequence[str]) -> int:
+    def displayed_end(self, nodes: Sequence[str]) -> int:
         """Return the highest index fetched from all these nodes, where the display of a fast-growing log ends.
 
         Nodes that lag by more than READABLE_LAG_MAX are ignored.
         """
         behind = [
-            log.told
+            log.last_fetched
             for name in nodes
-            if (log := self.nodes.get(name)) is not None and log.told and 0 < log.last - log.told <= READABLE_LAG_MAX
+            if (log := self.nodes.get(name)) is not None
+            and log.last_fetched
+            and 0 < log.last - log.last_fetched <= READABLE_LAG_MAX
         ]
         newest = self.last
         lagging = min(behind, default=newest)
@@ -205,38 +207,42 @@ class LogBook:
     def first(self) -> int:
         return min((log.first for log in self.nodes.values() if log.last), default=1)
 
-    def missing(self, nodes: Sequence[str], top: int, count: int) -> list[tuple[str, int, int]]:
+    def missing_ranges(self, nodes: Sequence[str], top: int, count: int) -> list[tuple[str, int, int]]:
         """Return the (node, first, last) requests for `count` rows ending at index `top`, at most one per node."""
-        asked = ((node, self._not_told(node, top, count)) for node in nodes)
-        return [(node, *span) for node, span in asked if span is not None]
+        ranges = ((node, self._missing_range(node, top, count)) for node in nodes)
+        return [(node, *span) for node, span in ranges if span is not None]
 
-    def newest(self, nodes: Sequence[str], count: int) -> list[tuple[str, int, int]]:
+    def tail_ranges(self, nodes: Sequence[str], count: int) -> list[tuple[str, int, int]]:
         """Return the requests for the last `count` entries of each node's own log.
 
-        In a partition a node's log can end far behind the others. If its end were never fetched, `readable` would
+        In a partition a node's log can end far behind the others. If its end were never fetched, `displayed_end` would
         stall.
         """
-        asked = ((node, self._not_told(node, self.nodes[node].last, count)) for node in nodes if node in self.nodes)
-        return [(node, *span) for node, span in asked if span is not None]
+        ranges = (
+            (node, self._missing_range(node, self.nodes[node].last, count)) for node in nodes if node in self.nodes
+        )
+        return [(node, *span) for node, span in ranges if span is not None]
 
-    def newest_or(self, nodes: Sequence[str], count: int, indexes: Sequence[int]) -> list[tuple[str, int, int]]:
-        """Return the requests of `newest`, except that a node's missing older entry in `indexes` takes priority."""
-        asked = {node: (first, last) for node, first, last in self.newest(nodes, count)}
+    def tail_or_older_ranges(
+        self, nodes: Sequence[str], count: int, indexes: Sequence[int]
+    ) -> list[tuple[str, int, int]]:
+        """Return the requests of `tail_ranges`, except that a node's missing older entry in `indexes` takes priority."""
+        ranges = {node: (first, last) for node, first, last in self.tail_ranges(nodes, count)}
         for node in nodes:
             older = (index for index in indexes if node in self.nodes and index <= self.nodes[node].last - count)
-            if span := next(filter(None, (self._not_told(node, index, 1) for index in older)), None):
-                asked[node] = span[0], span[0] + OLDER_RUN
-        return [(node, *span) for node, span in asked.items()]
+            if span := next(filter(None, (self._missing_range(node, index, 1) for index in older)), None):
+                ranges[node] = span[0], span[0] + OLDER_RUN
+        return [(node, *span) for node, span in ranges.items()]
 
-    def _not_told(self, node: str, top: int, count: int) -> tuple[int, int] | None:
+    def _missing_range(self, node: str, top: int, count: int) -> tuple[int, int] | None:
         """Return the range that still has to be fetched from this node for `count` rows ending at index `top`."""
         log = self.nodes.get(node)
         if log is None:
             return None
         low, high = max(top - count + 1, log.first, 1), min(top, log.last)
-        while low <= high and log.is_told(low):
+        while low <= high and log.is_fetched(low):
             low += 1
-        while high >= low and log.is_told(high):
+        while high >= low and log.is_fetched(high):
             high -= 1
         return (max(low, high - LOG_RANGE_MAX + 1), high) if low <= high else None
 
@@ -252,7 +258,7 @@ class LogBook:
         logs = [self.nodes[name] for name in order if name in self.nodes]
         for index in range(top, max(0, top - count), -1):
             for log in logs:
-                if entry := log.certain(index) if index <= commit else log.lines.get(index):
+                if entry := log.committed_entry(index) if index <= commit else log.lines.get(index):
                     yield index, entry[0], entry[2]
                     break
 
@@ -264,7 +270,9 @@ class LogBook:
         """Return a row for each current or deleted entry that conflicts with the one in `rows`, in ascending order."""
         texts = {key: text for key, (text, _) in self._deleted.items()}
         for log in (self.nodes[name] for name in nodes if name in self.nodes):
-            texts |= {(index, log.lines[index][0]): log.lines[index][2] for index in log.open if index > log.commit}
+            texts |= {
+                (index, log.lines[index][0]): log.lines[index][2] for index in log.uncommitted if index > log.commit
+            }
         order, first, commit = _leader_first(nodes, leader), self.first, self._commit
         rows = []
         for (index, term), text in sorted(texts.items()):
@@ -295,14 +303,18 @@ class LogBook:
     def _row(
         self, index: int, nodes: Sequence[str], voters: Sequence[str], order: Sequence[str], commit: int
     ) -> LogRow:
-        told = self._entry(index, order, committed=index <= commit)
+        shown = self._entry(index, order, committed=index <= commit)
         cells, holders = [], 0
         for name in nodes:
-            cell = self._cell(name, index, told[0] if told else None)
+            cell = self._cell(name, index, shown[0] if shown else None)
             cells.append(cell)
-            if name in voters and not cell.differs and (cell.committed or (told is not None and cell.term == told[0])):
+            if (
+                name in voters
+                and not cell.differs
+                and (cell.committed or (shown is not None and cell.term == shown[0]))
+            ):
                 holders += 1
-        term, kind, text = told if told else (None, "", "")
+        term, kind, text = shown if shown else (None, "", "")
         return LogRow(
             index=index,
             term=term,
@@ -320,10 +332,10 @@ class LogBook:
         """
         logs = [self.nodes[name] for name in order if name in self.nodes]
         if committed:
-            return next((entry for log in logs if (entry := log.certain(index)) is not None), None)
+            return next((entry for log in logs if (entry := log.committed_entry(index)) is not None), None)
         return next((entry for log in logs if (entry := log.lines.get(index)) is not None), None)
 
-    def _cell(self, name: str, index: int, told_term: int | None) -> Cell:
+    def _cell(self, name: str, index: int, row_term: int | None) -> Cell:
         log = self.nodes.get(name)
         if log is None or index > log.last:
             return Cell("absent")
@@ -333,7 +345,7 @@ class LogBook:
         entry = log.lines.get(index)
         if entry is None:
             return Cell("held", committed=committed)
-        return Cell("held", entry[0], committed, told_term is not None and entry[0] != told_term)
+        return Cell("held", entry[0], committed, row_term is not None and entry[0] != row_term)
 
 
 def _leader_first(nodes: Sequence[str], leader: str) -> list[str]:

@@ -65,19 +65,19 @@ class NodeKnowledge:
     def is_manager(self) -> bool:
         return self.role is NodeRole.MANAGER
 
-    def linked(self, report: NodeReport, now: float) -> None:
+    def apply_connect(self, report: NodeReport, now: float) -> None:
         """Record a new connection to the node, and its status report."""
         self.link, self.link_reason, self.link_since = LinkState.LINKED, "", now
-        self.reported(report, now)
+        self.apply_report(report, now)
 
-    def reported(self, report: NodeReport, now: float) -> None:
+    def apply_report(self, report: NodeReport, now: float) -> None:
         self.pid, self.disk = report.pid, report.disk
         self.address = report.address or self.address
         if report.voters:
             self.voters, self.voters_as_of = report.voters, (report.term, report.last)
         if report.raft_role == "leader":
             self.leader_since = report.leader_since
-        self.marked(
+        self.apply_mark(
             Mark(
                 node_id=report.node_id,
                 time=now,
@@ -97,7 +97,7 @@ class NodeKnowledge:
             now,
         )
 
-    def marked(self, mark: Mark, now: float) -> None:
+    def apply_mark(self, mark: Mark, now: float) -> None:
         before = self.mark
         if mark.raft_role != "leader":
             self.leader_since = None
@@ -109,19 +109,19 @@ class NodeKnowledge:
         if self.link is not LinkState.LINKED:
             self.link, self.link_since = LinkState.LINKED, now
 
-    def lost(self, reason: str, refused: bool, now: float) -> None:
+    def apply_disconnect(self, reason: str, refused: bool, now: float) -> None:
         state = LinkState.REFUSED if refused else LinkState.LOST
         if self.link is not state:
             self.link, self.link_since = state, now
         self.link_reason = reason
 
-    def powered(self, power: NodePower, now: float) -> None:
+    def apply_power(self, power: NodePower, now: float) -> None:
         self.power, self.power_at = power, now
         self.address = power.address or self.address
         if power.pid:
             self.pid = power.pid
 
-    def past(self) -> NodePast:
+    def history(self) -> NodePast:
         lane = tuple((moment, condition.name, term) for moment, condition, term in self.lane.changes)
         return NodePast(self.name, lane, self.heard_at, self.link_since)
 
@@ -129,7 +129,7 @@ class NodeKnowledge:
         known = NodeCondition.__members__  # a recording from a later version may have unknown conditions
         self.lane = Lane()
         for moment, name, term in past.lane:
-            self.lane.note(moment, known.get(name, NodeCondition.SILENT), term)
+            self.lane.record(moment, known.get(name, NodeCondition.SILENT), term)
         self.heard_at, self.link_since = past.heard_at, past.link_since
 
     def condition(self, now: float) -> NodeCondition:

@@ -17,7 +17,7 @@ ELECTED = (NodeCondition.LEADER, NodeCondition.CANDIDATE)
 
 def node_rows(situation: Situation, table: ServiceTable, leaderships: Leaderships) -> tuple[NodeRow, ...]:
     """Return a row for each node, managers first."""
-    records = {record.id: record for record in table.around.nodes}
+    records = {record.id: record for record in table.context.nodes}
     nodes = sorted(situation.nodes.values(), key=lambda node: (not node.is_manager, len(node.name), node.name))
     return tuple(
         _node_row(node, records.get(node.id), table.tasks_by_node.get(node.name, ()), situation, leaderships)
@@ -44,14 +44,16 @@ def _node_row(
         votes=_votes(node, situation, leaderships) if condition in ELECTED else frozenset(),
         timer=node.timer(situation.now) if condition.answers else None,
         availability=node.availability,
-        cut_off=node.name in situation.far_side,
+        cut_off=node.name in situation.cut_off_nodes,
         since=node.condition_since(condition),
         reason=_why(node, condition),
         address=node.address,
         pid=node.pid,
         tasks=tasks,
         record=record,
-        lane=node.lane.as_of(node.became_at(condition, situation.now), situation.lane_condition(node.name), node.term),
+        lane=node.lane.with_change(
+            node.became_at(condition, situation.now), situation.lane_condition(node.name), node.term
+        ),
     )
 
 

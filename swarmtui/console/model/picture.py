@@ -154,7 +154,7 @@ class Picture:
     def service(self, name: str) -> ServiceRow | None:
         return next((service for service in self.services if service.name == name), None)
 
-    def marks_of(self, tasks: Iterable[TaskRow]) -> str:
+    def traffic_summary(self, tasks: Iterable[TaskRow]) -> str:
         """Summarise how network faults affect these tasks: `cut`, `+100ms`, `1 of 3 cut` or ""."""
         current = [self.traffic_marks.get(task.id) for task in tasks if not task.past] if self.traffic_marks else []
         counts = Counter(mark.word for mark in current if mark is not None)

@@ -39,12 +39,14 @@ class Reasons:
     def __init__(self) -> None:
         self._events: deque[Event] = deque(maxlen=EVENTS_KEPT)
 
-    def heard(self, event: Event) -> None:
+    def add_event(self, event: Event) -> None:
         is_answer_to_pre_vote = event.data.get("what") in ("pre-vote granted", "pre-vote refused")
         if (event.kind in ("election", "fault") and not is_answer_to_pre_vote) or is_truncation(event):
             self._events.append(event)
 
-    def added_to(self, banner: Banner | None, of: Incident | Recovery | Drain | None, facts: Facts) -> Banner | None:
+    def with_reasons(
+        self, banner: Banner | None, of: Incident | Recovery | Drain | None, facts: Facts
+    ) -> Banner | None:
         facts = attrs.evolve(facts, events=self._events)
         win = find_win(self._events, facts.standings[facts.leader].term) if facts.leader else None
         if banner is None or of is None:
@@ -59,7 +61,7 @@ class Reasons:
                 0, describe_truncations(event for event in self._events if event.time > of.began - HEARD_LATE_S)
             )
         elif facts.leader and (isinstance(of, Incident) or not banner.settled):
-            reasons.append(_waiting(of, facts))
+            reasons.append(_why_waiting(of, facts))
         return attrs.evolve(banner, why=tuple(filter(None, reasons)))
 
     def _election(self, win: Event | None, facts: Facts) -> Banner | None:
@@ -76,7 +78,7 @@ def _how_won(win: Event, facts: Facts) -> list[str]:
     return list(filter(None, (describe_lost_terms(win.term, facts), describe_win(facts.events, win.term))))
 
 
-def _waiting(of: Incident | Drain, facts: Facts) -> str:
+def _why_waiting(of: Incident | Drain, facts: Facts) -> str:
     """Explain why the first task that has not been replaced is still waiting."""
     name = next((name for name in of.slots if name not in of.moved), "")
     old = facts.tasks.get(of.slots[name]) if name else None

@@ -40,7 +40,7 @@ class RecordBook:
             self._sorted[EVERYTHING] = tuple(chain.from_iterable(table.values() for table in self._tables.values()))
         return self._sorted[EVERYTHING]
 
-    def take(self, change: RecordsChanged) -> None:
+    def apply(self, change: RecordsChanged) -> None:
         """Apply one change. A reset can span several changes, and its last one deletes the records that it did not
         list.
         """

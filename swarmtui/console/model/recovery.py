@@ -35,12 +35,12 @@ class Recovery:
     whole_after_s: float | None = None
     closed: bool = False  # whether measuring has ended
 
-    def answered(self, node: str, moment: float) -> None:
+    def record_response(self, node: str, moment: float) -> None:
         """Record that a node responded at `moment`, by its own clock."""
         if node in self.nodes and moment >= self.began and not self.closed:
             self.back.setdefault(node, max(0.001, moment - self.began))
 
-    def led(self, leaderships: Sequence[LeadershipSpan]) -> None:
+    def record_leaders(self, leaderships: Sequence[LeadershipSpan]) -> None:
         """Record the first leader since the healing, if the cluster had none before."""
         if not self.closed and not self.had_leader and leaderships:
             span = leaderships[0]
@@ -53,7 +53,7 @@ class Recovery:
             if self.outage_began is not None and span.wrote_at is not None:
                 self.outage_s = span.wrote_at - self.outage_began
 
-    def runs(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
+    def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
         """Do nothing: tasks do not move when a node comes back."""
 
     def banner(self, situation: Situation) -> Banner:
@@ -79,7 +79,7 @@ class Recovery:
 
     def _still_cut_off(self, situation: Situation) -> str:
         """Describe the nodes that link faults still isolate, such as `n1 is still cut off`, or return ""."""
-        names = [name for name in self.nodes or situation.nodes if name in situation.far_side]
+        names = [name for name in self.nodes or situation.nodes if name in situation.cut_off_nodes]
         if len(names) != 1:
             return f"{' '.join(names)} are still cut off" if names else ""
         term = dict(situation.leadership.claims).get(names[0])

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarmtui.console.model.picture import Banner
-from swarmtui.console.model.services import brief
+from swarmtui.console.model.services import shorten_error
 from swarmtui.objects.records import Service
 from swarmtui.objects.states import UpdateState
 from swarmtui.objects.versions import version_of
@@ -30,5 +30,5 @@ def _banner(service: Service, now: float) -> Banner | None:
         return None
     what = "rollback completed, back on" if is_done else "rolling back to"
     text = f"{service.name}: {what} version {version_of(service.spec.task_template)}"
-    why = brief(status.message.removeprefix("rollback completed").removeprefix(": "))
+    why = shorten_error(status.message.removeprefix("rollback completed").removeprefix(": "))
     return Banner((text,), is_done, "warn", status.started_at, (why,) if why else ())

@@ -14,7 +14,15 @@ from swarmtui.commands.query.headline import Replicas
 from swarmtui.commands.query.service_health import Kind, Standing, Trouble, crash_loop_of, standings_of, troubles_of
 from swarmtui.console.model.jobs import job_row
 from swarmtui.console.model.record_book import RecordBook
-from swarmtui.console.model.services import Outages, ServiceRow, ServiceState, TaskRow, brief, service_row, task_rows
+from swarmtui.console.model.services import (
+    Outages,
+    ServiceRow,
+    ServiceState,
+    TaskRow,
+    service_row,
+    shorten_error,
+    task_rows,
+)
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
 from swarmtui.objects.crashing import End, crash_loop, ends_of
 from swarmtui.objects.dependencies import known_from, why_not_running
@@ -24,7 +32,7 @@ from swarmtui.wire.host_calls import HostReport
 
 
 @attrs.frozen
-class Surroundings:
+class NodeContext:
     """The node state that every service's rows depend on. `names` maps node IDs to names."""
 
     nodes: tuple[Node, ...]
@@ -42,17 +50,17 @@ class _Entry:
     tasks: Sequence[Task]
     paths: Mapping[str, str]
     waits: Mapping[str, str]
-    around: Surroundings = attrs.field(eq=False)
+    context: NodeContext = attrs.field(eq=False)
 
     @cached_property
     def task_rows(self) -> tuple[TaskRow, ...]:
         inks = {self.service.id: self.ink} if self.service else {}
-        return task_rows(self.tasks, inks, self.around.names, self.around.outages, self.paths, self.waits)
+        return task_rows(self.tasks, inks, self.context.names, self.context.outages, self.paths, self.waits)
 
     @cached_property
     def _standing(self) -> Standing:
         assert self.service is not None
-        return standings_of([self.service], self.tasks, self.around.nodes)[0]
+        return standings_of([self.service], self.tasks, self.context.nodes)[0]
 
     @cached_property
     def _ends(self) -> list[End]:
@@ -60,7 +68,7 @@ class _Entry:
 
     @cached_property
     def _progress(self) -> ServiceRow:
-        (service, own, convergence), nodes, outages = self._standing, self.around.nodes, self.around.outages
+        (service, own, convergence), nodes, outages = self._standing, self.context.nodes, self.context.outages
         down = down_nodes(nodes)
         halted = down | {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
         # The managers notice a dead node later than the console.
@@ -69,7 +77,7 @@ class _Entry:
         completed = 0 if service.is_job else completed_count(own)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
         row = service_row(service, replicas, list(self.task_rows), self.ink)
-        if self.around.is_swarm:
+        if self.context.is_swarm:
             row = attrs.evolve(row, address="")  # its ports are not on this machine
             if row.state is ServiceState.UPDATING:  # Docker's message has no numbers
                 word, colon, message = row.text.removesuffix(": update in progress").partition(":")
@@ -79,17 +87,17 @@ class _Entry:
     @cached_property
     def _steady_row(self) -> ServiceRow:
         """The row to show while there is no crash loop."""
-        return self._judged(None, math.inf)
+        return self._checked_row(None, math.inf)
 
-    def _judged(self, host: HostReport | None, now: float) -> ServiceRow:
+    def _checked_row(self, host: HostReport | None, now: float) -> ServiceRow:
         worst = next(iter(troubles_of([self._standing], host, now)), None)
         return _with_trouble(self._progress, *self._standing[:2], worst, now)
 
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
-        if self.around.outages.is_down:
+        if self.context.outages.is_down:
             return attrs.evolve(self._progress, state=ServiceState.STOPPED, text="stopped with swarmtui down")
         if (host is not None and self._progress.ports) or (self._ends and crash_loop(self._ends, now)):
-            return self._judged(host, now)
+            return self._checked_row(host, now)
         return self._steady_row
 
 
@@ -103,23 +111,23 @@ class ServiceTable:
         records: RecordBook,
         inks: Mapping[str, int],
         paths: Mapping[str, str],
-        around: Surroundings,
+        context: NodeContext,
         changed_at: float,
         earlier: ServiceTable | None,
     ) -> None:
-        self.around = around
+        self.context = context
         services = {service.name: service for service in records.stored(Service)}
-        known = known_from(services.values(), records.stored(Task), around.nodes, changed_at)
+        known = known_from(services.values(), records.stored(Task), context.nodes, changed_at)
         tasks: dict[str, list[Task]] = defaultdict(list)
         for task in records.stored(Task):
             tasks[task.service_name].append(task)
         self._entries: dict[str, _Entry] = {}
-        reusable = earlier._entries if earlier is not None and earlier.around == around else {}
+        reusable = earlier._entries if earlier is not None and earlier.context == context else {}
         for name in sorted({*services, *tasks}):
             service, own = services.get(name), tasks[name]
             waits = {task.id: text for task in own if (text := why_not_running(task, known))}
             own_paths = {task.id: paths[task.id] for task in own if task.id in paths}
-            entry = _Entry(service, inks[service.id] if service else 0, own, own_paths, waits, around)
+            entry = _Entry(service, inks[service.id] if service else 0, own, own_paths, waits, context)
             self._entries[name] = reusable[name] if reusable.get(name) == entry else entry
         self.tasks_by_service = {name: entry.task_rows for name, entry in self._entries.items()}
         self.tasks = tuple(chain.from_iterable(self.tasks_by_service.values()))
@@ -148,7 +156,7 @@ def _with_trouble(
         if service.is_job and trouble.kind is Kind.FAILED:
             run = run_of(service, own)
             text = f"{run.error} ({job_words(service, run)})"
-        return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=brief(text), trouble=trouble)
+        return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=shorten_error(text), trouble=trouble)
     if row.wanted and (loop := crash_loop_of(service, own, now)):  # its tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
     return row

@@ -146,7 +146,7 @@ class TaskRow:
 
 
 @lru_cache(maxsize=8192)  # a filter reads every event for every frame
-def brief(error: str) -> str:
+def shorten_error(error: str) -> str:
     """Shorten an error for a narrow column: `task: non-zero exit (1): why` becomes `exit 1: why`."""
     error = _UPDATE_FAILED.sub(": ", error)
     return _NO_NODE.sub(r"no node fits: \1", _EXIT.sub(r"exit \1", error))
@@ -304,9 +304,9 @@ def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tup
     update = current_update(service)
     if update is not None and not service.wants_none:
         word = "rolling back" if update.state.is_rollback else "updating"
-        return ServiceState.UPDATING, f"{word}: {brief(update.message)}" if update.message else word
+        return ServiceState.UPDATING, f"{word}: {shorten_error(update.message)}" if update.message else word
     if running < wanted:
-        return _why_short(tasks, wanted_tasks)
+        return _why_below_desired(tasks, wanted_tasks)
     if leaving := [task for task in tasks if task.is_leaving]:
         unknown = [task.node for task in leaving if task.is_unknown]
         where = " ".join(sorted(set(unknown)))
@@ -319,7 +319,7 @@ def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tup
     return ServiceState.RUNNING, next((task.error for task in wanted_tasks if task.error), "running")
 
 
-def _why_short(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
+def _why_below_desired(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
     """Explain why fewer tasks run than are desired, choosing the most serious reason."""
     if any(task.lost for task in wanted_tasks):
         slots = {task.name for task in wanted_tasks}
@@ -334,5 +334,5 @@ def _why_short(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[Servi
     ended = [task for task in replaced.values() if task.state in (TaskState.FAILED, TaskState.REJECTED)]
     if ended:
         latest = max(ended, key=lambda task: task.since)
-        return ServiceState.RESTARTING, f"restarting: {brief(latest.error)}" if latest.error else "restarting"
+        return ServiceState.RESTARTING, f"restarting: {shorten_error(latest.error)}" if latest.error else "restarting"
     return ServiceState.STARTING, next((task.waits for task in wanted_tasks if task.waits), "starting")

@@ -46,26 +46,26 @@ class Situation:
     @cached_property
     def voters(self) -> tuple[str, ...]:
         """The voters according to the most up-to-date node, or all managers until one has reported."""
-        telling = [node for node in self.nodes.values() if node.voters]
-        if not telling:
+        reporting = [node for node in self.nodes.values() if node.voters]
+        if not reporting:
             return tuple(name for name, node in self.nodes.items() if node.is_manager)
-        return tuple(name for _, name in max(telling, key=lambda node: node.voters_as_of).voters)
+        return tuple(name for _, name in max(reporting, key=lambda node: node.voters_as_of).voters)
 
     @cached_property
-    def bare(self) -> Mapping[str, NodeCondition]:
+    def own_conditions(self) -> Mapping[str, NodeCondition]:
         """Each node's condition, ignoring what other nodes report."""
         return {name: node.condition(self.now) for name, node in self.nodes.items()}
 
     @cached_property
     def conditions(self) -> Mapping[str, NodeCondition]:
         """Each node's condition in context: any node but `leader` that claims to lead is DOUBTED."""
-        return {name: self._seen_together(name, alone) for name, alone in self.bare.items()}
+        return {name: self._condition_in_context(name, alone) for name, alone in self.own_conditions.items()}
 
     def lane_condition(self, name: str) -> NodeCondition:
         """Return the condition to record in the node's lane."""
         return self.conditions[name]
 
-    def _seen_together(self, name: str, alone: NodeCondition) -> NodeCondition:
+    def _condition_in_context(self, name: str, alone: NodeCondition) -> NodeCondition:
         if alone is NodeCondition.LEADER and self.nodes[name] is not self.leader:
             return NodeCondition.DOUBTED
         return NodeCondition.STOPPED if self.is_down and alone is NodeCondition.DOWN else alone
@@ -73,16 +73,16 @@ class Situation:
     @cached_property
     def dead(self) -> frozenset[str]:
         """The nodes that are known to be dead."""
-        return frozenset(name for name, condition in self.bare.items() if condition.is_dead)
+        return frozenset(name for name, condition in self.own_conditions.items() if condition.is_dead)
 
     @property
     def died(self) -> Mapping[str, float]:
         """Each dead node's time of death, or 0 if it is unknown."""
-        return {name: self.nodes[name].condition_since(self.bare[name]) or 0.0 for name in self.dead}
+        return {name: self.nodes[name].condition_since(self.own_conditions[name]) or 0.0 for name in self.dead}
 
     @cached_property
     def paused(self) -> frozenset[str]:
-        return frozenset(name for name, condition in self.bare.items() if condition is NodeCondition.PAUSED)
+        return frozenset(name for name, condition in self.own_conditions.items() if condition is NodeCondition.PAUSED)
 
     @property
     def outages(self) -> Outages:
@@ -94,7 +94,7 @@ class Situation:
 
     @cached_property
     def answering(self) -> frozenset[str]:
-        return frozenset(name for name, condition in self.bare.items() if condition.answers)
+        return frozenset(name for name, condition in self.own_conditions.items() if condition.answers)
 
     @cached_property
     def gone(self) -> frozenset[str]:
@@ -195,12 +195,14 @@ class Situation:
         answering = faults.largest_side([name for name in self.voters if name in self.answering], self.cut_pairs)
         living = faults.largest_side([name for name in self.voters if name not in self.gone], self.cut_pairs)
         # A node that the console cannot reach may still serve the others, so "no quorum" and "no leader" need evidence.
-        known = living < needed or (answering >= needed and not self.leads_unseen)
-        asks = any(one in (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE) for one in self.bare.values())
+        known = living < needed or (answering >= needed and not self.unseen_leader)
+        asks = any(
+            one in (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE) for one in self.own_conditions.values()
+        )
         return Quorum(len(self.voters), answering, held=False, known=known and answering > 0, has_candidate=asks)
 
     @cached_property
-    def leads_unseen(self) -> str:
+    def unseen_leader(self) -> str:
         """The leader that other voters follow although the console cannot reach it, or "" if there is none."""
         for name in self.voters:
             mark = self.nodes[name].mark if name in self.answering else None
@@ -216,7 +218,7 @@ class Situation:
         return frozenset(frozenset(self.names.get(node_id, node_id) for node_id in pair) for pair in by_id)
 
     @cached_property
-    def far_side(self) -> frozenset[str]:
+    def cut_off_nodes(self) -> frozenset[str]:
         """The nodes that link faults separate from the leader or, without a leader, from the largest side."""
         if not self.cut_pairs:
             return frozenset()

@@ -32,7 +32,7 @@ class SwarmSituation(Situation):
         self._records, self._seen, self._managers = records, seen, SwarmQuorum(seen.managers)
 
     @cached_property
-    def bare(self) -> Mapping[str, NodeCondition]:
+    def own_conditions(self) -> Mapping[str, NodeCondition]:
         return {name: self._condition(node) for name, node in self.nodes.items()}
 
     def _condition(self, node: NodeKnowledge) -> NodeCondition:

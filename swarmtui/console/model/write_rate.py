@@ -19,7 +19,7 @@ class WriteRate:
         self._commit = 0  # 0 until a leader has reported
         self._heard_at = 0.0
 
-    def marked(self, mark: Mark, now: float) -> None:
+    def apply_mark(self, mark: Mark, now: float) -> None:
         if now - self._heard_at > SILENT_AFTER_S:
             self._commit = 0  # after a gap it is unknown when the entries were committed
         self._heard_at, second, added = now, int(now), 0

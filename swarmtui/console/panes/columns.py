@@ -24,7 +24,7 @@ class Column:
     is_number: bool = True
 
 
-def fitting(columns: Sequence[Column], room: int, picture: Picture) -> list[Column]:
+def fitting_columns(columns: Sequence[Column], room: int, picture: Picture) -> list[Column]:
     """Return the columns that fit into `room` cells, in their original order."""
     columns = [column for column in columns if picture.can.is_local or column.title not in LOCAL_ONLY]
     kept = []

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen
-from swarmtui.console.model.event_book import EVENTS_MAX, event_columns, folded, matching, seen_text
+from swarmtui.console.model.event_book import EVENTS_MAX, event_columns, event_text, filter_events, merge_repeats
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
@@ -40,9 +40,9 @@ class EventStream(StreamPane):
     def load(self, view: View) -> int:
         self._utc = view.utc
         if self.following and not self.filter:  # load only the visible rows, for speed
-            self.events, self._repeats = folded(view.events, max(1, self.size.height))
+            self.events, self._repeats = merge_repeats(view.events, max(1, self.size.height))
         else:
-            self.events, self._repeats = matching(view.events, self.filter, EVENTS_MAX), {}
+            self.events, self._repeats = filter_events(view.events, self.filter, EVENTS_MAX), {}
         return len(self.events)
 
     def key(self, position: int) -> object:
@@ -73,4 +73,4 @@ class EventStream(StreamPane):
         pen.field(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()
         if (repeats := self._repeats.get(id(event), 1)) > 1:
             pen.write(f"×{repeats} ", "strong")
-        return pen.field(self.shifted(seen_text(event)), pen.room).line()
+        return pen.field(self.shifted(event_text(event)), pen.room).line()

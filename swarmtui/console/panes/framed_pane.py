@@ -13,7 +13,7 @@ from swarmtui.console.panes.line_widget import LineWidget
 
 
 class FramedPane(LineWidget):
-    """A pane with a frame and a title. `behind` has the (number, title) of each hidden pane to show as a tab."""
+    """A pane with a frame and a title. `hidden_tabs` has the (number, title) of each hidden pane to show as a tab."""
 
     class Picked(Message):
         """The tab of a hidden pane was clicked."""
@@ -24,7 +24,7 @@ class FramedPane(LineWidget):
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.behind: tuple[tuple[int, str], ...] = ()
+        self.hidden_tabs: tuple[tuple[int, str], ...] = ()
         self.shows_echo = False
 
     def in_frame(
@@ -36,21 +36,21 @@ class FramedPane(LineWidget):
         detail: Sequence[Span] = (),
         footer: Sequence[Span] = (),
     ) -> list[Line]:
-        if self.is_place:
+        if self.is_current_pane:
             heading = [(f" {title} ", "title-focus")]
         else:
             heading = [(f" {title} ", "title"), *([] if number is None else [(f"<{number}> ", "key")])]
-        tabs = [span for key, name in self.behind for span in ((f" {name} ", "quiet"), (f"<{key}> ", "key"))]
+        tabs = [span for key, name in self.hidden_tabs for span in ((f" {name} ", "quiet"), (f"<{key}> ", "key"))]
         if self.shows_echo and self.view is not None and self.view.echo:
             footer = [(f" $ {shorten(self.view.echo, max(1, size[0] - 8))} ", self.view.echo_ink)]
         while tabs and length_of([*footer, *tabs]) + 5 > size[0]:
             del tabs[-2:]
-        strokes, ink = (HEAVY, "frame-focus") if self.is_place else (ROUND, "frame")
+        strokes, ink = (HEAVY, "frame-focus") if self.is_current_pane else (ROUND, "frame")
         return framed(rows, *size, heading, detail, footer=footer, footer_detail=tabs, strokes=strokes, ink=ink)
 
     @on(events.Click)
     def _pick_clicked_pane(self, event: events.Click) -> None:
         if event.y == self.size.height - 1 and (hit := self.drawn_up_to(event.x, event.y)):
-            for number, name in self.behind:
+            for number, name in self.hidden_tabs:
                 if hit[-1][0].strip() in (name, f"<{number}>"):
                     self.post_message(self.Picked(number))

@@ -16,7 +16,7 @@ from swarmtui.console.keys.table import (
     ROLE_KEY,
     Key,
 )
-from swarmtui.console.keys.user_keys import OwnKey, shown_key
+from swarmtui.console.keys.user_keys import CustomKey, shown_key
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.line_widget import LineWidget
@@ -31,7 +31,7 @@ def _keys(*ids: str) -> tuple[Key, ...]:
     return tuple(KEY_BY_ID[id] for id in ids)
 
 
-OF_TARGET = {
+TARGET_KEYS = {
     "node": _keys("target.kill", "target.restart", "node.partition", "target.pause", "node.drain"),
     "service": _keys(
         "target.restart",
@@ -44,15 +44,15 @@ OF_TARGET = {
     ),
     "task": _keys("target.kill", "view.output", "service.shell", "output.previous", "node.partition"),
 }
-ON_SWARM = {
+SWARM_TARGET_KEYS = {
     "node": _keys("node.drain", "node.role"),
     "service": _keys("service.scale", "target.restart", "service.rollback"),
     "task": _keys("output.previous"),
 }
-OF_ANY_TARGET = _keys("view.why", "view.detail", "view.output", "view.hold")
-OF_OUTPUT = _keys("view.filter", "text.search", "tasks.past", "text.copy", "view.full", "output.wrap")
-OF_ROWS = _keys("view.why", "view.election", "view.filter", "view.hold", "view.full")
-OF_SEARCH = _keys("text.next", "text.previous")
+ANY_TARGET_KEYS = _keys("view.why", "view.detail", "view.output", "view.hold")
+OUTPUT_PANE_KEYS = _keys("view.filter", "text.search", "tasks.past", "text.copy", "view.full", "output.wrap")
+LIST_PANE_KEYS = _keys("view.why", "view.election", "view.filter", "view.hold", "view.full")
+SEARCH_KEYS = _keys("text.next", "text.previous")
 ALWAYS = _keys("app.command", "app.help", "app.leave")
 EXPLAIN = KEY_BY_ID["view.why"]
 HEAL = KEY_BY_ID["fault.heal"]
@@ -68,57 +68,64 @@ class KeyBar(LineWidget):
         self.is_output = False  # whether the current pane is Output
         self.is_searching = False
         self.shows_raft = False
-        self.own_keys: Sequence[OwnKey] = ()
+        self.custom_keys: Sequence[CustomKey] = ()
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         always = (EXPLAIN, *ALWAYS) if self.shows_raft else ALWAYS
         last = [entry for key in always if all(entry := self._entry(key, key.bar, view))]
         entries = [entry for entry in dict.fromkeys(self._entries(view)) if all(entry) and entry not in last]
-        return [key_row(entries, last, width, self._advised(entries, view))]
+        return [key_row(entries, last, width, self._suggested_key(entries, view))]
 
-    def _advised(self, entries: Sequence[KeyHint], view: View) -> KeyHint | None:
+    def _suggested_key(self, entries: Sequence[KeyHint], view: View) -> KeyHint | None:
         """Return the key to highlight as the fix: heal after a fault, or restart on a service that has failed."""
         service = view.picture.service(self.target.name) if self.target and self.target.kind == "service" else None
         has_failed = service is not None and service.trouble is not None and service.trouble.kind is Kind.FAILED
         key = HEAL if view.picture.faults else KEY_BY_ID["target.restart"] if has_failed else None
-        return next((entry for entry in entries if key and entry[0] == shown_key(key, self.own_keys)), None)
+        return next((entry for entry in entries if key and entry[0] == shown_key(key, self.custom_keys)), None)
 
     def on_click(self, event: events.Click) -> None:
         """Simulate the key whose name or label was clicked."""
         shown = clicked_key(self.drawn_up_to(event.x, event.y))
         if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a double click would pause and resume
-            names = {key.shown: key.key for key in KEYS if key.bar} | {own.shown: own.key for own in self.own_keys}
+            names = {key.shown: key.key for key in KEYS if key.bar} | {
+                custom.shown: custom.key for custom in self.custom_keys
+            }
             self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
 
     def _entries(self, view: View) -> Iterator[KeyHint]:
         """Yield the keys to offer, the most useful first."""
         target = self.target
         if self.is_searching:
-            yield from (self._entry(key, key.bar, view) for key in OF_SEARCH)
+            yield from (self._entry(key, key.bar, view) for key in SEARCH_KEYS)
         if view.picture.faults:
             yield self._entry(HEAL, HEAL.bar, view)
-        yield from ((own.shown, own.label) for own in self.own_keys if own.built_in is None)
+        yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
         if self.is_output or target is None:
             if self.has_choice:
                 yield ARROWS, "select"
             elif not self.is_output:
                 yield "0", "nodes"
-            yield from (self._entry(key, key.bar, view) for key in (OF_OUTPUT if self.is_output else OF_ROWS))
+            yield from (
+                self._entry(key, key.bar, view) for key in (OUTPUT_PANE_KEYS if self.is_output else LIST_PANE_KEYS)
+            )
             return
         is_named = False
-        for key in (*(OF_TARGET if view.picture.can.injects_faults else ON_SWARM)[target.kind], *OF_ANY_TARGET):
-            shown, word = self._entry(key, key_word(key.id, key.bar, target, view) if key.changes else key.bar, view)
+        for key in (
+            *(TARGET_KEYS if view.picture.can.injects_faults else SWARM_TARGET_KEYS)[target.kind],
+            *ANY_TARGET_KEYS,
+        ):
+            shown, word = self._entry(key, key_label(key.id, key.bar, target, view) if key.changes else key.bar, view)
             if key.id == "service.browse":
-                word = key_word(key.id, word, target, view)
+                word = key_label(key.id, word, target, view)
             if shown and word and not is_named:
                 word, is_named = f"{word} {shorten(one_line(target.name), 14)}", True
             yield shown, word
 
     def _entry(self, key: Key, word: str, view: View) -> KeyHint:
-        return shown_key(key, self.own_keys), word if key.is_offered(watch=view.watch, can=view.picture.can) else ""
+        return shown_key(key, self.custom_keys), word if key.is_offered(watch=view.watch, can=view.picture.can) else ""
 
 
-def key_word(key_id: str, word: str, target: Target | None, view: View) -> str:
+def key_label(key_id: str, word: str, target: Target | None, view: View) -> str:
     """Return a key's label for this target, or "" if the key does not apply to it."""
     if target is None:
         return ""

@@ -29,14 +29,14 @@ class LineWidget(Widget):
         super().__init__(id=id)
         self.view: View | None = None
         self.ascii = False
-        self.is_place = False  # whether keys act here; unlike focus, it survives the terminal losing focus
+        self.is_current_pane = False  # whether keys act here; unlike focus, it survives the terminal losing focus
         self._lines: list[Line] = []
         self._strips: dict[tuple[Line, bool], Strip] = {}
         self._inks: dict[str, Style] = {}
         self._base: Style | None = None
         self._drawn_size = Size()
         self._cursor: int | None = None
-        self._was_place = False
+        self._was_current = False
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         """Return the lines to show. Lines beyond `height` are dropped."""
@@ -57,20 +57,20 @@ class LineWidget(Widget):
 
     def show_lines(self, lines: list[Line]) -> None:
         """Repaint the lines that differ from those on the screen."""
-        old, old_cursor, was_place = self._lines, self._cursor, self._was_place
-        self._keep(lines)
+        old, old_cursor, was_current = self._lines, self._cursor, self._was_current
+        self._store_lines(lines)
         changed = {y for y, (before, now) in enumerate(zip_longest(old, lines)) if before != now}
-        if self._cursor != old_cursor or self.is_place != was_place:
+        if self._cursor != old_cursor or self.is_current_pane != was_current:
             changed.update(y for y in (self._cursor, old_cursor) if y is not None)
         width, height = self._drawn_size
         if changed:
             self.refresh(*(Region(0, y, width, 1) for y in sorted(changed) if y < height))
 
-    def _keep(self, lines: list[Line]) -> None:
+    def _store_lines(self, lines: list[Line]) -> None:
         if (size := self.size) != self._drawn_size:
             self._strips.clear()
         self._lines, self._drawn_size = lines, size
-        self._cursor, self._was_place = self.cursor_line(), self.is_place
+        self._cursor, self._was_current = self.cursor_line(), self.is_current_pane
 
     def redraw(self) -> None:
         """Draw the last view again, after a change to the selection or a display setting."""
@@ -85,7 +85,7 @@ class LineWidget(Widget):
         """Redraw first if the size has changed, because Textual sends Resize only after painting a frame."""
         size = self.size
         if size and size != self._drawn_size:
-            self._keep(self._lines if self.view is None else self.draw(self.view, *size)[: size.height])
+            self._store_lines(self._lines if self.view is None else self.draw(self.view, *size)[: size.height])
         return super().render_lines(crop)
 
     def render_line(self, y: int) -> Strip:
@@ -96,11 +96,11 @@ class LineWidget(Widget):
         if y >= len(self._lines):
             return Strip.blank(width, style)
         cursor = y == self._cursor
-        key = (self._lines[y], cursor and self.is_place)
+        key = (self._lines[y], cursor and self.is_current_pane)
         strip = self._strips.get(key) if not cursor else None
         if strip is None:
             strip = self._make_strip(self._lines[y], cursor, style).adjust_cell_length(
-                width, self._ground(cursor, style)
+                width, self._line_style(cursor, style)
             )
             # Room for two screens, so that scrolled lines stay cached.
             if len(self._strips) > 2 * self._drawn_size.height:
@@ -110,15 +110,15 @@ class LineWidget(Widget):
         return strip
 
     def _make_strip(self, line: Line, cursor: bool, style: Style) -> Strip:
-        ground = self._ground(cursor, style)
+        ground = self._line_style(cursor, style)
         segments = []
         for text, ink in line:
             base = style if ink.startswith("frame") else ground  # the cursor's highlight excludes the frame
             segments.append(Segment(to_ascii(text) if self.ascii else text, base + self._ink(ink) if ink else base))
         return Strip(segments)
 
-    def _ground(self, cursor: bool, style: Style) -> Style:
-        return style + self._ink("cursor") if cursor and self.is_place else style
+    def _line_style(self, cursor: bool, style: Style) -> Style:
+        return style + self._ink("cursor") if cursor and self.is_current_pane else style
 
     def _ink(self, name: str) -> Style:
         style = self._inks.get(name)

@@ -37,7 +37,7 @@ class ListPane(FramedPane, can_focus=True):
     HAS_CURSOR: ClassVar[bool] = False
     HAS_HEADER: ClassVar[bool] = True
     SORTS: ClassVar[bool] = False  # whether `load` applies `sorting`
-    TOLD_BY_NODES: ClassVar[bool] = False  # whether an empty list means "unknown" until a node responds
+    NEEDS_RECORDS: ClassVar[bool] = False  # whether an empty list means "unknown" until a node responds
     NUMBER: ClassVar[int] = 0
     TITLE: ClassVar[str] = ""
 
@@ -129,11 +129,11 @@ class ListPane(FramedPane, can_focus=True):
             spans.append((f" ←{self.shift} ", "warn"))
         return spans + self.sorting.detail()
 
-    def take(self, view: View) -> None:
+    def activate(self, view: View) -> None:
         """Load the rows when the user enters the pane, so that a row is selected even before it is drawn."""
         self.count = self.load(view)
         if self.HAS_CURSOR:
-            self._stay()
+            self._track_selection()
             if self.is_gone:
                 self._choose(self.cursor)
 
@@ -143,7 +143,7 @@ class ListPane(FramedPane, can_focus=True):
         self.count = self.load(view)
         self._head = 1 + self.has_header
         self.window = max(0, height - self._head - 1)
-        self._settle()
+        self._clamp_position()
         inner = width - FRAME_CELLS - MARGIN
         lines = [self.header(inner)] if self.has_header else []
         if not self.count:
@@ -167,26 +167,26 @@ class ListPane(FramedPane, can_focus=True):
     def is_unknown(self, view: View) -> bool:
         """Whether the pane is still waiting for its data."""
         picture = view.picture
-        return self.TOLD_BY_NODES and (picture.connection is Connection.CONNECTING or not picture.has_records)
+        return self.NEEDS_RECORDS and (picture.connection is Connection.CONNECTING or not picture.has_records)
 
     def _empty_text(self, view: View) -> str:
         if self.is_unknown(view):
             return "not known yet"
         return f"nothing matches /{self.filter}   esc shows all" if self.filter else self.empty()
 
-    def _settle(self) -> None:
+    def _clamp_position(self) -> None:
         """Clamp the cursor and the scroll position to the current rows."""
         self.cursor = max(0, min(self.cursor, self.count - 1))
-        self._stay()
-        self._frame(self.cursor)
+        self._track_selection()
+        self._scroll_into_view(self.cursor)
 
-    def _frame(self, row: int | None) -> None:
+    def _scroll_into_view(self, row: int | None) -> None:
         """Scroll as little as possible to show `row` and keep the window full."""
         if row is not None:
             self.top = max(min(self.top, row), row - max(1, self.window) + 1)
         self.top = max(0, min(self.top, self.count - self.window))
 
-    def _stay(self) -> None:
+    def _track_selection(self) -> None:
         """Move the cursor to the selected object's current position."""
         if not self.chosen_id:
             self._choose(self.cursor)
@@ -214,7 +214,7 @@ class ListPane(FramedPane, can_focus=True):
 
     def pointer(self, position: int) -> Span:
         """Return the `▸` for the selected row of the current pane. A highlight alone is invisible on a projector."""
-        return ("▸" if position == self.chosen_row and self.is_place else " "), "key"
+        return ("▸" if position == self.chosen_row and self.is_current_pane else " "), "key"
 
     # ----------------------------------------------------------------------------------------------------- moving
 
@@ -253,25 +253,25 @@ class ListPane(FramedPane, can_focus=True):
         if self.selection_start is not None:
             return  # this click ends a drag
         if self.top <= position < min(self.count, self.top + self.window):
-            self.clicked(position)
+            self.select_row(position)
         elif self.SORTS and self.has_header and event.y == self._head - 1:
             spans = self.drawn_up_to(event.x, event.y)
             if spans and (title := spans[-1][0].strip()).isalpha():  # ignore gaps and truncated titles
                 self.sorting.choose(title)
-                self._sorted()
+                self._after_sort()
 
     def sort_by_next(self, step: int) -> None:
         """Sort by the next or previous visible column. Each column takes two steps, one for each direction."""
         titles = [text.strip() for text, _ in self.header(self.size.width - FRAME_CELLS - MARGIN)]
         self.sorting.step([title for title in titles if title.isalpha()], step)
-        self._sorted()
+        self._after_sort()
 
-    def _sorted(self) -> None:
+    def _after_sort(self) -> None:
         self.redraw()
         if self.count > self.window:  # show the first rows instead of following the cursor
             self.action_home()
 
-    def clicked(self, position: int) -> None:
+    def select_row(self, position: int) -> None:
         self.action_move(position - self.cursor)
 
     def set_filter(self, words: str) -> None:
@@ -285,10 +285,10 @@ class ListPane(FramedPane, can_focus=True):
 
     # -------------------------------------------------------------------------------------------------- selecting
 
-    def stand_still(self) -> None:
+    def ensure_cursor(self) -> None:
         """Load all rows and make sure that there is a cursor."""
         if self.view is not None:
-            self.take(self.view)
+            self.activate(self.view)
 
     def jump_to(self, position: int) -> None:
         """Move the cursor to `position` and centre it in the window."""
@@ -300,7 +300,7 @@ class ListPane(FramedPane, can_focus=True):
         self.jump_to(position)
 
     def toggle_selection(self) -> None:
-        self.stand_still()
+        self.ensure_cursor()
         self.selection_start = self.key(self.cursor) if self.selection_start is None and self.count else None
         self.redraw()
 
@@ -334,4 +334,4 @@ class ListPane(FramedPane, can_focus=True):
             self._pressed_key = None
         elif self._pressed_key is not None and 0 <= position < self.count:
             self.selection_start = self._pressed_key
-            self.clicked(position)
+            self.select_row(position)

@@ -50,7 +50,9 @@ def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> Lo
     managers = picture.managers
     end = book.last
     if view.held_at is None:
-        end = min(end, max(shown_before, book.readable([node.name for node in managers if node.condition.answers])))
+        end = min(
+            end, max(shown_before, book.displayed_end([node.name for node in managers if node.condition.answers]))
+        )
     words_width = width * 3 // 8 if width >= WORDS_FROM_WIDTH else 0
     boxes_width = width - words_width
     labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
@@ -69,8 +71,8 @@ def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> Lo
         rows += [attrs.evolve(row, is_behind_wall=bool(rows) and row is own[0]) for row in own]
     lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
     if not words_width:
-        return LogFigure(indexes, rows, lines, next(iter(_in_words(book, picture, end, width - 12, 1)), ()))
-    words = [(("newest entries", "quiet"),), *_in_words(book, picture, end, words_width - 1, height - 1)]
+        return LogFigure(indexes, rows, lines, next(iter(_describe_newest(book, picture, end, width - 12, 1)), ()))
+    words = [(("newest entries", "quiet"),), *_describe_newest(book, picture, end, words_width - 1, height - 1)]
     lines += [()] * (len(words) - len(lines))
     beside = [(*padded(line, boxes_width), *word) for line, word in zip(lines, words, strict=False)]
     return LogFigure(indexes, rows, beside + lines[len(words) :], ())
@@ -165,7 +167,7 @@ def _row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: int) -> Box
     return BoxRow((label,), tuple(boxes), (note,), is_faded=not answers)
 
 
-def _in_words(book: LogBook, picture: Picture, end: int, width: int, count: int) -> list[Line]:
+def _describe_newest(book: LogBook, picture: Picture, end: int, width: int, count: int) -> list[Line]:
     """Describe the newest entries, newest first. Consecutive entries that differ only in numbers share a line."""
     runs: list[list[tuple[int, int, str]]] = []
     shape = None

@@ -44,7 +44,7 @@ class Fields:
 class LogGrid(StreamPane):
     """The Log pane. It follows the newest entry until the user scrolls."""
 
-    TOLD_BY_NODES = True
+    NEEDS_RECORDS = True
     NUMBER: ClassVar[int] = 1
     TITLE: ClassVar[str] = "Log"
 
@@ -65,7 +65,7 @@ class LogGrid(StreamPane):
 
     @property
     def shows_list(self) -> bool:
-        return self.is_place or bool(self.filter or self.search) or not self.following
+        return self.is_current_pane or bool(self.filter or self.search) or not self.following
 
     @property
     def title(self) -> str:
@@ -115,7 +115,7 @@ class LogGrid(StreamPane):
             self._found = [row for row in rows if row.index in indexes]
             return len(self._found)
         # A live log can grow faster than it is fetched, so stop at the last fetched entry.
-        end = view.log.readable(self._answering) if self.following and view.held_at is None else last
+        end = view.log.displayed_end(self._answering) if self.following and view.held_at is None else last
         count = max(0, end - first + 1) if last else 0
         self._first = first
         self._conflicts = {
@@ -156,24 +156,24 @@ class LogGrid(StreamPane):
         bottom = min(self.count, self.top + self.window)
         return self._first + bottom - 1 - bisect_left(list(self._conflicts), bottom)
 
-    def _settle(self) -> None:
-        super()._settle()
+    def _clamp_position(self) -> None:
+        super()._clamp_position()
         if self._book is not None and not self.filter and self.window:
             rows = self._book.rows(self._managers, self._voters, self._leader, self._bottom_index, self.window)
             self._rows = {row.index: row for row in rows}
         self._fields = None
 
-    def missing(self) -> list[tuple[str, int, int]]:
+    def missing_ranges(self) -> list[tuple[str, int, int]]:
         """Return the (node, first, last) ranges that must be fetched for the visible rows."""
         if self._book is not None and self._boxed:
-            return self._book.newest_or(self._answering, FOLLOWED_MARGIN, self._boxed)
+            return self._book.tail_or_older_ranges(self._answering, FOLLOWED_MARGIN, self._boxed)
         if self._book is None or not self.window or not (self.count or self.filter):
             return []
         if self.filter:
-            return self._book.missing(self._answering, self._book.last, min(FILTER_DEPTH, 200))
+            return self._book.missing_ranges(self._answering, self._book.last, min(FILTER_DEPTH, 200))
         if self.following:
-            return self._book.newest(self._answering, self.window + FOLLOWED_MARGIN)
-        return self._book.missing(self._answering, self._bottom_index, self.window)
+            return self._book.tail_ranges(self._answering, self.window + FOLLOWED_MARGIN)
+        return self._book.missing_ranges(self._answering, self._bottom_index, self.window)
 
     def empty(self) -> str:
         return "no entries yet"

@@ -119,19 +119,19 @@ def _card_words(node: NodeRow, picture: Picture, width: int, rows: int) -> tuple
 def _headed_rows(heading: Span, names: Sequence[Span], width: int) -> list[list[Span]]:
     rows: list[list[Span]] = [[]]
     for name in names:
-        if rows[-1] and _width([heading, *_listed([*rows[-1], name])]) > width:
+        if rows[-1] and _width([heading, *_with_commas([*rows[-1], name])]) > width:
             rows.append([])
         rows[-1].append(name)
     if heading != RUNS and len(rows) > 1 and _width([heading, *rows[0]]) > width:
-        return [[heading], _listed(names)]
+        return [[heading], _with_commas(names)]
     if len(rows) > 2:  # too many rows, so do not repeat the heading
-        return [[heading, *_listed(rows[0])], _listed(names[len(rows[0]) :])]
-    return [[heading, *_listed(row)] for row in rows]
+        return [[heading, *_with_commas(rows[0])], _with_commas(names[len(rows[0]) :])]
+    return [[heading, *_with_commas(row)] for row in rows]
 
 
 def _one_row(heading: Span, names: Sequence[Span], width: int) -> list[Span]:
     """Fit a heading and its names into one row, truncating the names."""
-    words = [heading, *_listed(names)]
+    words = [heading, *_with_commas(names)]
     if heading == RUNS and _width(words) > width:
         words = words[1:]
     if _width(words) <= width:
@@ -146,7 +146,7 @@ def _width(words: Sequence[Span]) -> int:
     return length_of(words) + len(words) - 1
 
 
-def _listed(names: Sequence[Span]) -> list[Span]:
+def _with_commas(names: Sequence[Span]) -> list[Span]:
     return [*((f"{name},", ink) for name, ink in names[:-1]), names[-1]]
 
 
@@ -154,10 +154,10 @@ def availability_words(node: NodeRow) -> list[Span]:
     return [(AVAILABILITIES[node.availability], "paused")] if node.availability in AVAILABILITIES else []
 
 
-def task_words(node: NodeRow, picture: Picture, *, says_runs: bool = False) -> list[Span]:
+def task_words(node: NodeRow, picture: Picture, *, with_runs: bool = False) -> list[Span]:
     """List the node's services, such as `runs db, web`, `lost web`, `still runs web` or `cut web`."""
-    words = [word for heading, names in _task_groups(node, picture) for word in (heading, *_listed(names))]
-    return words if says_runs else [word for word in words if word != RUNS]
+    words = [word for heading, names in _task_groups(node, picture) for word in (heading, *_with_commas(names))]
+    return words if with_runs else [word for word in words if word != RUNS]
 
 
 def _task_groups(node: NodeRow, picture: Picture) -> list[tuple[Span, list[Span]]]:

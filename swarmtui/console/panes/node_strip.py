@@ -40,14 +40,14 @@ class NodeStrip(FramedPane, can_focus=True):
         super().__init__(id=id)
         self.chosen = ""
         self.top = 0  # the position of the table's first visible node
-        self._followed = True  # whether to select the leader once one is known
+        self._selects_leader = True  # whether to select the leader once one is known
         self._names: tuple[str, ...] = ()  # in display order
         self._places: dict[str, Region] = {}
         self._cursor_line: int | None = None
 
     def rows_wanted(self, picture: Picture, width: int, screen_height: int) -> range:
         """Return the range of heights at which cards or a table can be drawn."""
-        sides = _carded(picture, width)
+        sides = _nodes_with_cards(picture, width)
         if not sides:
             most = max(TABLE_ROWS_MIN, screen_height // (4 if picture.can.shows_raft else 5))
             rows = TABLE_EDGES + max(1, min(len(picture.nodes), most))
@@ -58,10 +58,10 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def show(self, view: View) -> None:
         self._names = tuple(node.name for node in view.picture.nodes)
-        if self._followed and view.picture.leadership.name:
+        if self._selects_leader and view.picture.leadership.name:
             self.chosen = view.picture.leadership.name
-            self._followed = False
-        elif not self.chosen and self._followed and self._names:
+            self._selects_leader = False
+        elif not self.chosen and self._selects_leader and self._names:
             self.chosen = self._names[0]
         elif self.chosen not in self._names:
             self.chosen = ""  # the node is gone, and a key meant for it must not hit its neighbour
@@ -69,14 +69,14 @@ class NodeStrip(FramedPane, can_focus=True):
 
     @property
     def _selected(self) -> str:
-        return self.chosen if self.is_place else ""
+        return self.chosen if self.is_current_pane else ""
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
         self._places, self._cursor_line = {}, None
         if height == 1:
             return [self._line("nodes", picture.nodes, picture, width, 0, with_tasks=False)]
-        sides = _carded(picture, width)
+        sides = _nodes_with_cards(picture, width)
         return self._cards(sides, picture, width, height) if sides else self._table(picture, width, height)
 
     def _cards(self, sides: Sequence[Sequence[NodeRow]], picture: Picture, width: int, height: int) -> list[Line]:
@@ -135,7 +135,7 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def choose(self, name: str) -> None:
         """Select a node, and stop selecting the leader automatically."""
-        self._followed = False
+        self._selects_leader = False
         if name in self._names and name != self.chosen:
             self.chosen = name
             self.redraw()
@@ -161,7 +161,7 @@ class NodeStrip(FramedPane, can_focus=True):
         self.choose(next((name for name, place in self._places.items() if place.contains(event.x, event.y)), ""))
 
 
-def _carded(picture: Picture, width: int) -> list[list[NodeRow]]:
+def _nodes_with_cards(picture: Picture, width: int) -> list[list[NodeRow]]:
     """Return the nodes that get a card, grouped by partition side: all nodes, only the managers, or none."""
     if picture.can.shows_raft and 0 < len(picture.managers) <= CARDS_MAX:
         for nodes, least in ((picture.nodes, WORKER_CARD_WIDTH_MIN), (picture.managers, CARD_WIDTH_MIN)):
@@ -180,5 +180,5 @@ def _entry(node: NodeRow, picture: Picture, room: int, *, is_selected: bool) -> 
         spans.append((" ╳ cut off", "bad"))
     spans += [(f" {word}", ink) for word, ink in availability_words(node)]
     if node.tasks and (left := room - length_of(spans) - 2) >= CARD_WIDTH_MIN:
-        spans += [(" ", ""), *word_rows(task_words(node, picture, says_runs=True), left, 1)[0], (" ", "")]
+        spans += [(" ", ""), *word_rows(task_words(node, picture, with_runs=True), left, 1)[0], (" ", "")]
     return spans

@@ -29,7 +29,9 @@ def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *,
     glyph, ink = look
     names = pen.room - STATE_WIDTH - USAGE_WIDTH * with_usage - 4
     pen.write(f" {glyph} ", ink).write(fit_name(one_line(service.name), names), service_ink(service.ink)).skip()
-    if service.state is ServiceState.RUNNING and (marks := picture.marks_of(picture.tasks_by_service[service.name])):
+    if service.state is ServiceState.RUNNING and (
+        marks := picture.traffic_summary(picture.tasks_by_service[service.name])
+    ):
         pen.field(marks, STATE_WIDTH, "warn")
     else:
         pen.field(_state(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink)

@@ -9,7 +9,7 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, se
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
-from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting, usage_of, usage_values, write_columns
+from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, usage_of, usage_values, write_columns
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_header, program_line
 from swarmtui.console.panes.sorting import SortValues
@@ -45,7 +45,7 @@ class ServiceList(ListPane):
 
     HAS_CURSOR: ClassVar[bool] = True
     SORTS = True
-    TOLD_BY_NODES = True
+    NEEDS_RECORDS = True
     NUMBER: ClassVar[int] = 2
     TITLE: ClassVar[str] = "Services"
 
@@ -116,7 +116,7 @@ class ServiceList(ListPane):
         if not picture.can.is_local:
             columns.append(Column("ports", min(max(5, self._longest["ports"]), width // 8), 3, is_number=False))
             columns += [Column("image", width // 6, 7, is_number=False)] if width >= 120 else []
-        self._columns = fitting(columns, pen.room - STATE_WIDTH_MIN, picture)
+        self._columns = fitting_columns(columns, pen.room - STATE_WIDTH_MIN, picture)
         write_columns(pen, self._columns)
         return pen.write("state", "quiet").line()
 
@@ -144,7 +144,7 @@ class ServiceList(ListPane):
             "mode": (service.mode, "quiet"),
         }
         write_columns(pen, self._columns, values)
-        if marks := picture.marks_of(picture.tasks_by_service[service.name]):
+        if marks := picture.traffic_summary(picture.tasks_by_service[service.name]):
             pen.write(f"{marks} ", "warn")
         return pen.field(self.shifted(one_line(service.text)), pen.room, ink).line()
 

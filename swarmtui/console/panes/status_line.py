@@ -10,7 +10,7 @@ from swarmtui.commands.query.service_health import Kind
 from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, length_of, one_line, shorten, term_ink
 from swarmtui.console.model.picture import Connection, Picture
-from swarmtui.console.model.services import ServiceState, brief
+from swarmtui.console.model.services import ServiceState, shorten_error
 from swarmtui.console.panes.badge import badge
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.time_bar import past_span
@@ -22,26 +22,26 @@ CONTEXT_SHARE = 4  # a Docker context gets more, because its name distinguishes 
 
 
 class StatusLine(LineWidget):
-    """The header line. Without `shows_raft` it summarises the services, and without `tells_health` it only names the
+    """The header line. Without `shows_raft` it summarises the services, and without `shows_health` it only names the
     leader.
     """
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.shows_raft = self.tells_health = True
+        self.shows_raft = self.shows_health = True
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
-        pen, corner = _start(view, width), _corner(view, says_live=self.shows_raft)
-        if not self.tells_health and picture.connection is Connection.LIVE:
+        pen, corner = _start(view, width), _corner(view, shows_live=self.shows_raft)
+        if not self.shows_health and picture.connection is Connection.LIVE:
             return [header_row(pen.line(), [_leader_clause(picture)] if picture.leadership.name else [], corner, width)]
-        trouble = None if self.shows_raft else whole_trouble(view, width)
+        trouble = None if self.shows_raft else trouble_badge(view, width)
         pen.write(*trouble or badge(picture, answers=view.answers))
         clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
         return [header_row(pen.line(), clauses, corner, width)]
 
 
-def whole_trouble(view: View, width: int) -> Span | None:
+def trouble_badge(view: View, width: int) -> Span | None:
     """Return a badge with the cause if exactly one service is in trouble and the text fits in the header."""
     troubled = [service for service in view.picture.services if service.trouble]
     if len(troubled) != 1 or not view.answers or view.picture.headline.cause is not Cause.TROUBLE:
@@ -50,9 +50,9 @@ def whole_trouble(view: View, width: int) -> Span | None:
     text = f"{service.name}: {service.text}"
     errors = (task.error for task in view.picture.tasks_by_service[service.name] if task.past and task.error)
     if service.trouble is not None and service.trouble.kind is Kind.FAILED and (error := next(errors, "")):
-        text = f"{service.name} failed: {brief(error)}"
+        text = f"{service.name} failed: {shorten_error(error)}"
     span = one_line(f" ✗ {text} "), "bad-fill"
-    return span if length_of([span, *_corner(view, says_live=False)]) < _start(view, width).room else None
+    return span if length_of([span, *_corner(view, shows_live=False)]) < _start(view, width).room else None
 
 
 def _start(view: View, width: int) -> Pen:
@@ -60,12 +60,12 @@ def _start(view: View, width: int) -> Pen:
     return Pen(width).write(f" {name} ", "strong")
 
 
-def _corner(view: View, *, says_live: bool) -> list[Span]:
+def _corner(view: View, *, shows_live: bool) -> list[Span]:
     picture, spans = view.picture, []
     if not picture.host_answers and picture.host_reason and picture.connection is not Connection.DOWN:
         spans.append((" ? host silent ", "warn"))
-    if view.shed:
-        spans.append((f" {view.shed:,} dropped ", "warn"))
+    if view.dropped:
+        spans.append((f" {view.dropped:,} dropped ", "warn"))
     if view.time is None or view.time.speed is None:
         if view.watch:
             spans.append((" read-only ", "quiet-fill"))
@@ -73,7 +73,7 @@ def _corner(view: View, *, says_live: bool) -> list[Span]:
             spans.append((" WRITE ", "warn-fill"))
     if view.is_recording:
         spans.append((" REC ", "bad-fill"))
-    return spans + ([state] if (state := connection_span(view)) else [(" LIVE ", "quiet")] * (says_live and not spans))
+    return spans + ([state] if (state := connection_span(view)) else [(" LIVE ", "quiet")] * (shows_live and not spans))
 
 
 def connection_span(view: View) -> Span | None:
@@ -102,19 +102,19 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
     if picture.connection is not Connection.LIVE:
         since = picture.connection_since
         is_stale = since is not None and picture.connection is Connection.STALE
-        return [_says(f"last update {elapsed(picture.now - (since or 0))} ago")] if is_stale else []
+        return [_clause(f"last update {elapsed(picture.now - (since or 0))} ago")] if is_stale else []
     if quorum.health is Health.UNKNOWN:
-        return [_says(quorum.sentence)]
+        return [_clause(quorum.sentence)]
     state = "connected" if any(node.cut_off for node in picture.managers) else "up"
     counts = [f"{quorum.up} of {quorum.voters} {noun}{state}" for noun in ("managers ", "")]
     if quorum.health.stops_writes:
         needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is Health.NO_QUORUM]
-        return [_says("writes stopped", ink="bad"), _says(*needed, *counts)]
-    clauses = [_leader_clause(picture), _says("writes work"), _says(*counts)]
+        return [_clause("writes stopped", ink="bad"), _clause(*needed, *counts)]
+    clauses = [_leader_clause(picture), _clause("writes work"), _clause(*counts)]
     if quorum.health is Health.AT_RISK:
-        clauses.append(_says("one more failure stops writes", ink="warn"))
+        clauses.append(_clause("one more failure stops writes", ink="warn"))
     elif quorum.may_fail:
-        clauses.append(_says(f"survives {quorum.may_fail} more failure{'s' * (quorum.may_fail > 1)}", ink="quiet"))
+        clauses.append(_clause(f"survives {quorum.may_fail} more failure{'s' * (quorum.may_fail > 1)}", ink="quiet"))
     return clauses
 
 
@@ -124,7 +124,7 @@ def _leader_clause(picture: Picture) -> Clause:
     return [[(f"{one_line(lead.name)} leads", "leader"), *term]]
 
 
-def _says(*texts: str, ink: str = "") -> Clause:
+def _clause(*texts: str, ink: str = "") -> Clause:
     return [[(text, ink)] for text in texts]
 
 
@@ -132,7 +132,7 @@ def _service_clauses(picture: Picture) -> list[Clause]:
     if not picture.quorum.health.takes_writes:
         return []
     running = sum(service.running > 0 for service in picture.services)
-    clauses = [_says(f"{running} running")] if picture.has_records else []
+    clauses = [_clause(f"{running} running")] if picture.has_records else []
     counts = Counter(service.state for service in picture.services)
     idle = (ServiceState.STOPPED, ServiceState.COMPLETE, ServiceState.SCHEDULED)
-    return clauses + [_says(f"{counts[state]} {state.name.lower()}", ink="quiet") for state in idle if counts[state]]
+    return clauses + [_clause(f"{counts[state]} {state.name.lower()}", ink="quiet") for state in idle if counts[state]]

@@ -25,7 +25,7 @@ class Story(FramedPane):
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
         self.service = ""  # the selected service, whose problem is shown first
-        self.tells_trouble = True
+        self.shows_trouble = True
         self.hint: Line = ()  # shown until the first fault
         self._dismissed_since = 0.0
 
@@ -50,14 +50,14 @@ class Story(FramedPane):
             glyph, ink, parts = _connection(view)
             return _paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
-        faults = _standing_faults(picture, banner)
+        faults = _active_faults(picture, banner)
         is_news = banner is None or any(fault.since > banner.since for fault in faults)
         least = 0 if is_news else 1  # rows reserved for the banner
         trouble = self._trouble(picture, width, room - least - bool(faults))
         standing = _fault_rows(faults, view, width, room - least - len(trouble))
         left = room - len(trouble) - len(standing)
-        told = _banner_rows(banner, view, width, left) if banner is not None and left > 0 else []
-        return [*standing, *trouble, *told] if is_news else [*told, *trouble, *standing]
+        banner_rows = _banner_rows(banner, view, width, left) if banner is not None and left > 0 else []
+        return [*standing, *trouble, *banner_rows] if is_news else [*banner_rows, *trouble, *standing]
 
     def notice_height(self, view: View, width: int) -> int:
         """Return the height needed as a notice above other panes. Warnings and volume waits are long, and get a
@@ -71,7 +71,7 @@ class Story(FramedPane):
         return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
 
     def _trouble(self, picture: Picture, width: int, room: int) -> list[Line]:
-        troubled = [service for service in picture.services if service.trouble and self.tells_trouble]
+        troubled = [service for service in picture.services if service.trouble and self.shows_trouble]
         if room <= 0:
             return []
         most = min(room, NOTICE_ROWS_MAX)
@@ -110,7 +110,7 @@ def _connection(view: View) -> tuple[str, str, list[str]]:
     return "?", "quiet", ["connecting", picture.connection_reason or "no node has responded yet"]
 
 
-def _standing_faults(picture: Picture, banner: Banner | None) -> list[FaultRow]:
+def _active_faults(picture: Picture, banner: Banner | None) -> list[FaultRow]:
     """Return the active faults that the cards and the banner do not fully describe."""
     faults = (fault for fault in picture.faults if fault.kind != "pace")
     return [
@@ -157,7 +157,7 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
     head.write(cause, "" if is_over else "strong")
     if banner.steps and (room == 1 or len(f" → {steps[0][0]}") < head.room):
         head.write(" → ", "quiet").write(*steps.pop(0))
-    lines, listed = [head.line()], _fitting(steps, text_width - 2, room - 1)
+    lines, listed = [head.line()], _fit_steps(steps, text_width - 2, room - 1)
     for number, (rows, own_ink) in enumerate(listed, 1):
         signs = "╰ " if number == len(listed) else "├│"
         for position, text in enumerate(rows):
@@ -167,7 +167,7 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
     return lines[:room]
 
 
-def _fitting(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[str], str]]:
+def _fit_steps(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[str], str]]:
     """Wrap the steps and return the rows and ink of those that fit. If rows are scarce, adjacent steps share one."""
     listed = [(textwrap.wrap(text, max(width, 9)), ink) for text, ink in steps]
     position = 0

@@ -38,11 +38,11 @@ class StreamPane(ListPane):
         newer = max(0, self.count - self.top - self.window)
         return [*super().detail(), (f" {newer:,} newer ", "strong"), ("G", "key"), (" follow ", "quiet")]
 
-    def take(self, view: View) -> None:
-        super().take(view)
-        self._settle()  # an arrow key may arrive before the pane is drawn
+    def activate(self, view: View) -> None:
+        super().activate(view)
+        self._clamp_position()  # an arrow key may arrive before the pane is drawn
 
-    def _settle(self) -> None:
+    def _clamp_position(self) -> None:
         if self.following:
             self.top = self.cursor = self.count
             self._wants_cursor, self.selection_start = False, None
@@ -54,7 +54,7 @@ class StreamPane(ListPane):
 
     def _anchor(self) -> None:
         self.cursor = max(0, min(self.cursor, self.count - 1))
-        self._frame(self.cursor if self._chooses else None)
+        self._scroll_into_view(self.cursor if self._chooses else None)
         if self.count:
             self._top_key, self._cursor_key = self.key(min(self.top, self.count - 1)), self.key(self.cursor)
 
@@ -63,7 +63,7 @@ class StreamPane(ListPane):
         self.following = following
         if self.view is not None:
             self.count = self.load(self.view)
-            self._settle()
+            self._clamp_position()
         self.redraw()
 
     def action_move(self, rows: int) -> None:
@@ -85,13 +85,13 @@ class StreamPane(ListPane):
         self.follow(False)
         self.action_move(-self.count)
 
-    def clicked(self, position: int) -> None:
+    def select_row(self, position: int) -> None:
         # Otherwise a click only focuses the pane.
         if self._chooses or not self.following or self.selection_start is not None:
             self._wants_cursor, self._cursor_key = True, self.key(position)
             self.follow(False)
 
-    def stand_still(self) -> None:
+    def ensure_cursor(self) -> None:
         if self.chosen_row is None and self.count:
             self._wants_cursor, self._cursor_key = True, self.key(min(self.count, self.top + self.window) - 1)
             self.follow(False)

@@ -8,8 +8,8 @@ from typing import ClassVar
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.console.model.services import Override, TaskRow, brief
-from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting, usage_of, usage_values, write_columns
+from swarmtui.console.model.services import Override, TaskRow, shorten_error
+from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, usage_of, usage_values, write_columns
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
@@ -28,7 +28,7 @@ class TaskList(ListPane):
 
     HAS_CURSOR: ClassVar[bool] = True
     SORTS = True
-    TOLD_BY_NODES = True
+    NEEDS_RECORDS = True
     NUMBER: ClassVar[int] = 3
     TITLE: ClassVar[str] = "Tasks"
 
@@ -47,7 +47,7 @@ class TaskList(ListPane):
     def load(self, view: View) -> int:
         picture = view.picture
         self._now, self._is_swarm = view.now, not picture.can.is_local
-        chosen = self.chosen() if self.is_place else None
+        chosen = self.chosen() if self.is_current_pane else None
         kept = chosen.id if chosen is not None and chosen.state in ENDED_WELL else ""
         settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, kept)
         if (inputs := (picture.tasks, picture.usage, settings)) != self._loaded:
@@ -57,7 +57,7 @@ class TaskList(ListPane):
 
     def _why(self, task: TaskRow) -> str:
         """Return the task's reason. Docker's errors are not shortened, so that they can be looked up."""
-        return one_line(task.why if self._is_swarm else brief(task.why))
+        return one_line(task.why if self._is_swarm else shorten_error(task.why))
 
     def _columns_of(self, task: TaskRow) -> tuple[str, ...]:
         return task.name, task.node, task.version, task_look(task)[1], self._why(task)
@@ -65,7 +65,7 @@ class TaskList(ListPane):
     def _arrange(self, picture: Picture) -> None:
         tasks = (task for task in picture.tasks if self.with_past or not task.past)
         self.tasks = row_filter(self.filter).select(tasks, self._columns_of)
-        spare = self._spare()
+        spare = self._tasks_to_hide()
         self._left_out = len(spare)
         if spare:
             self.tasks = [task for task in self.tasks if task.id not in spare]
@@ -74,11 +74,11 @@ class TaskList(ListPane):
             field: max(map(len, map(attrgetter(field), self.tasks)), default=0) for field in ("name", "node", "version")
         }
 
-    def _spare(self) -> set[str]:
+    def _tasks_to_hide(self) -> set[str]:
         too_many = len(self.tasks) - self.window
         if self._shows_all or self.filter or not self.window or too_many <= 0:
             return set()
-        kept = self.chosen_id if self.is_place else ""
+        kept = self.chosen_id if self.is_current_pane else ""
         ended = [task for task in self.tasks if task.state in ENDED_WELL and task.id != kept]
         return {task.id for task in sorted(ended, key=lambda task: task.since)[:too_many]}
 
@@ -124,7 +124,7 @@ class TaskList(ListPane):
             Column("path", 9, 6, is_number=False),
         ]
         assert self.view is not None
-        self._columns = fitting(columns, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.picture)
+        self._columns = fitting_columns(columns, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.picture)
         return write_columns(pen, self._columns).write("why", "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
@@ -155,7 +155,7 @@ class TaskList(ListPane):
         if task.state.is_terminal or not task.node:  # it has no usage, so give the space to its reason
             columns = [column for column in columns if column.title == "version"]
         write_columns(pen, columns, values)
-        if marks := picture.marks_of([task]):
+        if marks := picture.traffic_summary([task]):
             pen.write(f"{marks} ", "warn")
         return pen.field(
             self.shifted(self._why(task)), pen.room, "warn" if task.error and not task.past else "quiet"
@@ -168,7 +168,7 @@ class TaskList(ListPane):
     def _node_width(self, width: int) -> int:
         return max(6, min(self._longest["node"], width // 6))
 
-    def turn_to(self, service: str) -> None:
+    def scroll_to_service(self, service: str) -> None:
         """Scroll to this service's tasks and select the first."""
         first = next((at for at, task in enumerate(self.tasks) if task.service == service), None)
         if first is not None:
@@ -222,5 +222,5 @@ def _sort_values(task: TaskRow, picture: Picture) -> SortValues:
         "pid": task.pid if task.is_running else -1,
         "port": task.port if task.address else -1,
         "path": task.path,
-        "why": brief(task.why),
+        "why": shorten_error(task.why),
     }

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import groupby
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, to_ascii
-from swarmtui.console.model.event_book import seen_text
+from swarmtui.console.model.event_book import event_text
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import TimeView, View
 from swarmtui.util.durations import clock_text
@@ -85,5 +85,5 @@ def frame_title(view: View) -> str:
     event = None if view.time is None else view.time.event
     if event is None:
         return ""
-    text = f"{clock_text(event.time, milliseconds=True, utc=view.utc)} {one_line(event.node)}: {seen_text(event)}"
+    text = f"{clock_text(event.time, milliseconds=True, utc=view.utc)} {one_line(event.node)}: {event_text(event)}"
     return to_ascii(text) if view.ascii else text

@@ -36,10 +36,10 @@ class ScreenDiff:
         """Strip the unchanged cells from a partial update. A full update is kept, to repair other programs' output."""
         if isinstance(update, ChopsUpdate):
             return _Reduced(update, self)
-        self.forget()
+        self.invalidate()
         return update
 
-    def forget(self) -> None:
+    def invalidate(self) -> None:
         self._rows.clear()
 
     def changes(self, output: str) -> str:
@@ -49,16 +49,16 @@ class ScreenDiff:
         before, *parts = _MOVE.split(output)
         self._style = "0"
         sent = before + "".join(
-            self._piece(int(row), int(column) - 1, text.removesuffix("\n"))
+            self._diff_piece(int(row), int(column) - 1, text.removesuffix("\n"))
             for row, column, text in zip(parts[::3], parts[1::3], parts[2::3], strict=True)
         )
-        return sent + self._in_style("0")
+        return sent + self._switch_style("0")
 
-    def _piece(self, row: int, start: int, text: str) -> str:
+    def _diff_piece(self, row: int, start: int, text: str) -> str:
         parts = ["0", *_STYLE.split(text)]
         if not all(letter.isprintable() and cell_len(letter) == 1 for letter in set("".join(parts[1::2]))):
             self._rows.pop(row, None)  # terminals disagree on where wide and combining characters end
-            return f"{self._in_style('0')}\x1b[{row};{start + 1}H{text}"
+            return f"{self._switch_style('0')}\x1b[{row};{start + 1}H{text}"
         cells: list[Cell] = []
         for style, letters in zip(parts[::2], parts[1::2], strict=True):
             cells.extend(zip(repeat(style), letters))
@@ -70,10 +70,10 @@ class ScreenDiff:
         for first, last in _runs(changed):
             sent.append(f"\x1b[{row};{start + first + 1}H")
             for style, run in groupby(cells[first : last + 1], key=lambda cell: cell[0]):
-                sent.append(self._in_style(style) + "".join([letter for _, letter in run]))
+                sent.append(self._switch_style(style) + "".join([letter for _, letter in run]))
         return "".join(sent)
 
-    def _in_style(self, style: str) -> str:
+    def _switch_style(self, style: str) -> str:
         if style == self._style:
             return ""
         self._style = style

@@ -37,7 +37,7 @@ async def test_no_line_is_lost_or_repeated(autojump_clock, times, breaks_after):
     lines = [OutputLine(time, "stdout", f"line {number}") for number, time in enumerate(times)]
     seen = []
     async with trio.open_nursery() as nursery:
-        OutputStreams(Node(lines, breaks_after), seen.append, nursery).follow([("n1", "task")], anew=True)
+        OutputStreams(Node(lines, breaks_after), seen.append, nursery).follow([("n1", "task")], restart=True)
         await trio.sleep(10)
         nursery.cancel_scope.cancel()
     assert [line for one in seen for line in one.lines.lines] == lines

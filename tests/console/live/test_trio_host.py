@@ -13,7 +13,7 @@ from swarmtui.console.live import trio_host
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 
 
-def hosted(scene: Any) -> list[BaseException | None]:
+def run_with_host(scene: Any) -> list[BaseException | None]:
     """Run `scene(host)` in asyncio with a new host, and return the arguments of its `ended` callback."""
     endings: list[BaseException | None] = []
 
@@ -48,7 +48,7 @@ def test_trio_runs_beside_asyncio_and_cleans_up_when_stopped() -> None:
         await host.stop()
         said.append("stopped")
 
-    assert hosted(scene) == [None]
+    assert run_with_host(scene) == [None]
     assert said == ["cleaned up", "stopped"]
 
 
@@ -64,12 +64,12 @@ def test_a_call_returns_values_and_raises_errors() -> None:
             await trio.lowlevel.checkpoint()
             raise ValueError("no")
 
-        assert await host.ask(seven) == 7
+        assert await host.call(seven) == 7
         with pytest.raises(ValueError, match="no"):
-            await host.ask(fail)
-        assert await host.ask(seven) == 7  # a failed call does not end the run
+            await host.call(fail)
+        assert await host.call(seven) == 7  # a failed call does not end the run
 
-    assert hosted(scene) == [None]
+    assert run_with_host(scene) == [None]
 
 
 def test_calls_run_concurrently() -> None:
@@ -85,9 +85,9 @@ def test_calls_run_concurrently() -> None:
             opened.set()
             return "opened"
 
-        assert await asyncio.gather(host.ask(wait), host.ask(open_it)) == ["waited", "opened"]
+        assert await asyncio.gather(host.call(wait), host.call(open_it)) == ["waited", "opened"]
 
-    hosted(scene)
+    run_with_host(scene)
 
 
 def test_a_crash_in_trio_is_reported_and_later_calls_are_refused() -> None:
@@ -99,27 +99,27 @@ def test_a_crash_in_trio_is_reported_and_later_calls_are_refused() -> None:
         assert host._done is not None
         await host._done
         with pytest.raises(TrioStopped):
-            await host.ask(trio.sleep_forever)
+            await host.call(trio.sleep_forever)
 
-    (error,) = hosted(scene)
+    (error,) = run_with_host(scene)
     assert isinstance(error, BaseExceptionGroup)
     assert error.subgroup(ConnectionError) is not None
 
 
-def endings_seen(host: TrioHost) -> bool:
+def has_ended(host: TrioHost) -> bool:
     return host._done is not None and host._done.done()
 
 
 def test_a_pending_call_fails_when_the_host_stops() -> None:
     async def scene(host: TrioHost) -> None:
         host.start(trio.sleep_forever)
-        question = asyncio.ensure_future(host.ask(trio.sleep_forever))
+        question = asyncio.ensure_future(host.call(trio.sleep_forever))
         await asyncio.sleep(0)
         await host.stop()
         with pytest.raises(TrioStopped):
             await question
 
-    assert hosted(scene) == [None]
+    assert run_with_host(scene) == [None]
 
 
 def test_a_stuck_shielded_task_does_not_block_stop(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -137,9 +137,9 @@ def test_a_stuck_shielded_task_does_not_block_stop(monkeypatch: pytest.MonkeyPat
         host.start(main)
         await begun.wait()
         await host.stop()  # returns although trio still runs
-        assert not endings_seen(host)
+        assert not has_ended(host)
         release.set()
         assert host._done is not None
         await host._done
 
-    hosted(scene)
+    run_with_host(scene)

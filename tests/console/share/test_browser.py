@@ -31,7 +31,7 @@ def browser():
 
 
 @pytest.fixture
-def cluster(tmp_path):
+def main_screen(tmp_path):
     real = RealCluster(tmp_path)
     yield real
     ended(real)

@@ -11,12 +11,12 @@ from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import TaskRow
 from swarmtui.objects.states import TaskState
 
-LISTENED_MAX = 100  # tasks whose output is followed at once
+FOLLOWED_TASKS_MAX = 100  # tasks whose output is followed at once
 SWARM_SERVICES_MAX = 4  # each needs its own connection to Docker
 EVERYTHING = Target("all", "all services")
 
 
-class Listener:
+class OutputFollower:
     """Keeps the backend following the output of the target's current tasks."""
 
     def __init__(self, backend: Backend, book: OutputBook) -> None:
@@ -27,32 +27,32 @@ class Listener:
         self._wanted: list[tuple[str, str]] = []  # (node name, task ID)
         self._tasks: Sequence[TaskRow] = ()
 
-    def begin(self, target: Target, picture: Picture, *more: Target) -> None:
+    def follow(self, target: Target, picture: Picture, *more: Target) -> None:
         """Clear the output and start following these targets."""
         self.target, self._more = target, more
         self._book.begin(" ".join(one.name for one in (target, *more)))
-        self._listen(target, picture, anew=True)
+        self._follow_tasks(target, picture, restart=True)
 
-    def go_on(self, picture: Picture) -> None:
+    def update(self, picture: Picture) -> None:
         """Update the followed tasks, because some may have been replaced."""
         if self.target is not None and picture.tasks is not self._tasks:
-            self._listen(self.target, picture, anew=False)
+            self._follow_tasks(self.target, picture, restart=False)
 
-    def _listen(self, target: Target, picture: Picture, *, anew: bool) -> None:
+    def _follow_tasks(self, target: Target, picture: Picture, *, restart: bool) -> None:
         self._tasks = picture.tasks
-        tasks = meant = tasks_of((target, *self._more), picture)
+        tasks = meant = output_tasks((target, *self._more), picture)
         if not picture.can.is_local:
             services = list(dict.fromkeys(task.service for task in tasks))[:SWARM_SERVICES_MAX]
             tasks = [task for task in tasks if task.service in services]
-        tasks = tasks[:LISTENED_MAX]
+        tasks = tasks[:FOLLOWED_TASKS_MAX]
         self._book.left_out = sum(not task.past for task in meant) - sum(not task.past for task in tasks)
         wanted = [(task.node, task.id) for task in tasks]
-        if wanted == self._wanted and not anew:
+        if wanted == self._wanted and not restart:
             return
         self._wanted = wanted
         for task in tasks:
             self._book.label(task.id, _label(task, picture), task.ink)
-        self._backend.listen(wanted, anew=anew)
+        self._backend.follow_output(wanted, restart=restart)
 
 
 def _label(task: TaskRow, picture: Picture) -> str:
@@ -62,7 +62,7 @@ def _label(task: TaskRow, picture: Picture) -> str:
     return task.name if len({one.name for one in picture.tasks_by_service[task.service]}) > 1 else task.service
 
 
-def tasks_of(targets: Sequence[Target], picture: Picture) -> list[TaskRow]:
+def output_tasks(targets: Sequence[Target], picture: Picture) -> list[TaskRow]:
     """Return the targets' started tasks, current ones first.
 
     Past attempts are included: a task can crash before it is seen running, and then its output matters most.
@@ -77,9 +77,9 @@ def tasks_of(targets: Sequence[Target], picture: Picture) -> list[TaskRow]:
     return sorted((task for task in started if any(means(one, task) for one in targets)), key=lambda task: task.past)
 
 
-def last_ended(target: Target, picture: Picture) -> TaskRow | None:
+def last_exited_task(target: Target, picture: Picture) -> TaskRow | None:
     """Return the target's last failed task, or else its last exited one. For a task, search the attempts in its
     slot.
     """
-    ended = [task for task in tasks_of([Target(target.kind, target.name)], picture) if task.state.is_terminal]
+    ended = [task for task in output_tasks([Target(target.kind, target.name)], picture) if task.state.is_terminal]
     return max(ended, key=lambda task: (task.state is TaskState.FAILED, task.since), default=None)

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from swarmtui.console.actions.dispatch import OrderDispatch
+from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.cluster_app import ClusterApp
-from swarmtui.console.keys.commands import Order, Question
+from swarmtui.console.keys.commands import Invocation, Question
 from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.docker_swarm.errors import ReadOnly
 
 
-class SwarmOrders(OrderDispatch):
+class SwarmDispatcher(CommandDispatcher):
     """Runs commands through the swarm link. It never starts a process, which could act on a local cluster by
     mistake.
     """
@@ -19,7 +19,7 @@ class SwarmOrders(OrderDispatch):
         super().__init__(app)
         self._link = link
 
-    def is_read_only(self, what: str) -> bool:
+    def refuse_if_read_only(self, what: str) -> bool:
         try:
             self._link.swarm.require_write()
         except ReadOnly as error:
@@ -27,13 +27,15 @@ class SwarmOrders(OrderDispatch):
             return True
         return False
 
-    async def _carry_out(self, order: Order, typed: bool) -> None:
+    async def _execute(self, invocation: Invocation, typed: bool) -> None:
         app, swarm, began = self._app, self._link.swarm, self._app.now()
-        shown = Order(order.words, f"--docker {swarm.context}{' --write' * swarm.write} {order.line.partition(' ')[2]}")
+        shown = Invocation(
+            invocation.words, f"--docker {swarm.context}{' --write' * swarm.write} {invocation.line.partition(' ')[2]}"
+        )
         try:
             app.clear_notifications()
             app.echo(shown.line)
-            answer = await self._link.run(order.words)
+            answer = await self._link.run(invocation.words)
             while answer.question:  # there is a new question if the swarm has changed in the meantime
                 held = ["The view is paused; this acts on the current swarm."] if app.held else []
                 lines = (*held, *answer.question.splitlines())
@@ -43,7 +45,7 @@ class SwarmOrders(OrderDispatch):
                     app.echo("")
                     return
                 app.travel.held = None
-                answer = await self._link.run(order.words, answer.question)
+                answer = await self._link.run(invocation.words, answer.question)
         finally:
-            app.under_way.discard(order)
-        self._tell(shown, answer, typed, began)
+            app.pending_commands.discard(invocation)
+        self._show_result(shown, answer, typed, began)

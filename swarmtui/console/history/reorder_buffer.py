@@ -14,10 +14,10 @@ from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, O
 
 LATE_MAX_S = 1.0  # an observation that is delayed longer gets its arrival time
 
-Dated = tuple[float, Observation]
+TimedObservation = tuple[float, Observation]
 
 
-class Dating:
+class ReorderBuffer:
     """A reorder buffer that holds each observation until no earlier one can still arrive."""
 
     def __init__(self) -> None:
@@ -46,7 +46,7 @@ class Dating:
             happened = now
         heapq.heappush(self._waiting, (happened, next(self._numbers), observation))
 
-    def take(self, now: float) -> Iterator[Dated]:
+    def pop_ready(self, now: float) -> Iterator[TimedObservation]:
         """Remove and yield the observations that are older than LATE_MAX_S, oldest first."""
         while self._waiting and self._waiting[0][0] < now - LATE_MAX_S:
             happened, _, observation = heapq.heappop(self._waiting)
