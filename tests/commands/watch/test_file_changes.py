@@ -12,8 +12,8 @@ from swarmtui.commands.watch import file_changes
 @pytest.mark.parametrize("watched", ["dist", "dist/app.js"])
 @pytest.mark.parametrize("at_once", [True, False])
 async def test_a_directory_that_is_made_again_is_watched_again(tmp_path: Path, monkeypatch, watched, at_once):
-    monkeypatch.setattr(file_changes, "PAUSE_MS", 5)
-    monkeypatch.setattr(file_changes, "LOOK_AGAIN_MS", 5)
+    monkeypatch.setattr(file_changes, "QUIET_MS", 5)
+    monkeypatch.setattr(file_changes, "POLL_INTERVAL_MS", 5)
     file, seen = tmp_path / "dist" / "app.js", set()
 
     async def take(changed: list[Path]) -> None:

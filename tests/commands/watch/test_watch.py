@@ -178,7 +178,7 @@ def test_nothing_is_synced_into_a_bind_or_over_one(tmp_path) -> None:
 
 
 async def test_a_single_file_is_still_watched_after_an_editor_has_replaced_it(tmp_path, monkeypatch):
-    monkeypatch.setattr(file_changes, "PAUSE_MS", 10)
+    monkeypatch.setattr(file_changes, "QUIET_MS", 10)
     file, groups = tmp_path / "package.json", []
     file.touch()
 

@@ -22,8 +22,8 @@ from tests.agent.helpers import until
 
 @pytest.fixture(params=["directories", "trees", pytest.param("polling", marks=pytest.mark.slow)])
 def base(request, monkeypatch, tmp_path: Path) -> Path:
-    monkeypatch.setattr(file_changes, "PAUSE_MS", 10)
-    monkeypatch.setattr(file_changes, "LOOK_AGAIN_MS", 10)
+    monkeypatch.setattr(file_changes, "QUIET_MS", 10)
+    monkeypatch.setattr(file_changes, "POLL_INTERVAL_MS", 10)
     monkeypatch.setattr(file_changes, "watches_whole_trees", lambda: request.param == "trees")
     if request.param == "polling":
         monkeypatch.setenv("WATCHFILES_FORCE_POLLING", "1")
