@@ -51,7 +51,8 @@ _ROUTE = re.compile(
 )
 _RPC_PREFIX = re.compile(r"rpc error: code = \w+ desc = ")
 _NO_LEADER = re.compile(
-    r"does not have a leader|no elected cluster leader|lost leader|deadline exceeded|code = (DeadlineExceeded|Unavailable)"
+    r"does not have a leader|no elected cluster leader|lost leader|deadline exceeded"
+    r"|code = (DeadlineExceeded|Unavailable)"
 )
 
 Query = Mapping[str, str] | None

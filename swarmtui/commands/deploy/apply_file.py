@@ -90,7 +90,8 @@ class Change:
     def __str__(self) -> str:
         if self.before is None:
             return f"created {self.wanted.name}"
-        return f"{'started' if self.keeps_spec or self.wanted == with_tasks_anew(self.before.spec) else 'updated'} {self.wanted.name}"
+        only_starts = self.keeps_spec or self.wanted == with_tasks_anew(self.before.spec)
+        return f"{'started' if only_starts else 'updated'} {self.wanted.name}"
 
 
 @attrs.frozen
@@ -216,7 +217,8 @@ def plan_changes(
             new.append(Change(labelled(file), file))
         elif (owner := stack_of(service.spec.labels)) != stack_of(file.labels):
             refused.append(
-                f"{name}: a service with that name already exists and belongs to {f'the stack {owner}' if owner else 'no stack'}"
+                f"{name}: a service with that name already exists and "
+                f"belongs to {f'the stack {owner}' if owner else 'no stack'}"
             )
         elif type(service.spec.mode) is not type(file.mode):
             refused.append(
@@ -381,7 +383,8 @@ def differing_settings(file: ClusterFile, manifest: Manifest) -> list[str]:
     if not different:
         return []
     return [
-        f"the file's {', '.join(different)} differ{'s' if len(different) == 1 else ''} from the cluster's; {RECREATE_ADVICE}"
+        f"the file's {', '.join(different)} differ{'s' if len(different) == 1 else ''} "
+        f"from the cluster's; {RECREATE_ADVICE}"
     ]
 
 
@@ -424,7 +427,8 @@ def _node_differences(
         if definition.address not in (None, entry.address):
             move = f"swarmtui node update --address {definition.address} {definition.name}"
             lines.append(
-                f"{definition.name} has a different address in the file; run: swarmtui stop {definition.name} && {move} && "
+                f"{definition.name} has a different address in the file; run: "
+                f"swarmtui stop {definition.name} && {move} && "
                 f"swarmtui start {definition.name}"
             )
         spec = stored[entry.id].spec if entry.id in stored else None
@@ -440,7 +444,8 @@ def _node_differences(
         if added:
             options = " ".join(f"--label-add {key}={value}" for key, value in added.items())
             lines.append(
-                f"{definition.name} has different labels in the file; run: swarmtui node update {options} {definition.name}"
+                f"{definition.name} has different labels in the file; run: "
+                f"swarmtui node update {options} {definition.name}"
             )
     return lines
 

@@ -82,8 +82,8 @@ class Restarts:
         standing = convergence_of(service, tables.tasks, tables.nodes)
         if standing.outdated or standing.kept:
             raise CommandFailed(
-                f"cannot restart {service.name}: its update is paused, and the tasks that still run the other version would get "
-                f"the one that failed; {ways_on(service, tables.tasks, standing)}"
+                f"cannot restart {service.name}: its update is paused, and the tasks that still run the "
+                f"other version would get the one that failed; {ways_on(service, tables.tasks, standing)}"
             )
 
 

@@ -9,14 +9,18 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.timing_profiles import PROFILES
 
-RECREATE_ADVICE = "settings are fixed when a cluster is created; to recreate it, which deletes its data: swarmtui down --volumes && swarmtui up"
+RECREATE_ADVICE = (
+    "settings are fixed when a cluster is created; to recreate it, which deletes its data: "
+    "swarmtui down --volumes && swarmtui up"
+)
 
 
 def with_timing(file: ClusterFile | None, asked: str, existing: Manifest | None) -> ClusterFile | None:
     """Apply the timing profile to the file. Raises CommandFailed if the cluster exists with another profile."""
     if existing is not None and asked not in ("", existing.profile):
         raise CommandFailed(
-            f"{existing.name} uses the timing profile {existing.profile}; {RECREATE_ADVICE} --timing {asked}; to slow down the running cluster: swarmtui pace 5"
+            f"{existing.name} uses the timing profile {existing.profile}; {RECREATE_ADVICE} --timing {asked}; "
+            f"to slow down the running cluster: swarmtui pace 5"
         )
     name = asked if existing is None else existing.raft.timing
     if file is None or name not in PROFILES:

@@ -103,7 +103,8 @@ def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> 
             missing.append(f"{name} (no {Path(build.context, build.dockerfile or DOCKERFILES[0])})")
     if missing:
         raise CommandFailed(
-            f"cannot build {', '.join(missing)}; fix `build`, or run the service as a process with x-swarmtui: {{command: …}}"
+            f"cannot build {', '.join(missing)}; "
+            f"fix `build`, or run the service as a process with x-swarmtui: {{command: …}}"
         )
 
 

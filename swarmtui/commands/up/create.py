@@ -83,7 +83,8 @@ def _ensure_cluster(context: Context, plan: UpPlan) -> Manifest:
         plan.base.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise CommandFailed(
-            f"cannot create {plan.base}: {error.strerror}; create a cluster in this directory with: swarmtui up --managers 3"
+            f"cannot create {plan.base}: {error.strerror}; "
+            f"create a cluster in this directory with: swarmtui up --managers 3"
         ) from None
     backup = plan.backup.with_held(plan.services) if plan.backup is not None else None
     created = context.machine.create(file, plan.base, plan.paths, backup)

@@ -132,8 +132,9 @@ async def _refuse_ports_of_other_clusters(
             other = context.machine.cluster_at_port(port) if await context.machine.accepts(port) else None
             if other is not None and not is_same(other, directory):
                 raise CommandFailed(
-                    f"port {port} of {name} is taken by the cluster in {other.parent}, and {needed_by[name]} would connect to "
-                    f"that cluster; publish another port, or stop it with: swarmtui down --cluster {shlex.quote(str(other.parent))}"
+                    f"port {port} of {name} is taken by the cluster in {other.parent}, and {needed_by[name]} "
+                    "would connect to that cluster; publish another port, "
+                    f"or stop it with: swarmtui down --cluster {shlex.quote(str(other.parent))}"
                 )
 
 
@@ -163,7 +164,10 @@ def hosts_hint(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
         return ""
     verb = "is" if len(missing) == 1 else "are"
     line = f"127.0.0.1 {' '.join(missing)}"
-    return f"{', '.join(missing)} {verb} addressed by name; to resolve to this machine, run: echo '{line}' | sudo tee -a {HOSTS}"
+    return (
+        f"{', '.join(missing)} {verb} addressed by name; "
+        f"to resolve to this machine, run: echo '{line}' | sudo tee -a {HOSTS}"
+    )
 
 
 def _addressed_services(services: Mapping[str, ServiceSpec]) -> set[str]:

@@ -48,8 +48,8 @@ def outdated_env_notes(
         if names:
             shown = [*sorted(names)[:NAMES_SHOWN_MAX], *(["…"] if len(names) > NAMES_SHOWN_MAX else [])]
             lines.append(
-                f"{service.name} is running with outdated values from {path.name} ({', '.join(shown)}); update it with: "
-                f"swarmtui service update --force {service.name}"
+                f"{service.name} is running with outdated values from {path.name} ({', '.join(shown)}); "
+                f"update it with: swarmtui service update --force {service.name}"
             )
     return lines
 

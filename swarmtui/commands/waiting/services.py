@@ -97,8 +97,8 @@ async def wait_for_service(
 class UpdateOutcome:
     """Tracks the result of a service's update during a wait.
 
-    `written_version` is the version of the service that the command wrote. A rollback that began after it is the result,
-    even if it has finished before the first poll.
+    `written_version` is the version of the service that the command wrote. A rollback that began after it is the
+    result, even if it has finished before the first poll.
     """
 
     def __init__(self, written_version: float = math.inf) -> None:
@@ -183,7 +183,8 @@ class _ServiceWait:
             why = "; ".join(standing.stuck) or text or "no progress"
             count = f"{standing.running} of {standing.wanted} tasks running"
             if standing.serving > standing.running:
-                count = f"{standing.running} of {standing.wanted} tasks {_replacement_verb(service)}, {standing.serving} serving"
+                verb = _replacement_verb(service)
+                count = f"{standing.running} of {standing.wanted} tasks {verb}, {standing.serving} serving"
             raise CommandFailed(f"{name}: {count}: {why}; see: swarmtui service ps {name}")
 
 
