@@ -1,4 +1,4 @@
-"""What a cluster file says of nodes that is not so: only what it says itself, and no default of a new node."""
+"""How a project file is compared with the cluster's nodes and services."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ def test_a_node_that_joined_in_the_place_of_another_differs_by_what_the_file_say
         NodeEntry(id="1", name="n1", role=NodeRole.MANAGER, address="127.0.0.1:1"),
         NodeEntry(
             id="2", name="n2", role=NodeRole.WORKER, address="127.0.0.1:2", availability=Availability.DRAIN
-        ),  # by `swarm join --availability drain`
+        ),  # as after `swarm join --availability drain`
     )
     manifest = Manifest(id="c", name="test", profile="fast", created_at=0.0, nodes=nodes)
     assert differing_nodes(file, manifest, []) == said
 
 
 def test_what_the_first_release_wrote_is_still_what_the_file_says() -> None:
-    """Or the next `up` would write every service anew, and restart its tasks."""
+    """Otherwise the next `up` after an upgrade would rewrite every service and restart its tasks."""
     text = '[services.web]\ncommand = ["sleep", "1"]\nports = ["8080:auto"]\n'
     spec = parse_cluster_file(text, environment={}, name="x").services["web"]
     assert spec.task_template.container_spec.image == "sleep:fd347df"
@@ -46,7 +46,7 @@ def test_what_the_first_release_wrote_is_still_what_the_file_says() -> None:
 
 
 def test_another_count_in_the_file_replaces_no_task_that_was_restarted_by_hand() -> None:
-    """The number of forced updates went back to none, and with it every task was out of date."""
+    """Resetting the `force_update` counter would make every task outdated."""
 
     def of_file(count: int) -> ServiceSpec:
         text = f'[services.web]\ncommand = "app"\nscale = {count}\n'
@@ -59,7 +59,7 @@ def test_another_count_in_the_file_replaces_no_task_that_was_restarted_by_hand()
 
 
 def test_services_are_written_after_those_that_they_wait_for() -> None:
-    """A service that is not there is nothing to wait for."""
+    """A dependency that does not exist yet would not be waited for."""
     text = (
         '[services.a]\ncommand = "x"\ndepends_on = ["b"]\n[services.b]\ncommand = "x"\ndepends_on = ["c"]\n'
         '[services.c]\ncommand = "x"\n'
@@ -69,7 +69,6 @@ def test_services_are_written_after_those_that_they_wait_for() -> None:
 
 
 def test_up_starts_again_what_has_ended_for_good() -> None:
-    """As Compose does. `up` said that it failed, whatever was mended since."""
     spec = parse_cluster_file('[services.once]\ncommand = "x"\n', environment={}, name="x").services["once"]
     there = [Service(id="1", spec=labelled(spec), file_spec=spec)]
     assert plan_changes({"once": spec}, there).write == ()
@@ -83,7 +82,7 @@ def test_services_that_the_file_has_and_that_are_not_meant_are_no_orphans() -> N
 
 
 def test_a_cluster_that_remembers_only_digests_learns_what_the_file_says() -> None:
-    """And nobody is told of it, and no task replaced."""
+    """The spec stays the same, so nothing is reported and no task is replaced."""
     spec = parse_cluster_file('[services.web]\ncommand = "x"\n', environment={}, name="x").services["web"]
     old = attrs.evolve(labelled(spec), labels={**labelled(spec).labels, COUNT_LABEL: "1"})
     scaled = Service(id="1", spec=attrs.evolve(old, mode=ReplicatedMode(4)), version=7)
@@ -97,7 +96,7 @@ def test_a_cluster_that_remembers_only_digests_learns_what_the_file_says() -> No
 
 
 def test_a_new_service_is_written_after_the_changed_one_that_it_depends_on() -> None:
-    """It started at once, because the earlier run of the migration counted."""
+    """Otherwise the earlier run of the migration would satisfy the dependency."""
     text = '[services]\nmigrate.command = "old"\nweb = {command = "app", depends_on = ["migrate"]}\n'
     old, new = (
         parse_cluster_file(one, environment={}, name="x").services for one in (text, text.replace("old", "new"))

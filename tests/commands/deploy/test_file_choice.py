@@ -1,4 +1,4 @@
-"""The files that a cluster keeps, and the way back to the directory's defaults."""
+"""Which files a cluster keeps, and how it switches back to the directory's default files."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def files(machine, tmp_path, autojump_clock):
 
 @pytest.fixture
 def up_again(order):
-    """Takes the cluster down and up, and returns the line that names the files, and the warnings about them."""
+    """Run `down` and `up`, and return the line that names the files and the warnings about them."""
 
     async def run(options: str = "", **changes) -> tuple[str, list[str]]:
         await order("down")

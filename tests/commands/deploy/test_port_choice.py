@@ -20,7 +20,7 @@ Specs = Mapping[str, ServiceSpec]
 def up(
     *ports: object, before: Mapping[str, ServiceSpec] = {}, errors: Mapping[int, int] = {}, lost: Collection[int] = ()
 ) -> Specs:
-    """Applies a file with one service for each of `ports`."""
+    """Choose the ports for a file with one service for each of `ports`."""
     services = {f"s{number}": {"image": "x", "ports": port} for number, port in enumerate(ports)}
     existing = [Service(id=name, spec=spec, file_spec=spec) for name, spec in before.items()]
     wanted = project(json.dumps({"services": services})).services

@@ -27,6 +27,6 @@ def test_directories_are_mounted_read_only_and_files_are_stored(tmp_path: Path) 
         "/etc/app": tmp_path / "site",
         "/site": tmp_path / "site",
     }
-    assert web.mounts[0].source == "./keys"  # follows a project that is moved
+    assert web.mounts[0].source == "./keys"  # relative, so that the project can be moved
     assert all(one.read_only for one in web.mounts)
     assert ([one.name for one in web.secrets], web.configs) == (["token"], ())

@@ -1,4 +1,4 @@
-"""`down --volumes` names what it deletes, and asks who typed it."""
+"""`down --volumes` lists what it deletes, and asks for confirmation in a terminal."""
 
 from __future__ import annotations
 

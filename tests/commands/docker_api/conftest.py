@@ -17,7 +17,7 @@ class Served:
         self.cluster, self.address, self.sdk = cluster, address, sdk
 
     def docker(self, *words: str, stdin: str = "", expect: int = 0) -> str:
-        """Returns standard output and standard error together."""
+        """Run the docker command and return its stdout and stderr together."""
         done = subprocess.run(
             ["docker", "--host", self.address, *words],
             cwd=self.cluster.directory,
@@ -38,7 +38,7 @@ class Served:
 
 @contextmanager
 def started(cluster: RealCluster, *words: str) -> Iterator[subprocess.Popen[str]]:
-    """`swarmtui docker WORDS` in the background."""
+    """Run `swarmtui docker` with these arguments in the background."""
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     command = [*cluster.command, "docker", *words]
     with subprocess.Popen(command, cwd=cluster.directory, env=cluster.environment, text=True, **pipes) as process:

@@ -32,7 +32,7 @@ def post(body):
 
 @asynccontextmanager
 async def connected(answer=None):
-    """Leaving the block waits until the server has noticed the disconnect."""
+    """Yield a client stream to a server. Leaving the block waits until the server has noticed the disconnect."""
     context = SimpleNamespace(out=Recorder(), wall=lambda: 100.0)
     client, server = memory_stream_pair()
     connection = Connection(server, answer or partial(routes.answer, context), partial(routes.explain, context))

@@ -1,4 +1,4 @@
-"""A build gets its context without the cluster's directory. `test_cluster_images` holds the same cases against Docker."""
+"""The build context excludes the cluster's directory. `test_cluster_images` checks the same cases against Docker."""
 
 import tarfile
 from pathlib import Path
@@ -21,7 +21,7 @@ IGNORED = {
     "src/**\n!**/*.py\n!.swarmtui": "src/a.log src/deep/c.py",
     "!b.py\n*/*.py\nb\\.py": "b.py src/b.py",
 }
-"""What each `.dockerignore` keeps out."""
+"""The files that each `.dockerignore` excludes."""
 
 
 def make_files(top: Path, ignored: str, *more: str) -> Path:

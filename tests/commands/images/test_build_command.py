@@ -1,4 +1,4 @@
-"""What `docker build` is given, as recorded by a stand-in for the docker command."""
+"""The arguments and input of `docker build`, recorded by a fake docker command."""
 
 from __future__ import annotations
 

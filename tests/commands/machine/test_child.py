@@ -1,4 +1,4 @@
-"""A program in our place: its exit code is ours, and nothing of it is left behind."""
+"""`run_program` passes on the program's exit code and leaves none of its processes behind."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ async def wait_gone(pid: int) -> None:
 
 
 def is_gone(pid: int) -> bool:
-    """True of one that has ended and only waits for its new parent to notice, too."""
+    """Whether the process has exited. A zombie counts as exited."""
     try:
         return psutil.Process(pid).status() == psutil.STATUS_ZOMBIE
     except psutil.NoSuchProcess:
@@ -106,7 +106,7 @@ async def test_a_signal_is_handed_on(tmp_path: Path):
 
 
 def parent_of(script: str, before: str = "pass", left_s: str = "None") -> subprocess.Popen[bytes]:
-    """Another process that runs this shell script in its place."""
+    """Start a Python process that runs the shell script with `run_program`."""
     program = (
         f"import signal, sys, trio; from swarmtui.commands.machine.child import run_program; {before}; "
         f"sys.exit(trio.run(run_program, ['sh', '-c', {script!r}], {ENVIRONMENT!r}, 1.0, {left_s}))"
@@ -120,7 +120,7 @@ def test_the_exit_code_is_the_programs_where_nobody_wants_to_hear_of_children():
 
 
 def test_a_program_runs_however_many_descriptors_are_open():
-    """select() knows 1,024 of them."""
+    """select() handles only descriptors below 1,024."""
     many = (
         "import os, resource; resource.setrlimit(resource.RLIMIT_NOFILE, (2048, resource.getrlimit(resource.RLIMIT_NOFILE)[1])); "
         "held = [os.dup(0) for _ in range(1100)]"
@@ -166,7 +166,7 @@ async def test_all_that_it_started_ends_when_we_are_killed(tmp_path: Path):
 
 @linux_only("the setsid command")
 async def test_all_that_it_started_ends_when_its_time_is_over_even_if_we_are_stopped(tmp_path: Path):
-    """As after Ctrl-Z, while others already wait for the lock."""
+    """This happens after Ctrl-Z on a command that holds a lock."""
     parent = parent_of(STEPS.format(tmp_path), left_s="lambda: 1.0")
     pids = await steps(tmp_path)
     parent.send_signal(signal.SIGSTOP)
@@ -181,7 +181,7 @@ async def test_all_that_it_started_ends_when_its_time_is_over_even_if_we_are_sto
 
 @linux_only("the setsid command")
 async def test_a_daemon_that_it_started_outlives_it(tmp_path: Path):
-    """As `pg_ctl start` in a script of a deployment."""
+    """An example is `pg_ctl start` in a deployment script."""
     assert await shell(f"setsid sh -c 'echo $$ > {tmp_path}/daemon; exec sleep 60' & sleep 0.2") == 0
     daemon = psutil.Process(int(await read_when_there(tmp_path / "daemon")))
     assert daemon.is_running()
@@ -189,7 +189,7 @@ async def test_a_daemon_that_it_started_outlives_it(tmp_path: Path):
 
 
 async def test_a_step_on_a_terminal_ends_with_the_order_to_end(tmp_path: Path):
-    """Nobody but the terminal's own shell has a group there, so a signal to one group would be no help."""
+    """On a terminal the program has no process group of its own, so its children must be found another way."""
     said = tmp_path / "said"
     script = f"sh -c 'echo $$ > {said}; exec sleep 60'; echo never"
     parent = parent_of(script, before="import os; os.isatty = lambda descriptor: True")

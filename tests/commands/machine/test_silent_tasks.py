@@ -1,4 +1,4 @@
-"""A service that publishes a port is up once its program listens; one that never does is told of."""
+"""`up` waits until a service listens on its published port, and reports one that never does."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ async def listen(address: str = "127.0.0.1") -> tuple[trio.SocketListener, int]:
 
 
 async def told(port: int, *published: PortConfig, state: TaskState = TaskState.RUNNING) -> list[str]:
-    """What is said of a task of `web` that is to listen on `port`."""
+    """Return the notes about a task of `web` that should listen on `port`."""
     service = Service(id="s", spec=ServiceSpec("web", endpoint_spec=EndpointSpec(published)))
     task = Task(id="t", service_id="s", service_name="web", slot=1, status=TaskStatus(state, port=port))
     return [str(one) for one in await silent_tasks([(service, [task])], accepts)]
@@ -34,7 +34,7 @@ async def test_a_task_is_silent_until_it_accepts(address: str) -> None:
     own, auto = PortConfig(port, port), PortConfig(8080)
     async with listener:
         assert await told(port, own) == await told(port, auto) == []
-        assert await told(1, PortConfig(1, 1), own) == []  # the first is for a debugger
+        assert await told(1, PortConfig(1, 1), own) == []  # one listening port is enough
     assert await told(port, own) == [f"nothing is listening on port {port} of web.1; see: swarmtui logs web"]
     assert await told(port, auto) == [
         f"nothing is listening on $PORT ({port}) of web.1: the program must listen there; see: swarmtui logs web"
@@ -43,7 +43,7 @@ async def test_a_task_is_silent_until_it_accepts(address: str) -> None:
 
 
 async def test_a_container_is_silent_while_its_engine_hangs_up() -> None:
-    """An engine accepts for a container in which nobody listens yet."""
+    """The engine accepts connections, and closes them, even if nothing in the container listens yet."""
 
     async def hang_up(stream: trio.SocketStream) -> None:
         await stream.aclose()
@@ -62,7 +62,6 @@ async def test_a_container_is_silent_while_its_engine_hangs_up() -> None:
 
 
 async def test_up_waits_for_it_a_while_and_says_so_then(order, machine, tmp_path, autojump_clock) -> None:
-    """`up -d` said that all is up while Flask was still being imported, and of a program that knows nothing of `$PORT`."""
     machine.cluster = None
     (tmp_path / "compose.yaml").write_text("services: {web: {command: x, scale: 2, ports: ['8080:auto']}}")
     silence = Note(
@@ -91,7 +90,7 @@ async def test_a_task_that_an_update_has_told_to_stop_need_not_listen(machine) -
 
 
 async def test_nothing_starts_while_another_cluster_answers_for_a_dependency(order, machine, tmp_path) -> None:
-    """The migration of a second checkout ran against the database of the first."""
+    """Otherwise a second checkout would migrate the first one's database."""
     machine.cluster = None
     services = "{db: {command: x, ports: ['5432:auto']}, migrate: {command: x, depends_on: [db]}}"
     (tmp_path / "compose.yaml").write_text(f"services: {services}")

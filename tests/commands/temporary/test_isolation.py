@@ -20,7 +20,7 @@ def read(text: str, name: str = "compose.yaml") -> ClusterFile:
 
 
 def moved(file: ClusterFile, inherited: Mapping[str, str] = {}, *, free_ports: bool = True) -> ClusterFile:
-    """The free ports are 100, 200 and so on."""
+    """Replace the file's ports with 100, 200 and so on."""
     ports = itertools.count(100, 100)
     return with_own_ports(file, lambda count: next(ports), inherited, free_ports=free_ports)
 

@@ -1,4 +1,4 @@
-"""What `up` says of the cluster that it makes, or finds made: whose state it begins with, and who made it."""
+"""What `up` reports when it creates or restores a cluster, or finds that another `up` has just created it."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ FILE = '[cluster]\nname = "dev"\nmanagers = 3\nworkers = 1\n'
 
 @pytest.fixture
 def empty(machine: FakeMachine, tmp_path: Path) -> FakeMachine:
-    """No cluster yet, and a file to make one from."""
+    """A machine with a project file but no cluster."""
     machine.cluster = None
     (tmp_path / "cluster.toml").write_text(FILE)
     return machine
 
 
 def lines(out) -> list[str]:
-    """After the first, which names the file."""
+    """Return the output lines, without the first, which names the file."""
     first, *others = [item.text for item in out.items if isinstance(item, Line)]
     assert first == "using cluster.toml"
     return others
@@ -41,11 +41,10 @@ async def test_a_restored_cluster_says_from_what(order, empty, autojump_clock, m
 
 
 async def test_of_two_at_once_only_the_one_that_created_it_says_so(order, empty, autojump_clock, monkeypatch):
-    """Both said `created cluster`."""
     create = empty.create
 
     def create_too_late(*words):
-        create(*words)  # the other's
+        create(*words)  # the other `up` wins the race
 
     monkeypatch.setattr(empty, "create", create_too_late)
     out = await order("up -d")
@@ -62,12 +61,12 @@ def test_a_second_creation_in_one_directory_makes_nothing(tmp_path):
 
 
 def test_nobody_is_asked_where_no_host_serves_the_directory(tmp_path):
-    """A copy in a container that shares the network has the addresses and certificates of the original's nodes."""
+    """A copy in a container that shares the network has the same addresses and certificates as the original."""
     machine = ThisMachine()
     machine.create(bare_cluster_file("dev", 1, 0), tmp_path, ())
     with pytest.raises(TryLater, match="the cluster dev is not running; start it with: swarmtui up"):
         machine.connect(tmp_path / ".swarmtui")
-    way = tmp_path / "task" / "cluster"  # of a task: it runs itself, and knows nothing of a host
+    way = tmp_path / "task" / "cluster"  # a task's view of the directory has no host
     way.mkdir(parents=True)
     (way / "cluster.json").symlink_to(tmp_path / ".swarmtui" / "cluster.json")
     assert machine.connect(way) is not None

@@ -1,4 +1,4 @@
-"""`up --foreground` and `up --exit-code-from`: what is said of tasks that end, and with which exit code it ends itself."""
+"""`up --foreground` and `up --exit-code-from`: how task exits are reported, and the command's own exit code."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def project(machine, tmp_path):
 
 
 def ending(service: str, code: int | None, state: TaskState = TaskState.FAILED, error: str = ""):
-    """The cluster's managers, under whom this service ends as soon as it runs."""
+    """Return an `after_connect` hook that makes the service's tasks exit as soon as they run."""
 
     def play(cluster) -> None:
         cluster.run_services()
@@ -98,7 +98,6 @@ async def test_a_program_that_is_not_there_fails_up_as_well(order, project, auto
 
 
 async def test_what_cannot_start_since_another_failed_is_not_waited_for(order, project, autojump_clock):
-    """CI hung until its own limit."""
 
     def play(cluster) -> None:
         ending_db = cluster.play
@@ -121,7 +120,6 @@ async def test_what_cannot_start_since_another_failed_is_not_waited_for(order, p
 
 
 async def test_every_task_that_ends_is_said_in_the_foreground(order, project, autojump_clock):
-    """Its last line was all there was to see."""
     project.after_connect = ending("db", 3)
     with trio.move_on_after(20):
         await order("up --foreground")
@@ -129,7 +127,7 @@ async def test_every_task_that_ends_is_said_in_the_foreground(order, project, au
 
 
 async def test_a_service_that_went_into_the_background_is_named(order, project, autojump_clock):
-    """With an exit code of 0 it looked as if its work was done."""
+    """Its exit code is 0, so without the note it would seem to have finished its work."""
     why = "task: process 7 went into the background and ended with it; run it in the foreground"
     project.after_connect = ending("db", 0, TaskState.COMPLETE, why)
     await order("up -d")
@@ -140,7 +138,6 @@ async def test_a_service_that_went_into_the_background_is_named(order, project, 
 
 
 async def test_the_last_words_of_tasks_are_shown_while_they_are_stopped(order, project, monkeypatch, autojump_clock):
-    """What a program says of its shutdown was lost."""
     stopping = trio.Event()
 
     async def stream(self, node, call):

@@ -1,4 +1,4 @@
-"""The line for /etc/hosts that a project of Compose needs when its services run as processes."""
+"""The /etc/hosts hint for a Compose project whose services run as processes."""
 
 from __future__ import annotations
 

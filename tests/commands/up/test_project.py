@@ -1,4 +1,4 @@
-"""Which files `up` takes, and what of them: the project's own, wherever one stands in it."""
+"""Which project files `up` and `config` read, and which services they select."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ async def test_of_several_files_the_first_of_a_fixed_order_is_taken(order, empty
 
 
 async def test_up_says_first_which_files_it_takes(order, empty, tmp_path, autojump_clock):
-    """Found, and so with the override file beside; from below, by their paths."""
+    """The override file is included, and full paths are shown from a subdirectory."""
     (tmp_path / "compose.yaml").write_text(COMPOSE)
     (tmp_path / "compose.override.yaml").write_text("services: {web: {environment: {A: 1}}}")
     assert first_line(await order("up -d")) == "using compose.yaml with compose.override.yaml"
@@ -66,7 +66,6 @@ async def test_up_says_first_which_files_it_takes(order, empty, tmp_path, autoju
 
 
 async def test_a_cluster_keeps_to_the_files_it_was_made_from(order, empty, tmp_path, autojump_clock):
-    """Another `up` took the cluster.toml beside them, and the services of both went on."""
     (tmp_path / "cluster.toml").write_text("[services.other]\ncommand = 'x'\n")
     (tmp_path / "dev.yaml").write_text(COMPOSE)
     (tmp_path / "mine.yaml").write_text("services: {db: {command: mine}}")
@@ -78,7 +77,7 @@ async def test_a_cluster_keeps_to_the_files_it_was_made_from(order, empty, tmp_p
 
 
 async def test_a_compose_file_beside_a_cluster_that_has_none_is_not_taken(order, empty, tmp_path, autojump_clock):
-    """It lay there before, for another tool, and `up` went on without it."""
+    """The file may be meant for another tool."""
     await order("up -d --managers 3")
     path = tmp_path / "compose.yaml"
     path.write_text("services: {db: {image: postgres}}")
@@ -93,7 +92,7 @@ async def test_some_services_come_up_with_what_they_need(order, empty, tmp_path,
     (tmp_path / "compose.yaml").write_text(COMPOSE + "  \n")
     assert {"created web", "created db"} <= set(lines(await order("up -d web")))
     assert not any("no longer in the file" in line for line in lines(await order("up -d db")))
-    assert "created look" in lines(await order("up -d look"))  # whoever names it wants its profile
+    assert "created look" in lines(await order("up -d look"))  # naming a service enables its profile
 
 
 @pytest.mark.parametrize(
@@ -180,7 +179,7 @@ async def test_files_as_people_save_them(order, empty, tmp_path: Path, name, tex
 
 
 def test_config_does_not_take_its_own_output_for_the_project(tmp_path):
-    """`config > cluster.toml` showed an empty project, and left it there."""
+    """With `config > cluster.toml`, the shell creates an empty file that would hide the real project."""
     (tmp_path / "Procfile").write_text("web: serve\n")
     with (tmp_path / "cluster.toml").open("w") as output:
         words = [sys.executable, "-m", "swarmtui", "config"]

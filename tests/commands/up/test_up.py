@@ -1,4 +1,4 @@
-"""`up`, `down`, `ls` and `console`: which cluster is meant, what is created or changed, and what is said when it is not well."""
+"""`up`, `down` and `ls`: which cluster they select, what they create or change, and how they report failures."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def write(base: Path, text: str = FILE) -> Path:
 
 
 def texts(out) -> list[str]:
-    """Without the first line where it says only that the file is cluster.toml."""
+    """Return the output texts, without a leading "using cluster.toml"."""
     said = [item.text for item in out.items if isinstance(item, (Line, Note, Failure))]
     return said[1:] if said[:1] == ["using cluster.toml"] else said
 
@@ -92,7 +92,7 @@ async def test_up_applies_only_what_the_file_changed(order, empty, tmp_path, aut
     write(tmp_path)
     await order("up -d")
     await order("service scale -d web=5")
-    assert "updated web" not in texts(await order("up -d"))  # the file says what it said: a scale by hand stays
+    assert "updated web" not in texts(await order("up -d"))  # the file is unchanged, so the manual count stays
     write(tmp_path, FILE.replace("scale = 2", "scale = 3") + '[services.api]\ncommand = "sleep 1"\n')
     out = await order("up -d")
     assert texts(out)[:2] == ["created api", "updated web"]
@@ -104,7 +104,6 @@ async def test_up_applies_only_what_the_file_changed(order, empty, tmp_path, aut
 
 
 async def test_a_count_set_by_hand_survives_changes_of_other_keys_and_is_said(order, empty, tmp_path, autojump_clock):
-    """Any change of the file dropped it back without a word."""
     write(tmp_path)
     await order("up -d")
     await order("service scale -d web=5")
@@ -115,14 +114,13 @@ async def test_a_count_set_by_hand_survives_changes_of_other_keys_and_is_said(or
     assert texts(await order("up -d"))[:2] == ["updated web", by_hand]
     web = empty.cluster.store.by_name(Service, "web").spec
     assert (web.mode, web.task_template.container_spec.args) == (ReplicatedMode(5), ("sleep", "200"))
-    write(tmp_path, FILE.replace("scale = 2", "scale = 3"))  # the file's own count is what was asked for last
+    write(tmp_path, FILE.replace("scale = 2", "scale = 3"))  # a new count in the file wins
     taken_back = "web: the file overrides manual changes to: replicas"
     assert texts(await order("up -d"))[:2] == ["updated web", taken_back]
     assert empty.cluster.store.by_name(Service, "web").spec.mode == ReplicatedMode(3)
 
 
 async def test_a_variable_set_by_hand_survives_another_count_in_the_file(order, empty, tmp_path, autojump_clock):
-    """It was dropped without a word."""
 
     def env() -> tuple[str, ...]:
         return empty.cluster.store.by_name(Service, "web").spec.task_template.container_spec.env
@@ -146,7 +144,7 @@ async def test_a_variable_set_by_hand_survives_another_count_in_the_file(order, 
 
 
 async def test_services_that_pass_on_a_port_are_written_together(order, empty, tmp_path, autojump_clock):
-    """Each was refused for the other, now and with every later `up`."""
+    """Written one at a time, each would be rejected because another still holds its port."""
 
     def publishing(**ports: int) -> str:
         tables = (f'[services.{name}]\ncommand = "x"\nports = ["{port}:auto"]\n' for name, port in ports.items())
@@ -161,7 +159,7 @@ async def test_services_that_pass_on_a_port_are_written_together(order, empty, t
 
 
 async def test_a_service_is_written_with_those_whose_address_it_needs(order, empty, tmp_path, autojump_clock):
-    """A task of `web` that started before `db` was written had no SWARMTUI_DB_ADDR."""
+    """A task of `web` that starts before `db` is written would have no SWARMTUI_DB_ADDR."""
     write(tmp_path, FILE + '[services.db]\ncommand = "x"\nports = ["8001:auto"]\n')
     await order("up -d")
     created = [
@@ -176,7 +174,6 @@ async def test_a_service_is_written_with_those_whose_address_it_needs(order, emp
 
 
 async def test_two_at_once_are_both_content(order, empty, tmp_path, autojump_clock):
-    """The second said that each service already exists, and failed."""
     write(tmp_path)
     asked = []
 
@@ -186,7 +183,7 @@ async def test_two_at_once_are_both_content(order, empty, tmp_path, autojump_clo
         async def late(transaction):
             if not asked:
                 asked.append(transaction)
-                await transact(transaction)  # the other's, of the same file
+                await transact(transaction)  # the other `up` writes the same services first
             return await transact(transaction)
 
         cluster.transact = late
@@ -297,7 +294,6 @@ def test_a_directorys_name_becomes_a_clusters(directory, name):
 
 
 def test_a_directory_whose_name_is_no_text_is_refused_in_a_sentence(tmp_path):
-    """Its nodes never came up, and nothing said why."""
     directory = tmp_path / os.fsdecode(b"caf\xe9")
     context = Context(out=Recorder(), place=Place(None, directory, {}), machine=FakeMachine(tmp_path))
     with pytest.raises(CommandFailed, match=r"/caf\ufffd is not valid UTF-8; rename it or use another directory$"):
@@ -362,7 +358,6 @@ async def test_what_is_missing_is_listed_after_the_limit(order, empty, tmp_path,
 
 
 async def test_a_node_that_is_lost_is_named_beside_what_waits_for_it(order, empty, tmp_path, autojump_clock):
-    """Its port was taken; all that was said is that tasks were missing."""
     write(tmp_path)
 
     def break_it(cluster) -> None:
@@ -386,7 +381,6 @@ async def test_no_leader_is_said_with_the_count(order, empty, tmp_path, autojump
 
 
 async def test_a_host_too_busy_to_answer_in_time_is_asked_again(order, empty, tmp_path, autojump_clock):
-    """`up` ended with `the host does not answer: no connection in 1 s`, and the cluster started without its services."""
     write(tmp_path)
 
     def make_busy(cluster) -> None:
@@ -426,13 +420,13 @@ async def test_a_host_that_has_ended_is_not_waited_for(order, empty, tmp_path, a
     [
         ("pause", Power.PAUSED, 0.0, "n3 is paused; resume it with: swarmtui resume n3"),
         ("partition", Power.RUNNING, 0.0, "n3 is cut off (partition n3); reconnect it with: swarmtui heal"),
-        ("partition", Power.RUNNING, 4e9, "n3 is cut off (partition n3); reconnect it with: swarmtui heal"),  # put back
+        # The clock was set back.
+        ("partition", Power.RUNNING, 4e9, "n3 is cut off (partition n3); reconnect it with: swarmtui heal"),
     ],
 )
 async def test_a_node_that_was_broken_on_purpose_is_named_and_not_waited_for(
     order, empty, tmp_path, autojump_clock, kind, power, since, said
 ):
-    """`up -d` waited its full 30 s for a paused node."""
     write(tmp_path)
     await order("up -d")
     host = empty.cluster.host
@@ -448,7 +442,7 @@ async def test_a_node_that_was_broken_on_purpose_is_named_and_not_waited_for(
         "dev is running, but not on all nodes: leader n1, 3 of 4 nodes ready, 2 tasks running",
     ]
     host.faults = (attrs.evolve(host.faults[0], until=99.0),)
-    with pytest.raises(CommandFailed, match="not healthy after 30 s"):  # it would end by itself
+    with pytest.raises(CommandFailed, match="not healthy after 30 s"):  # a temporary fault is waited for
         await order("up -d")
 
 
@@ -477,7 +471,6 @@ async def test_a_refused_manager_is_named_and_the_others_come_up(order, empty, t
 
 
 async def test_one_that_cannot_be_started_keeps_no_other_from_it(order, empty, tmp_path, autojump_clock):
-    """`up` ended at the first killed manager whose directory is gone."""
     write(tmp_path)
     await order("up -d")
     host = empty.cluster.host
@@ -499,7 +492,7 @@ async def test_so_many_refused_managers_that_no_quorum_is_left(order, empty, tmp
 
 
 async def test_managers_that_end_by_themselves_again_are_not_waited_for(order, empty, tmp_path, autojump_clock):
-    """On a full disk each ended as soon as it was started, and all that was said, after 30 s, was that none answers."""
+    """This happens on a full disk."""
     write(tmp_path)
     await order("up -d")
     host = empty.cluster.host
@@ -602,7 +595,7 @@ async def test_detach_and_foreground_exclude_each_other(order, empty, tmp_path):
 
 
 async def test_what_failed_while_others_were_still_created_is_named_as_well(order, empty, tmp_path, autojump_clock):
-    """It counted as a failure of before: `up` named only the one that failed last."""
+    """An early failure must not count as one from before `up`."""
     write(tmp_path, "".join(f'[services.{name}]\ncommand = "x"\nrestart = "no"\n' for name in ("early", "late")))
     order.wall = lambda: NOW + (len(empty.cluster.store.all(Service)) if empty.cluster else 0)
 
@@ -630,7 +623,7 @@ async def test_a_bare_cluster_here_is_resumed(order, empty, tmp_path, autojump_c
     (status,) = (await order("status")).items
     assert not re.search(r"(?i)leader|term|commit|needed", status.text), "one manager has no Raft to tell of"
     assert (status.value["leader"], status.value["quorum"]["needed"]) == ("n1", 1)
-    (tmp_path / ".swarmtui").chmod(0o777)  # others may write there: it is not believed
+    (tmp_path / ".swarmtui").chmod(0o777)  # a directory that others can write to is not trusted
     with pytest.raises(UntrustedCluster, match="is writable by other users"):
         await order("up -d")
 
@@ -686,7 +679,7 @@ async def test_ctrl_c_in_the_foreground_is_down_and_so_is_the_end_of_its_termina
 
 
 async def test_a_foreground_that_nobody_can_see_any_more_is_down(order, empty, tmp_path, monkeypatch):
-    """Its terminal was closed: what it wrote failed, it ended, and the cluster ran on."""
+    """Writes to a closed terminal fail with EIO."""
     write(tmp_path)
 
     def show(self, item) -> None:
@@ -722,7 +715,6 @@ async def test_down_ends_what_a_dead_or_a_mute_host_leaves(order, cluster, machi
 
 
 async def test_a_copy_is_deleted_alone_and_otherwise_left_as_it_is(order, machine, cluster, tmp_path):
-    """`down --volumes` in a copied project stopped the cluster that it was copied from."""
     copy, original = tmp_path / "copy" / ".swarmtui", tmp_path / "original dir" / ".swarmtui"
 
     def find(selector: str | None, start: Path, **meant: bool) -> Path:
@@ -743,7 +735,6 @@ async def test_a_copy_is_deleted_alone_and_otherwise_left_as_it_is(order, machin
 
 
 async def test_an_environment_that_was_activated_since_restarts_what_it_changes(order, empty, tmp_path, autojump_clock):
-    """Tasks kept the PATH of the first `up` until `down`."""
     (tmp_path / "cluster.toml").write_text('[services.web]\ncommand = "app"\n[services.other]\ncommand = "tool"\n')
     for directory, names in (("system", ("app", "tool")), ("venv", ("app",))):
         (tmp_path / directory).mkdir()

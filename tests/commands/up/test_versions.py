@@ -1,4 +1,4 @@
-"""`up` where something runs already, or not yet: which version takes over, and what Ctrl-C leaves behind."""
+"""`up` on a cluster that runs another version, and its message after Ctrl-C."""
 
 from __future__ import annotations
 
@@ -90,10 +90,9 @@ def test_versions_are_compared_by_their_numbers():
     ],
 )
 async def test_what_ctrl_c_leaves_behind_is_said_truly(up, context, machine, monkeypatch, method, left):
-    """`the cluster goes on`, it said, and there was none."""
 
     class Interrupted(Exception):
-        """In place of a KeyboardInterrupt, which would end the tests."""
+        """Stands in for KeyboardInterrupt, which would end the test run."""
 
     def interrupt(*_: Any) -> Any:
         raise Interrupted

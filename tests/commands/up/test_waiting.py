@@ -56,7 +56,7 @@ class Plan:
 
 
 class Tasks:
-    """Plays the managers and the agent: one task per service, which follows its plan."""
+    """Simulates the managers and the agent: each service has one task, which follows its plan."""
 
     def __init__(self, machine) -> None:
         self.plans: Mapping[str, Plan] = {}
@@ -113,7 +113,7 @@ async def tasks(machine, nursery) -> Tasks:
 
 
 async def timed(order, line: str) -> tuple[int, float, str]:
-    """The exit code, the duration and the text."""
+    """Run the command line and return its exit code, duration and output."""
     began, code, error = trio.current_time(), 0, ""
     with trio.fail_after(200):
         try:

@@ -1,4 +1,4 @@
-"""Which services run with other values than `.env` has now: asked of processes that a test started."""
+"""The warning about services that run with outdated `.env` values, checked against real processes."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from swarmtui.objects.states import TaskState
 
 @pytest.fixture
 def pid() -> Iterator[int]:
-    """A task that was given DATABASE=old and HOST=here."""
+    """A process that runs with DATABASE=old and HOST=here."""
     env = {**os.environ, "DATABASE": "old", "HOST": "here", "SWARMTUI_SERVICE": "web"}
     process = subprocess.Popen([sys.executable, "-c", "print(flush=True); input()"], env=env, stdin=-1, stdout=-1)
     assert process.stdout is not None
@@ -44,8 +44,8 @@ def test_a_changed_value_is_named_with_the_command_that_applies_it(tmp_path, pid
     ]
     env_file.write_text("DATABASE=new\nHOST=here\n")
     assert "(DATABASE)" in said(env_file, pid)[0]
-    assert said(env_file, pid, started_at=time.time() + 60) == []  # it was started with what the file says
-    assert said(env_file, pid, env=("DATABASE=mine",)) == []  # the service's own comes before the file's
+    assert said(env_file, pid, started_at=time.time() + 60) == []  # started after the file changed
+    assert said(env_file, pid, env=("DATABASE=mine",)) == []  # the service's own value wins
 
 
 def test_a_file_written_again_with_the_same_values_changes_nothing(tmp_path, pid):

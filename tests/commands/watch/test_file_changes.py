@@ -1,4 +1,4 @@
-"""Builds and Git delete a directory and make it again."""
+"""Watching survives a directory that is deleted and recreated, as builds and Git do."""
 
 import shutil
 from pathlib import Path

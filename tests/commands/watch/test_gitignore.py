@@ -1,4 +1,4 @@
-"""`.gitignore` files mean to `watch` what they mean to the real `git check-ignore`."""
+"""Compares our `.gitignore` matching with `git check-ignore`."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ PATTERNS = [
 
 
 def compare(root: Path, cases: list[tuple[str, str]]) -> None:
-    """Each case has a directory of its own, with a `.gitignore` at its top and one in `src`."""
+    """Assert that we agree with Git. Each case holds the top-level `.gitignore` and the one in `src`."""
     paths: dict[str, tuple[str, str]] = {}
     for number, case in enumerate(cases):
         for name in (Path(str(number), file) for file in FILES):

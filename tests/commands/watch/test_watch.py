@@ -1,4 +1,4 @@
-"""`watch`: which change restarts which service. Real files, a cluster in one process."""
+"""Which file change makes `watch` restart which service. The files are real and the cluster is a fake."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ async def test_a_service_is_restarted_when_its_files_have_changed(order, cluster
     async with trio.open_nursery() as nursery:
         nursery.start_soon(order, "watch")
         with trio.fail_after(20):
-            while not forced(cluster, "web"):  # it may not watch yet
+            while not forced(cluster, "web"):  # the watcher may not have started yet
                 (tmp_path / "src" / "app.py").write_text("1")
                 await trio.sleep(0.5)
             (tmp_path / "src" / "app.log").write_text("1")
@@ -76,7 +76,6 @@ async def test_a_service_is_restarted_when_its_files_have_changed(order, cluster
 
 
 async def test_a_service_that_writes_what_is_watched_is_named(order, cluster, tmp_path):
-    """It was restarted for ever, and only the same line again and again told of it."""
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / "src").mkdir()
 
@@ -90,7 +89,7 @@ async def test_a_service_that_writes_what_is_watched_is_named(order, cluster, tm
         nursery.start_soon(order, "watch web")
         with trio.fail_after(20):
             while not any("5 times in a row for src/made.py" in item.text for item in order.out.items):
-                if not forced(cluster, "web"):  # it may not watch yet
+                if not forced(cluster, "web"):  # the watcher may not have started yet
                     (tmp_path / "src" / "made.py").write_text("0")
                 await trio.sleep(0.1)
         nursery.cancel_scope.cancel()

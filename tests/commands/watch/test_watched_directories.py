@@ -1,4 +1,4 @@
-"""Which directories `watch` enters, and how it follows them as they change. Real files, with each way of watching."""
+"""Which directories `watch` enters and how it follows their changes, with each kind of watcher."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def write(base: Path, *names: str) -> None:
 
 @asynccontextmanager
 async def watching(base: Path, path: str) -> AsyncIterator[Callable[[str], Awaitable[None]]]:
-    """Yields a function that waits until a file has been reported."""
+    """Watch `path`, and yield a function that waits until a file has been reported."""
     rule, seen = WatchRule(path), set()
 
     async def take(changed: list[Path]) -> None:
@@ -49,7 +49,7 @@ async def watching(base: Path, path: str) -> AsyncIterator[Callable[[str], Await
         paths = WatchedFiles(rule, base).paths
         nursery.start_soon(file_changes.follow_changes, paths, take, lambda: WatchedFiles(rule, base).enters)
         with trio.fail_after(20):
-            while not seen:  # it may not watch yet
+            while not seen:  # the watcher may not have started yet
                 write(base / path, f"ready{trio.current_time()}")
                 await trio.sleep(3 * file_changes.QUIET_MS / 1000)
         yield lambda name: until(lambda: base / name in seen, f"a change of {name}")
