@@ -25,7 +25,7 @@ UPDATE = "in the file; run: swarmtui node update"
         ("[nodes.n2]\navailability = 'active'", [f"n2 has availability active {UPDATE} --availability active n2"]),
     ],
 )
-def test_a_node_that_joined_in_the_place_of_another_differs_by_what_the_file_says(of_nodes, said) -> None:
+def test_only_node_settings_written_in_the_file_are_compared(of_nodes, expected) -> None:
     file = parse_cluster_file(f"[cluster]\nmanagers = 1\nworkers = 1\n{of_nodes}", environment={}, name="test")
     nodes = (
         NodeEntry(id="1", name="n1", role=NodeRole.MANAGER, address="127.0.0.1:1"),
@@ -34,10 +34,10 @@ def test_a_node_that_joined_in_the_place_of_another_differs_by_what_the_file_say
         ),  # as after `swarm join --availability drain`
     )
     manifest = Manifest(id="c", name="test", profile="fast", created_at=0.0, nodes=nodes)
-    assert differing_nodes(file, manifest, []) == said
+    assert differing_nodes(file, manifest, []) == expected
 
 
-def test_what_the_first_release_wrote_is_still_what_the_file_says() -> None:
+def test_the_file_digest_of_the_first_release_is_unchanged() -> None:
     """Otherwise the next `up` after an upgrade would rewrite every service and restart its tasks."""
     text = '[services.web]\ncommand = ["sleep", "1"]\nports = ["8080:auto"]\n'
     spec = parse_cluster_file(text, environment={}, name="x").services["web"]
@@ -45,7 +45,7 @@ def test_what_the_first_release_wrote_is_still_what_the_file_says() -> None:
     assert labelled(spec).labels[FILE_LABEL] == "a84afee3b75d"
 
 
-def test_another_count_in_the_file_replaces_no_task_that_was_restarted_by_hand() -> None:
+def test_a_new_replica_count_keeps_tasks_that_were_restarted_manually() -> None:
     """Resetting the `force_update` counter would make every task outdated."""
 
     def of_file(count: int) -> ServiceSpec:
@@ -58,7 +58,7 @@ def test_another_count_in_the_file_replaces_no_task_that_was_restarted_by_hand()
     assert (change.wanted.mode, change.wanted.task_template) == (ReplicatedMode(3), forced.task_template)
 
 
-def test_services_are_written_after_those_that_they_wait_for() -> None:
+def test_services_are_written_after_their_dependencies() -> None:
     """A dependency that does not exist yet would not be waited for."""
     text = (
         '[services.a]\ncommand = "x"\ndepends_on = ["b"]\n[services.b]\ncommand = "x"\ndepends_on = ["c"]\n'
@@ -68,20 +68,20 @@ def test_services_are_written_after_those_that_they_wait_for() -> None:
     assert [change.wanted.name for change in plan_changes(services, []).write] == ["c", "b", "a"]
 
 
-def test_up_starts_again_what_has_ended_for_good() -> None:
+def test_up_restarts_a_service_that_has_exited_for_good() -> None:
     spec = parse_cluster_file('[services.once]\ncommand = "x"\n', environment={}, name="x").services["once"]
-    there = [Service(id="1", spec=labelled(spec), file_spec=spec)]
-    assert plan_changes({"once": spec}, there).write == ()
-    (change,) = plan_changes({"once": spec}, there, ended={"once": ()}).write
+    existing = [Service(id="1", spec=labelled(spec), file_spec=spec)]
+    assert plan_changes({"once": spec}, existing).write == ()
+    (change,) = plan_changes({"once": spec}, existing, ended={"once": ()}).write
     assert (str(change), change.wanted.task_template.force_update) == ("started once", 1)
 
 
-def test_services_that_the_file_has_and_that_are_not_meant_are_no_orphans() -> None:
-    there = [Service(id=name, spec=labelled(ServiceSpec(name))) for name in ("web", "tools", "old")]
-    assert plan_changes({"web": ServiceSpec("web")}, there, others=("tools",)).orphans == ("old",)
+def test_unselected_services_are_not_orphans() -> None:
+    existing = [Service(id=name, spec=labelled(ServiceSpec(name))) for name in ("web", "tools", "old")]
+    assert plan_changes({"web": ServiceSpec("web")}, existing, others=("tools",)).orphans == ("old",)
 
 
-def test_a_cluster_that_remembers_only_digests_learns_what_the_file_says() -> None:
+def test_a_service_without_file_spec_gets_one_and_keeps_its_spec() -> None:
     """The spec stays the same, so nothing is reported and no task is replaced."""
     spec = parse_cluster_file('[services.web]\ncommand = "x"\n', environment={}, name="x").services["web"]
     old = attrs.evolve(labelled(spec), labels={**labelled(spec).labels, COUNT_LABEL: "1"})
@@ -101,5 +101,5 @@ def test_a_new_service_is_written_after_the_changed_one_that_it_depends_on() -> 
     old, new = (
         parse_cluster_file(one, environment={}, name="x").services for one in (text, text.replace("old", "new"))
     )
-    there = Service(id="1", spec=labelled(old["migrate"]), file_spec=old["migrate"])
-    assert [str(change) for change in plan_changes(new, [there]).write] == ["updated migrate", "created web"]
+    existing = Service(id="1", spec=labelled(old["migrate"]), file_spec=old["migrate"])
+    assert [str(change) for change in plan_changes(new, [existing]).write] == ["updated migrate", "created web"]

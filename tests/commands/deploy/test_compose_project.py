@@ -42,7 +42,9 @@ def cluster(compose_project: str) -> Manifest:
         ("", "", {}, "shop"),
     ],
 )
-def test_precedence(tmp_path: Path, option: str, variable: str, top: dict[str, str], name: str) -> None:
+def test_the_name_comes_from_option_variable_file_then_directory(
+    tmp_path: Path, option: str, variable: str, top: dict[str, str], name: str
+) -> None:
     file = read(tmp_path, Choice(project_name=option), variable, None, **top)
     spec = file.services["web"].task_template.container_spec
     assert (file.name, file.compose_project, spec.image, spec.env) == (name, name, f"{name}-web", (f"P={name}",))

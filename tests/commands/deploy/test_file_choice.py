@@ -34,7 +34,7 @@ def up_again(order):
     return run
 
 
-async def test_a_plain_up_warns_and_the_way_back_that_it_names_lasts(order, up_again):
+async def test_a_plain_up_warns_and_its_suggested_command_restores_the_defaults(order, up_again):
     await order("up -d -f compose.yaml -f prod.yaml")
     assert not any(isinstance(item, Note) for item in (await order("up -d")).items)
     assert await up_again("-f compose.yaml -f prod.yaml") == (PRODUCTION, [])

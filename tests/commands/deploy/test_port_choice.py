@@ -76,7 +76,7 @@ def test_the_engine_publishes_a_port_that_we_may_not_bind(error: int, mode: Publ
         (["80:80", "80:80", "80:80/tcp"], "*:80->80/tcp"),
     ],
 )
-def test_long_ranges_two_addresses_and_duplicates(ports: list[str], shown: str) -> None:
+def test_port_ranges_two_addresses_and_duplicates_are_accepted(ports: list[str], shown: str) -> None:
     assert port_words(up(ports)["s0"].endpoint_spec) == shown
 
 

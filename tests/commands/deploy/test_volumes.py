@@ -24,7 +24,7 @@ def directory(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_sizes_are_those_of_all_files_and_of_nothing_elsewhere(directory: Path, monkeypatch) -> None:
+def test_a_volumes_size_is_the_sum_of_its_files_and_links_are_skipped(directory: Path, monkeypatch) -> None:
     assert list_volumes(directory) == [Volume("cache", 0), Volume("pgdata", 1_234_000)]
     assert [format_size(size) for size in (0, 999, 1_234_000, 5e12)] == ["0 B", "999 B", "1.23 MB", "5 TB"]
     monkeypatch.setattr(volumes, "FILES_MAX", 1)
@@ -33,7 +33,9 @@ def test_sizes_are_those_of_all_files_and_of_nothing_elsewhere(directory: Path, 
 
 
 @pytest.mark.parametrize(("answer", "typed", "asked"), [(True, True, 1), (False, True, 1), (False, False, 0)])
-async def test_who_types_it_is_asked_and_a_script_is_not(directory: Path, monkeypatch, answer, typed, asked) -> None:
+async def test_deletion_asks_for_confirmation_only_in_a_terminal(
+    directory: Path, monkeypatch, answer, typed, asked
+) -> None:
     questions, shown = [], []
 
     class Out:

@@ -72,7 +72,7 @@ def api(tmp_path_factory):
         yield served
 
 
-def test_version_info_and_inspect(api):
+def test_version_info_and_inspect_work(api):
     assert "Server: swarmtui" in api.docker("version")
     assert "Managers: 3" in api.docker("info")
     assert api.docker("node", "inspect", "self", "--format", "{{.Description.Hostname}}") == "n1"
@@ -201,7 +201,7 @@ def test_secrets_and_configs_reach_a_task(api):
     assert not api.sdk.configs.list()
 
 
-def test_logs_of_a_task(api):
+def test_task_logs_support_timestamps_tail_and_since(api):
     task = api.cluster.running("web")["web.1"]
     time_stamp, *rest = api.docker("service", "logs", "--timestamps", "--no-trunc", task.id).split()
     assert (time_stamp[-1], rest) == ("Z", [f"web.1.{task.id}@{task.node}", "|", "ready"])
@@ -209,7 +209,7 @@ def test_logs_of_a_task(api):
     assert not api.docker("service", "logs", "--since", str(time.time()), task.id)
 
 
-def test_roles_and_labels(api):
+def test_node_roles_and_labels_can_be_changed(api):
     api.docker("node", "update", "--role", "worker", "--label-add", "zone=a", "n3")
     filters = ("--filter", "role=worker", "--filter", "node.label=zone=a")
     assert api.docker("node", "ls", *filters, "--format", "{{.Hostname}}{{.ManagerStatus}}") == "n3"

@@ -14,7 +14,7 @@ from swarmtui.objects.records import Config
 from swarmtui.wire.node_calls import RecordsChanged
 
 
-def test_another_manager_repeats_no_event_and_invents_none():
+def test_a_change_of_manager_repeats_and_invents_no_event():
     a, b, c = (Config(id=name, name=name) for name in "abc")
     tracker = Tracker()
 

@@ -33,7 +33,7 @@ def make_files(top: Path, ignored: str, *more: str) -> Path:
 
 
 @pytest.mark.parametrize("ignored", IGNORED)
-def test_an_archive_has_neither_keys_nor_what_is_ignored(tmp_path: Path, ignored: str) -> None:
+def test_the_archive_excludes_cluster_keys_and_ignored_files(tmp_path: Path, ignored: str) -> None:
     top = make_files(tmp_path / "top", ignored, ".swarmtui/admin.pem", "src/.swarmtui/admin.pem")
     assert BuildContext.of(Build("app", "."), top).pack(tmp_path / "archive") == "Dockerfile"
     with tarfile.open(tmp_path / "archive") as tar:

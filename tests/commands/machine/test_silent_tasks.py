@@ -18,7 +18,7 @@ async def listen(address: str = "127.0.0.1") -> tuple[trio.SocketListener, int]:
     return listener, listener.socket.getsockname()[1]
 
 
-async def told(port: int, *published: PortConfig, state: TaskState = TaskState.RUNNING) -> list[str]:
+async def silence_notes(port: int, *published: PortConfig, state: TaskState = TaskState.RUNNING) -> list[str]:
     """Return the notes about a task of `web` that should listen on `port`."""
     service = Service(id="s", spec=ServiceSpec("web", endpoint_spec=EndpointSpec(published)))
     task = Task(id="t", service_id="s", service_name="web", slot=1, status=TaskStatus(state, port=port))
@@ -33,13 +33,13 @@ async def test_a_task_is_silent_until_it_accepts(address: str) -> None:
         pytest.skip(f"this machine has no {address}")
     own, auto = PortConfig(port, port), PortConfig(8080)
     async with listener:
-        assert await told(port, own) == await told(port, auto) == []
-        assert await told(1, PortConfig(1, 1), own) == []  # one listening port is enough
-    assert await told(port, own) == [f"nothing is listening on port {port} of web.1; see: swarmtui logs web"]
-    assert await told(port, auto) == [
+        assert await silence_notes(port, own) == await silence_notes(port, auto) == []
+        assert await silence_notes(1, PortConfig(1, 1), own) == []  # one listening port is enough
+    assert await silence_notes(port, own) == [f"nothing is listening on port {port} of web.1; see: swarmtui logs web"]
+    assert await silence_notes(port, auto) == [
         f"nothing is listening on $PORT ({port}) of web.1: the program must listen there; see: swarmtui logs web"
     ]
-    assert await told(port) == await told(port, auto, state=TaskState.STARTING) == []
+    assert await silence_notes(port) == await silence_notes(port, auto, state=TaskState.STARTING) == []
 
 
 async def test_a_container_is_silent_while_its_engine_hangs_up() -> None:
@@ -56,12 +56,12 @@ async def test_a_container_is_silent_while_its_engine_hangs_up() -> None:
     async with trio.open_nursery() as nursery:
         assert await silent_tasks([(service, [task])], accepts) == []
         nursery.start_soon(trio.serve_listeners, hang_up, [listener])
-        said = [str(one) for one in await silent_tasks([(service, [task])], accepts)]
-        assert said == ["nothing is listening on port 80 of web.1; see: swarmtui logs web"]
+        notes = [str(one) for one in await silent_tasks([(service, [task])], accepts)]
+        assert notes == ["nothing is listening on port 80 of web.1; see: swarmtui logs web"]
         nursery.cancel_scope.cancel()
 
 
-async def test_up_waits_for_it_a_while_and_says_so_then(order, machine, tmp_path, autojump_clock) -> None:
+async def test_up_waits_for_a_port_and_then_warns(order, machine, tmp_path, autojump_clock) -> None:
     machine.cluster = None
     (tmp_path / "compose.yaml").write_text("services: {web: {command: x, scale: 2, ports: ['8080:auto']}}")
     silence = Note(
@@ -76,7 +76,7 @@ async def test_up_waits_for_it_a_while_and_says_so_then(order, machine, tmp_path
     assert isinstance(out.items[-1], Line)
 
 
-async def test_a_task_that_an_update_has_told_to_stop_need_not_listen(machine) -> None:
+async def test_a_stopping_task_need_not_listen(machine) -> None:
     machine.silent_ports = {1}
     service = Service(id="s", spec=ServiceSpec("web", endpoint_spec=EndpointSpec((PortConfig(8080),))))
     old = Task(
@@ -89,7 +89,7 @@ async def test_a_task_that_an_update_has_told_to_stop_need_not_listen(machine) -
     assert await silent_tasks([(service, [old])], machine.accepts) == []
 
 
-async def test_nothing_starts_while_another_cluster_answers_for_a_dependency(order, machine, tmp_path) -> None:
+async def test_nothing_starts_while_another_cluster_holds_a_dependencys_port(order, machine, tmp_path) -> None:
     """Otherwise a second checkout would migrate the first one's database."""
     machine.cluster = None
     services = "{db: {command: x, ports: ['5432:auto']}, migrate: {command: x, depends_on: [db]}}"

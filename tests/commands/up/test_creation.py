@@ -32,7 +32,7 @@ def lines(out) -> list[str]:
 
 
 @pytest.mark.parametrize(("stale", "doubt"), [(False, ""), (True, " (not confirmed by a quorum)")])
-async def test_a_restored_cluster_says_from_what(order, empty, autojump_clock, monkeypatch, stale, doubt):
+async def test_a_restored_cluster_names_its_backup(order, empty, autojump_clock, monkeypatch, stale, doubt):
     head = SimpleNamespace(manifest=SimpleNamespace(name="old"), index=412, stale=stale)
     backup = SimpleNamespace(head=head, with_held=lambda names: backup, lost_secrets=())
     monkeypatch.setattr(empty, "read_backup", lambda path: backup, raising=False)
@@ -40,7 +40,7 @@ async def test_a_restored_cluster_says_from_what(order, empty, autojump_clock, m
     assert lines(out)[0] == f"created cluster dev: 3 managers, 1 worker, from the state of old at index 412{doubt}"
 
 
-async def test_of_two_at_once_only_the_one_that_created_it_says_so(order, empty, autojump_clock, monkeypatch):
+async def test_only_one_of_two_concurrent_ups_reports_creating_the_cluster(order, empty, autojump_clock, monkeypatch):
     create = empty.create
 
     def create_too_late(*words):
@@ -52,7 +52,7 @@ async def test_of_two_at_once_only_the_one_that_created_it_says_so(order, empty,
     assert not any(line.startswith("created cluster") for line in lines(out))
 
 
-def test_a_second_creation_in_one_directory_makes_nothing(tmp_path):
+def test_creating_a_cluster_twice_keeps_the_first(tmp_path):
     file = bare_cluster_file("dev", 1, 0)
     made = ThisMachine().create(file, tmp_path, ())
     assert made is not None
@@ -60,7 +60,7 @@ def test_a_second_creation_in_one_directory_makes_nothing(tmp_path):
     assert ThisMachine().manifest(tmp_path / ".swarmtui") == made
 
 
-def test_nobody_is_asked_where_no_host_serves_the_directory(tmp_path):
+def test_connect_fails_if_the_directory_has_no_host(tmp_path):
     """A copy in a container that shares the network has the same addresses and certificates as the original."""
     machine = ThisMachine()
     machine.create(bare_cluster_file("dev", 1, 0), tmp_path, ())

@@ -34,7 +34,7 @@ def project(machine, tmp_path):
     return machine
 
 
-def ending(service: str, code: int | None, state: TaskState = TaskState.FAILED, error: str = ""):
+def exits_with(service: str, code: int | None, state: TaskState = TaskState.FAILED, error: str = ""):
     """Return an `after_connect` hook that makes the service's tasks exit as soon as they run."""
 
     def play(cluster) -> None:
@@ -47,11 +47,11 @@ def ending(service: str, code: int | None, state: TaskState = TaskState.FAILED, 
     return lambda cluster: setattr(cluster, "play", play)
 
 
-def said(order) -> list[str]:
+def shown_texts(order) -> list[str]:
     return [item.text for item in order.out.items if isinstance(item, (Line, Note, Failure, Document))]
 
 
-async def code_of(order, line: str) -> int:
+async def run_for_exit_code(order, line: str) -> int:
     with trio.fail_after(30):
         try:
             await order(line)
@@ -61,28 +61,28 @@ async def code_of(order, line: str) -> int:
 
 
 @pytest.mark.parametrize(("code", "state"), [(7, TaskState.FAILED), (0, TaskState.COMPLETE)])
-async def test_the_exit_code_of_a_service_ends_the_cluster_and_is_that_of_up(
+async def test_exit_code_from_stops_the_cluster_and_returns_the_services_code(
     order, project, autojump_clock, code, state
 ):
-    project.after_connect = ending("tests", code, state)
-    assert await code_of(order, "up --exit-code-from tests") == code
-    assert f"tests.1 exited with code {code}" in said(order)
-    assert said(order)[-1].endswith(" is down")
+    project.after_connect = exits_with("tests", code, state)
+    assert await run_for_exit_code(order, "up --exit-code-from tests") == code
+    assert f"tests.1 exited with code {code}" in shown_texts(order)
+    assert shown_texts(order)[-1].endswith(" is down")
     assert not project.cluster.running
 
 
 async def test_exit_code_from_enables_the_profile_of_its_service(order, project, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(f'{FILE}profiles = ["test"]')
-    project.after_connect = ending("tests", 7)
+    project.after_connect = exits_with("tests", 7)
     with pytest.raises(WrongUsage, match="tests is not among the services to start"):
         await order("up --exit-code-from tests db")
-    assert await code_of(order, "up --exit-code-from tests") == 7
+    assert await run_for_exit_code(order, "up --exit-code-from tests") == 7
     assert {task.service_name for task in project.cluster.store.all(Task)} == {"db", "tests"}
 
 
-async def test_a_service_that_ended_in_an_earlier_run_is_waited_for_anew(order, project, autojump_clock):
-    project.after_connect = ending("tests", 7)
-    assert await code_of(order, "up --exit-code-from tests") == 7
+async def test_exit_code_from_ignores_an_exit_from_an_earlier_run(order, project, autojump_clock):
+    project.after_connect = exits_with("tests", 7)
+    assert await run_for_exit_code(order, "up --exit-code-from tests") == 7
     order.wall = lambda: NOW + 60
     project.after_connect = lambda cluster: None
     project.cluster.play = type(project.cluster).run_services
@@ -91,13 +91,13 @@ async def test_a_service_that_ended_in_an_earlier_run_is_waited_for_anew(order, 
     assert waiting.cancelled_caught
 
 
-async def test_a_program_that_is_not_there_fails_up_as_well(order, project, autojump_clock):
-    project.after_connect = ending("tests", None, TaskState.REJECTED, "no such program")
-    assert await code_of(order, "up --exit-code-from tests") == 1
-    assert "tests.1 stopped: no such program" in said(order)
+async def test_exit_code_from_fails_if_the_program_is_missing(order, project, autojump_clock):
+    project.after_connect = exits_with("tests", None, TaskState.REJECTED, "no such program")
+    assert await run_for_exit_code(order, "up --exit-code-from tests") == 1
+    assert "tests.1 stopped: no such program" in shown_texts(order)
 
 
-async def test_what_cannot_start_since_another_failed_is_not_waited_for(order, project, autojump_clock):
+async def test_exit_code_from_fails_if_its_service_cannot_start(order, project, autojump_clock):
 
     def play(cluster) -> None:
         ending_db = cluster.play
@@ -111,33 +111,33 @@ async def test_what_cannot_start_since_another_failed_is_not_waited_for(order, p
         cluster.play = without_tests
 
     def after_connect(cluster) -> None:
-        ending("db", 3)(cluster)
+        exits_with("db", 3)(cluster)
         play(cluster)
 
     project.after_connect = after_connect
-    assert await code_of(order, "up --exit-code-from tests") == 1
-    assert "tests cannot start" in said(order)
+    assert await run_for_exit_code(order, "up --exit-code-from tests") == 1
+    assert "tests cannot start" in shown_texts(order)
 
 
-async def test_every_task_that_ends_is_said_in_the_foreground(order, project, autojump_clock):
-    project.after_connect = ending("db", 3)
+async def test_each_task_exit_is_reported_once(order, project, autojump_clock):
+    project.after_connect = exits_with("db", 3)
     with trio.move_on_after(20):
         await order("up --foreground")
-    assert said(order).count("db.1 exited with code 3") == 1
+    assert shown_texts(order).count("db.1 exited with code 3") == 1
 
 
-async def test_a_service_that_went_into_the_background_is_named(order, project, autojump_clock):
+async def test_a_service_that_went_into_the_background_is_reported(order, project, autojump_clock):
     """Its exit code is 0, so without the note it would seem to have finished its work."""
     why = "task: process 7 went into the background and ended with it; run it in the foreground"
-    project.after_connect = ending("db", 0, TaskState.COMPLETE, why)
+    project.after_connect = exits_with("db", 0, TaskState.COMPLETE, why)
     await order("up -d")
-    assert f"db.1 exited: {why}" in said(order)
+    assert f"db.1 exited: {why}" in shown_texts(order)
     with trio.move_on_after(20):
         await order("up --foreground")
-    assert f"db.1 exited with code 0: {why}" in said(order)
+    assert f"db.1 exited with code 0: {why}" in shown_texts(order)
 
 
-async def test_the_last_words_of_tasks_are_shown_while_they_are_stopped(order, project, monkeypatch, autojump_clock):
+async def test_task_output_is_shown_during_shutdown(order, project, monkeypatch, autojump_clock):
     stopping = trio.Event()
 
     async def stream(self, node, call):
@@ -159,20 +159,20 @@ async def test_the_last_words_of_tasks_are_shown_while_they_are_stopped(order, p
         await trio.sleep(20)
         signal.raise_signal(signal.SIGINT)
     name = project.cluster.manifest.name
-    stopping_line, *last_words, down = said(order)[-4:]
+    stopping_line, *last_words, down = shown_texts(order)[-4:]
     assert (stopping_line, down) == (f"stopping {name} …", f"{name} is down")
     assert sorted(last_words) == ["db.1@n1    | saved", "tests.1@n1    | saved"]
 
 
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
-async def test_a_cancelled_test_run_is_no_success(order, project, autojump_clock, number, code):
+async def test_a_signal_makes_exit_code_from_fail(order, project, autojump_clock, number, code):
     async def cancel() -> None:
         await trio.sleep(5)
         signal.raise_signal(number)
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(cancel)
-        assert await code_of(order, "up --exit-code-from tests") == code
+        assert await run_for_exit_code(order, "up --exit-code-from tests") == code
     assert not project.cluster.running
 
 
@@ -186,11 +186,11 @@ async def test_output_is_shown_before_the_project_is_healthy(order, project, tmp
     project.after_connect = lambda cluster: cluster.states.update(n2="unknown")
     with trio.move_on_after(10):
         await order("up --foreground")
-    assert "db.1@n1    | loading" in said(order)
-    assert not any("is up" in text for text in said(order))
+    assert "db.1@n1    | loading" in shown_texts(order)
+    assert not any("is up" in text for text in shown_texts(order))
 
 
-async def test_the_service_must_be_one_of_the_project_and_up_must_stay(order, project):
+async def test_exit_code_from_rejects_an_unknown_service_and_detach(order, project):
     with pytest.raises(WrongUsage, match="no such service: test; did you mean tests"):
         await order("up --exit-code-from test")
     with pytest.raises(WrongUsage, match="--detach cannot be combined with --exit-code-from"):

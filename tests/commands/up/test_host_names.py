@@ -20,7 +20,7 @@ command = "postgres"
 """
 
 
-def test_only_services_that_others_call_and_that_lead_nowhere_are_named(tmp_path: Path) -> None:
+def test_the_hint_names_only_addressed_services_that_do_not_resolve(tmp_path: Path) -> None:
     services = parse_cluster_file(FILE, environment={}, name="x").services
     hosts = tmp_path / "hosts"
     assert hosts_hint(services, hosts) == (

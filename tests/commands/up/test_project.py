@@ -40,7 +40,7 @@ NAMES = (
 )
 
 
-async def test_of_several_files_the_first_of_a_fixed_order_is_taken(order, empty, tmp_path):
+async def test_project_files_are_chosen_in_a_fixed_order(order, empty, tmp_path):
     for name in NAMES:
         text = {
             "Procfile.dev": "web: x\n",
@@ -52,7 +52,7 @@ async def test_of_several_files_the_first_of_a_fixed_order_is_taken(order, empty
         assert lines(out)[0] == f"using {name}"
 
 
-async def test_up_says_first_which_files_it_takes(order, empty, tmp_path, autojump_clock):
+async def test_up_first_prints_the_files_it_uses(order, empty, tmp_path, autojump_clock):
     """The override file is included, and full paths are shown from a subdirectory."""
     (tmp_path / "compose.yaml").write_text(COMPOSE)
     (tmp_path / "compose.override.yaml").write_text("services: {web: {environment: {A: 1}}}")
@@ -65,7 +65,7 @@ async def test_up_says_first_which_files_it_takes(order, empty, tmp_path, autoju
     assert "updated web" not in lines(out)
 
 
-async def test_a_cluster_keeps_to_the_files_it_was_made_from(order, empty, tmp_path, autojump_clock):
+async def test_a_cluster_keeps_the_files_it_was_created_from(order, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text("[services.other]\ncommand = 'x'\n")
     (tmp_path / "dev.yaml").write_text(COMPOSE)
     (tmp_path / "mine.yaml").write_text("services: {db: {command: mine}}")
@@ -76,7 +76,7 @@ async def test_a_cluster_keeps_to_the_files_it_was_made_from(order, empty, tmp_p
     assert first_line(await order("up -d")) == "using cluster.toml"
 
 
-async def test_a_compose_file_beside_a_cluster_that_has_none_is_not_taken(order, empty, tmp_path, autojump_clock):
+async def test_a_cluster_without_a_file_does_not_adopt_a_compose_file(order, empty, tmp_path, autojump_clock):
     """The file may be meant for another tool."""
     await order("up -d --managers 3")
     path = tmp_path / "compose.yaml"
@@ -88,7 +88,7 @@ async def test_a_compose_file_beside_a_cluster_that_has_none_is_not_taken(order,
     assert "created web" in lines(await order("up -d"))
 
 
-async def test_some_services_come_up_with_what_they_need(order, empty, tmp_path, autojump_clock):
+async def test_naming_a_service_also_starts_its_dependencies(order, empty, tmp_path, autojump_clock):
     (tmp_path / "compose.yaml").write_text(COMPOSE + "  \n")
     assert {"created web", "created db"} <= set(lines(await order("up -d web")))
     assert not any("no longer in the file" in line for line in lines(await order("up -d db")))
@@ -103,7 +103,7 @@ async def test_some_services_come_up_with_what_they_need(order, empty, tmp_path,
         ("-f compose.yaml --profile nobody", ["web", "db"]),
     ],
 )
-async def test_profiles(order, empty, tmp_path, words, services):
+async def test_profiles_select_services(order, empty, tmp_path, words, services):
     (tmp_path / "compose.yaml").write_text(COMPOSE)
     out = await order(f"config --services {words}")
     assert [item.text for item in out.items if isinstance(item, Line)] == services
@@ -115,14 +115,14 @@ async def test_profiles(order, empty, tmp_path, words, services):
 @pytest.mark.parametrize(
     ("profile", "more"), [("debgu", ""), ("classroom", '; timings are set by profile = "classroom" in [cluster]')]
 )
-async def test_a_profile_that_no_service_has_is_told(order, empty, tmp_path, profile, more):
+async def test_an_unknown_profile_causes_a_note(order, empty, tmp_path, profile, more):
     (tmp_path / "compose.yaml").write_text(COMPOSE)
     assert lines(await order(f"config -q --profile {profile} --profile debug")) == [
         f"no service has the profile {profile}{more}"
     ]
 
 
-async def test_alone_a_service_waits_for_nothing(order, empty, tmp_path, autojump_clock):
+async def test_no_deps_removes_the_dependencies(order, empty, tmp_path, autojump_clock):
     (tmp_path / "compose.yaml").write_text(COMPOSE)
     await order("up -d --no-deps web")
     (web,) = empty.created[0].services.values()
@@ -136,7 +136,7 @@ async def test_alone_a_service_waits_for_nothing(order, empty, tmp_path, autojum
         ("up -d --env-file no.env", "cannot read --env-file no.env: No such file or directory"),
     ],
 )
-async def test_what_cannot_be_brought_up(order, empty, tmp_path, words, why):
+async def test_an_unknown_service_or_env_file_creates_nothing(order, empty, tmp_path, words, why):
     (tmp_path / "compose.yaml").write_text("services: {web: {command: x}}")
     with pytest.raises(CommandFailed) as refused:
         await order(words)
@@ -144,7 +144,7 @@ async def test_what_cannot_be_brought_up(order, empty, tmp_path, words, why):
     assert empty.created == []
 
 
-async def test_another_env_file_takes_the_place_of_the_projects(order, empty, tmp_path, autojump_clock):
+async def test_env_file_option_replaces_the_projects_env_file(order, empty, tmp_path, autojump_clock):
     (tmp_path / "compose.yaml").write_text('services: {web: {command: "serve ${A} ${B:-none}"}}')
     (tmp_path / ".env").write_text("A=1\nB=1\n")
     (tmp_path / "test.env").write_text("A=2\n")
@@ -153,7 +153,7 @@ async def test_another_env_file_takes_the_place_of_the_projects(order, empty, tm
     assert (container.args, container.env) == (("serve", "2", "none"), ("A=2",))
 
 
-async def test_config_shows_the_cluster_toml_that_says_the_same(order, empty, tmp_path):
+async def test_config_prints_an_equivalent_cluster_toml(order, empty, tmp_path):
     (tmp_path / "Procfile").write_text("web: serve\n")
     out = await order("config")
     (shown,) = [item for item in out.items if isinstance(item, Document)]
@@ -162,7 +162,7 @@ async def test_config_shows_the_cluster_toml_that_says_the_same(order, empty, tm
     assert not any(isinstance(item, Document) for item in (await order("config -q")).items)
 
 
-async def test_config_without_a_project_says_so(order, empty):
+async def test_config_fails_without_a_project(order, empty):
     with pytest.raises(
         CommandFailed,
         match=r"^no cluster\.toml, Compose file or Procfile in this directory or its parents; specify one with -f$",
@@ -172,13 +172,13 @@ async def test_config_without_a_project_says_so(order, empty):
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le"])
 @pytest.mark.parametrize(("name", "text"), [("compose.yaml", COMPOSE), ("Procfile", "web: serve\ndb: store\n")])
-async def test_files_as_people_save_them(order, empty, tmp_path: Path, name, text, encoding):
+async def test_files_with_crlf_a_bom_or_utf_16_are_read(order, empty, tmp_path: Path, name, text, encoding):
     (tmp_path / name).write_bytes(text.replace("\n", "\r\n").encode(encoding))
     out = await order("config --services")
     assert [item.text for item in out.items if isinstance(item, Line)] == ["web", "db"]
 
 
-def test_config_does_not_take_its_own_output_for_the_project(tmp_path):
+def test_config_does_not_read_its_own_output_file(tmp_path):
     """With `config > cluster.toml`, the shell creates an empty file that would hide the real project."""
     (tmp_path / "Procfile").write_text("web: serve\n")
     with (tmp_path / "cluster.toml").open("w") as output:

@@ -29,5 +29,5 @@ def test_the_note_names_the_services_that_use_another_python(note):
     )
 
 
-def test_no_note_where_an_environment_was_chosen(note, tmp_path):
+def test_no_note_if_an_environment_is_active(note, tmp_path):
     assert note(PATH=f"{tmp_path}/.venv/bin:/bin") == note(PATH="/bin", VIRTUAL_ENV="/another") == ""

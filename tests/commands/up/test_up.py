@@ -54,8 +54,8 @@ def write(base: Path, text: str = FILE) -> Path:
 
 def texts(out) -> list[str]:
     """Return the output texts, without a leading "using cluster.toml"."""
-    said = [item.text for item in out.items if isinstance(item, (Line, Note, Failure))]
-    return said[1:] if said[:1] == ["using cluster.toml"] else said
+    messages = [item.text for item in out.items if isinstance(item, (Line, Note, Failure))]
+    return messages[1:] if messages[:1] == ["using cluster.toml"] else messages
 
 
 async def test_up_creates_applies_waits_and_returns(order, empty, tmp_path, autojump_clock):
@@ -69,7 +69,7 @@ async def test_up_creates_applies_waits_and_returns(order, empty, tmp_path, auto
     assert [item for item in out.items if isinstance(item, ProjectProgress)][-1].done
 
 
-async def test_up_starts_what_was_stopped_if_it_is_named(order, empty, tmp_path, autojump_clock):
+async def test_up_starts_a_stopped_service_only_if_it_is_named(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await order("up -d")
     await order("stop web")
@@ -103,7 +103,7 @@ async def test_up_applies_only_what_the_file_changed(order, empty, tmp_path, aut
     )
 
 
-async def test_a_count_set_by_hand_survives_changes_of_other_keys_and_is_said(order, empty, tmp_path, autojump_clock):
+async def test_a_manual_replica_count_survives_other_changes_and_is_reported(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await order("up -d")
     await order("service scale -d web=5")
@@ -120,7 +120,7 @@ async def test_a_count_set_by_hand_survives_changes_of_other_keys_and_is_said(or
     assert empty.cluster.store.by_name(Service, "web").spec.mode == ReplicatedMode(3)
 
 
-async def test_a_variable_set_by_hand_survives_another_count_in_the_file(order, empty, tmp_path, autojump_clock):
+async def test_a_manual_variable_survives_a_new_replica_count(order, empty, tmp_path, autojump_clock):
 
     def env() -> tuple[str, ...]:
         return empty.cluster.store.by_name(Service, "web").spec.task_template.container_spec.env
@@ -143,7 +143,7 @@ async def test_a_variable_set_by_hand_survives_another_count_in_the_file(order, 
     assert not any("differs" in text for text in texts(await order("up -d")))
 
 
-async def test_services_that_pass_on_a_port_are_written_together(order, empty, tmp_path, autojump_clock):
+async def test_services_that_swap_ports_are_written_together(order, empty, tmp_path, autojump_clock):
     """Written one at a time, each would be rejected because another still holds its port."""
 
     def publishing(**ports: int) -> str:
@@ -158,7 +158,7 @@ async def test_services_that_pass_on_a_port_are_written_together(order, empty, t
     assert [ports[name][0].published_port for name in ("aa", "bb", "cc", "dd")] == [8002, 8001, 8004, 8003]
 
 
-async def test_a_service_is_written_with_those_whose_address_it_needs(order, empty, tmp_path, autojump_clock):
+async def test_services_are_written_together_if_one_publishes_a_port(order, empty, tmp_path, autojump_clock):
     """A task of `web` that starts before `db` is written would have no SWARMTUI_DB_ADDR."""
     write(tmp_path, FILE + '[services.db]\ncommand = "x"\nports = ["8001:auto"]\n')
     await order("up -d")
@@ -173,7 +173,7 @@ async def test_a_service_is_written_with_those_whose_address_it_needs(order, emp
     assert list(filter(None, created)) == [["web", "db"]]
 
 
-async def test_two_at_once_are_both_content(order, empty, tmp_path, autojump_clock):
+async def test_up_succeeds_if_a_concurrent_up_writes_first(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     asked = []
 
@@ -193,7 +193,7 @@ async def test_two_at_once_are_both_content(order, empty, tmp_path, autojump_clo
     assert len(empty.cluster.store.all(Service)) == 1
 
 
-async def test_what_another_service_of_the_cluster_has_stays_refused(order, empty, tmp_path, autojump_clock):
+async def test_a_port_of_another_service_is_rejected(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await order("up -d")
     await order("service create -d --name other -p 8001:auto -- sleep 1")
@@ -205,19 +205,17 @@ async def test_what_another_service_of_the_cluster_has_stays_refused(order, empt
     ]
 
 
-async def test_members_that_changed_since_are_no_failure(order, empty, tmp_path, autojump_clock):
+async def test_a_different_node_count_is_only_a_note(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await order("up -d")
     write(tmp_path, FILE.replace("workers = 1", "workers = 2"))
-    said = (await order("up -d")).items
-    assert [item.text.partition(":")[0] for item in said if isinstance(item, Note)] == [
+    messages = (await order("up -d")).items
+    assert [item.text.partition(":")[0] for item in messages if isinstance(item, Note)] == [
         "node n5 is in the file but not in the cluster; run"
     ]
 
 
-async def test_without_a_writable_home_all_works_and_one_line_says_what_does_not(
-    order, empty, tmp_path, autojump_clock
-):
+async def test_up_works_without_a_writable_home_and_warns(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     empty.unregistered = "it is not found by name"
     assert texts(await order("up -d")) == [
@@ -228,7 +226,7 @@ async def test_without_a_writable_home_all_works_and_one_line_says_what_does_not
     ]
 
 
-async def test_up_refuses_what_it_cannot_change_with_the_command_that_does(order, empty, tmp_path, autojump_clock):
+async def test_up_fails_for_a_changed_profile_or_service_mode(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await order("up -d")
     write(
@@ -243,7 +241,7 @@ async def test_up_refuses_what_it_cannot_change_with_the_command_that_does(order
         await order("up -d")
 
 
-async def test_differences_are_named(order, empty, tmp_path, autojump_clock):
+async def test_node_differences_are_reported_with_their_commands(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await order("up -d")
     write(
@@ -251,18 +249,18 @@ async def test_differences_are_named(order, empty, tmp_path, autojump_clock):
         FILE.replace("workers = 1", "workers = 2") + '[nodes.n2]\navailability = "drain"\nlabels = { disk = "ssd" }\n',
     )
     out = await order("up -d")
-    said = texts(out)
+    messages = texts(out)
     join = "swarmtui swarm join --role worker --name n5 --label zone=b"
-    assert f"node n5 is in the file but not in the cluster; run: {join}" in said
-    assert "n2 has availability drain in the file; run: swarmtui node update --availability drain n2" in said
-    assert "n2 has different labels in the file; run: swarmtui node update --label-add disk=ssd n2" in said
+    assert f"node n5 is in the file but not in the cluster; run: {join}" in messages
+    assert "n2 has availability drain in the file; run: swarmtui node update --availability drain n2" in messages
+    assert "n2 has different labels in the file; run: swarmtui node update --label-add disk=ssd n2" in messages
     node = next(node for node in empty.cluster.store.all(Node) if node.name == "n2")
     spec = attrs.evolve(node.spec, availability=Availability.DRAIN, labels={**node.spec.labels, "disk": "ssd"})
     empty.cluster.write(Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version))
     assert not any("n2" in line for line in texts(await order("up -d")))
 
 
-async def test_without_a_file_the_packaged_default_says_so_first(order, empty, tmp_path, autojump_clock):
+async def test_up_without_a_file_announces_the_packaged_default(order, empty, tmp_path, autojump_clock):
     out = await order("up")
     assert texts(out)[0] == (
         f"no cluster.toml, Compose file or Procfile in this directory or its parents: using the built-in default cluster 'demo', "
@@ -271,7 +269,7 @@ async def test_without_a_file_the_packaged_default_says_so_first(order, empty, t
     assert not (tmp_path / ".swarmtui").exists()
 
 
-async def test_bare_clusters_are_made_here(order, empty, tmp_path, autojump_clock):
+async def test_a_bare_cluster_is_created_in_the_current_directory(order, empty, tmp_path, autojump_clock):
     out = await order("up --managers 1 --workers 2")
     assert "created cluster" in texts(out)[0]
     assert (tmp_path / ".swarmtui").is_dir()
@@ -279,7 +277,7 @@ async def test_bare_clusters_are_made_here(order, empty, tmp_path, autojump_cloc
     assert len(empty.created[0].nodes) == 3
 
 
-async def test_a_count_of_managers_that_cannot_be_is_refused_with_those_that_can(order, empty, tmp_path):
+async def test_an_invalid_manager_count_is_rejected_with_the_valid_range(order, empty, tmp_path):
     for count in (0, -1, 16):
         with pytest.raises(WrongUsage, match=f"^--managers: must be a whole number from 1 to 15, not {count}$"):
             await order(f"up -d --managers {count}")
@@ -289,11 +287,11 @@ async def test_a_count_of_managers_that_cannot_be_is_refused_with_those_that_can
     ("directory", "name"),
     [("Übungen für Öl", "Ubungen-fur-Ol"), ("my__project.2", "my-project-2"), ("日本", "swarm"), ("x" * 99, "x" * 63)],
 )
-def test_a_directorys_name_becomes_a_clusters(directory, name):
+def test_the_cluster_name_is_derived_from_the_directory(directory, name):
     assert cluster_name_for(Path("/projects") / directory) == name
 
 
-def test_a_directory_whose_name_is_no_text_is_refused_in_a_sentence(tmp_path):
+def test_a_directory_name_that_is_not_utf_8_is_rejected(tmp_path):
     directory = tmp_path / os.fsdecode(b"caf\xe9")
     context = Context(out=Recorder(), place=Place(None, directory, {}), machine=FakeMachine(tmp_path))
     with pytest.raises(CommandFailed, match=r"/caf\ufffd is not valid UTF-8; rename it or use another directory$"):
@@ -315,7 +313,7 @@ async def test_a_named_file_is_used_and_a_missing_one_refused(order, empty, tmp_
         await order("up --cluster dev -f sub/cluster.toml")
 
 
-async def test_a_bad_file_is_one_sentence_and_nothing_is_made(order, empty, tmp_path):
+async def test_an_invalid_file_gives_one_error_and_creates_nothing(order, empty, tmp_path):
     write(tmp_path, "[cluster]\nmanager = 3\n")
     with pytest.raises(
         CommandFailed, match=r"cluster\.toml: line 2: cluster\.manager: unknown key; did you mean managers\?"
@@ -327,18 +325,18 @@ async def test_a_bad_file_is_one_sentence_and_nothing_is_made(order, empty, tmp_
     assert not (tmp_path / ".swarmtui").exists()
 
 
-async def test_variables_come_from_the_env_file_beside(order, empty, tmp_path, autojump_clock):
+async def test_variables_come_from_the_env_file_beside_the_project(order, empty, tmp_path, autojump_clock):
     write(tmp_path, FILE.replace("sleep 100", "sleep ${HOW_LONG} ${NOT_SET}"))
     (tmp_path / ".env").write_text("HOW_LONG=7\n")
     out = await order("up -d")
     assert empty.created[0].services["web"].task_template.container_spec.args == ("sleep", "7")
     assert "variable NOT_SET is not set and defaults to an empty string" in texts(out)
     (tmp_path / ".env").write_text("HOW_LONG=7\nmy notes = here\n")
-    said = texts(await order("up -d"))
-    assert f"{tmp_path / '.env'}: line 2: 'my notes =' is not a valid variable; expected KEY=value; ignored" in said
+    messages = texts(await order("up -d"))
+    assert f"{tmp_path / '.env'}: line 2: 'my notes =' is not a valid variable; expected KEY=value; ignored" in messages
 
 
-async def test_what_is_missing_is_listed_after_the_limit(order, empty, tmp_path, autojump_clock):
+async def test_a_timeout_lists_what_is_not_healthy(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
 
     def break_it(cluster) -> None:
@@ -357,7 +355,7 @@ async def test_what_is_missing_is_listed_after_the_limit(order, empty, tmp_path,
     )
 
 
-async def test_a_node_that_is_lost_is_named_beside_what_waits_for_it(order, empty, tmp_path, autojump_clock):
+async def test_a_timeout_also_names_a_lost_node(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
 
     def break_it(cluster) -> None:
@@ -369,7 +367,7 @@ async def test_a_node_that_is_lost_is_named_beside_what_waits_for_it(order, empt
         await order("up -d --wait-timeout 1s")
 
 
-async def test_no_leader_is_said_with_the_count(order, empty, tmp_path, autojump_clock):
+async def test_a_timeout_without_a_leader_gives_the_manager_count(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
 
     def break_it(cluster) -> None:
@@ -380,7 +378,7 @@ async def test_no_leader_is_said_with_the_count(order, empty, tmp_path, autojump
         await order("up -d --wait-timeout 1s")
 
 
-async def test_a_host_too_busy_to_answer_in_time_is_asked_again(order, empty, tmp_path, autojump_clock):
+async def test_a_request_to_a_busy_host_is_retried(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
 
     def make_busy(cluster) -> None:
@@ -424,8 +422,8 @@ async def test_a_host_that_has_ended_is_not_waited_for(order, empty, tmp_path, a
         ("partition", Power.RUNNING, 4e9, "n3 is cut off (partition n3); reconnect it with: swarmtui heal"),
     ],
 )
-async def test_a_node_that_was_broken_on_purpose_is_named_and_not_waited_for(
-    order, empty, tmp_path, autojump_clock, kind, power, since, said
+async def test_a_node_with_a_lasting_fault_is_reported_without_waiting(
+    order, empty, tmp_path, autojump_clock, kind, power, since, messages
 ):
     write(tmp_path)
     await order("up -d")
@@ -438,7 +436,7 @@ async def test_a_node_that_was_broken_on_purpose_is_named_and_not_waited_for(
         await order("up -d")
     assert trio.current_time() - began < 5
     assert texts(order.out) == [
-        said,
+        messages,
         "dev is running, but not on all nodes: leader n1, 3 of 4 nodes ready, 2 tasks running",
     ]
     host.faults = (attrs.evolve(host.faults[0], until=99.0),)
@@ -470,7 +468,7 @@ async def test_a_refused_manager_is_named_and_the_others_come_up(order, empty, t
     ]
 
 
-async def test_one_that_cannot_be_started_keeps_no_other_from_it(order, empty, tmp_path, autojump_clock):
+async def test_a_node_that_cannot_start_does_not_block_the_others(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await order("up -d")
     host = empty.cluster.host
@@ -480,7 +478,7 @@ async def test_one_that_cannot_be_started_keeps_no_other_from_it(order, empty, t
     assert [line for line in host.orders if line.startswith("start")] == ["start n2", "start n3"]
 
 
-async def test_so_many_refused_managers_that_no_quorum_is_left(order, empty, tmp_path, autojump_clock):
+async def test_up_fails_if_refused_managers_leave_no_quorum(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await order("up -d")
     for name in ("n2", "n3"):
@@ -491,7 +489,7 @@ async def test_so_many_refused_managers_that_no_quorum_is_left(order, empty, tmp
         await order("up -d --wait-timeout 10s")
 
 
-async def test_managers_that_end_by_themselves_again_are_not_waited_for(order, empty, tmp_path, autojump_clock):
+async def test_managers_that_exit_again_are_not_waited_for(order, empty, tmp_path, autojump_clock):
     """This happens on a full disk."""
     write(tmp_path)
     await order("up -d")
@@ -508,7 +506,7 @@ async def test_managers_that_end_by_themselves_again_are_not_waited_for(order, e
         await order("up -d --wait-timeout 10s")
 
 
-async def test_up_starts_what_was_killed_or_stopped(order, empty, tmp_path, autojump_clock):
+async def test_up_starts_killed_and_stopped_nodes(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await order("up -d")
     empty.cluster.host.powers |= {"n2": (Power.KILLED, ""), "n4": (Power.STOPPED, ""), "n3": (Power.PAUSED, "")}
@@ -562,8 +560,8 @@ async def test_a_service_that_failed_for_good_is_not_up(order, empty, tmp_path, 
     )
     with pytest.raises(SomeFailed):
         await order("up -d")
-    said = "web: 2 of 2 tasks failed and will not be restarted: task: non-zero exit (3); see: swarmtui logs web"
-    assert said in texts(order.out)
+    messages = "web: 2 of 2 tasks failed and will not be restarted: task: non-zero exit (3); see: swarmtui logs web"
+    assert messages in texts(order.out)
     assert not any("is up" in text for text in texts(order.out))
 
 
@@ -594,7 +592,7 @@ async def test_detach_and_foreground_exclude_each_other(order, empty, tmp_path):
         await order("up -d --foreground")
 
 
-async def test_what_failed_while_others_were_still_created_is_named_as_well(order, empty, tmp_path, autojump_clock):
+async def test_a_service_that_fails_while_others_are_created_is_reported(order, empty, tmp_path, autojump_clock):
     """An early failure must not count as one from before `up`."""
     write(tmp_path, "".join(f'[services.{name}]\ncommand = "x"\nrestart = "no"\n' for name in ("early", "late")))
     order.wall = lambda: NOW + (len(empty.cluster.store.all(Service)) if empty.cluster else 0)
@@ -614,7 +612,7 @@ async def test_what_failed_while_others_were_still_created_is_named_as_well(orde
     assert [text.partition(":")[0] for text in failed] == ["early", "late"]
 
 
-async def test_a_bare_cluster_here_is_resumed(order, empty, tmp_path, autojump_clock):
+async def test_a_bare_cluster_in_the_current_directory_is_resumed(order, empty, tmp_path, autojump_clock):
     await order("up --managers 1")
     (tmp_path / ".swarmtui").chmod(0o700)
     (tmp_path / ".swarmtui" / "cluster.json").write_text("{}")
@@ -628,7 +626,7 @@ async def test_a_bare_cluster_here_is_resumed(order, empty, tmp_path, autojump_c
         await order("up -d")
 
 
-async def test_connections_that_wait_at_a_port_are_said(order, empty, tmp_path, autojump_clock):
+async def test_connections_waiting_at_a_port_are_reported(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     ports = (PublishedPort(8081, "web", 2, listening=True, trouble="others wait"),)
     empty.after_connect = lambda cluster: setattr(cluster.host, "published", ports)
@@ -638,9 +636,7 @@ async def test_connections_that_wait_at_a_port_are_said(order, empty, tmp_path, 
     ]
 
 
-async def test_a_node_that_ends_by_itself_again_is_named_with_its_reason_and_not_waited_for(
-    order, empty, tmp_path, autojump_clock
-):
+async def test_a_node_that_exits_again_is_reported_without_waiting(order, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await order("up -d")
 
@@ -666,7 +662,7 @@ async def test_a_node_that_ends_by_itself_again_is_named_with_its_reason_and_not
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
-async def test_ctrl_c_in_the_foreground_is_down_and_so_is_the_end_of_its_terminal(order, empty, tmp_path, number):
+async def test_a_signal_in_the_foreground_stops_the_cluster(order, empty, tmp_path, number):
     write(tmp_path)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(order, "up --foreground")
@@ -678,7 +674,7 @@ async def test_ctrl_c_in_the_foreground_is_down_and_so_is_the_end_of_its_termina
     assert not empty.cluster.running
 
 
-async def test_a_foreground_that_nobody_can_see_any_more_is_down(order, empty, tmp_path, monkeypatch):
+async def test_an_output_error_in_the_foreground_stops_the_cluster(order, empty, tmp_path, monkeypatch):
     """Writes to a closed terminal fail with EIO."""
     write(tmp_path)
 
@@ -702,7 +698,7 @@ async def test_the_packaged_default_can_be_deleted_once_it_is_stopped(order, emp
         await order("down --cluster other")
 
 
-async def test_down_ends_what_a_dead_or_a_mute_host_leaves(order, cluster, machine, monkeypatch):
+async def test_down_cleans_up_after_a_dead_or_unresponsive_host(order, cluster, machine, monkeypatch):
     machine.left_over = ["n1"]
 
     async def say_nothing() -> str:
@@ -714,7 +710,7 @@ async def test_down_ends_what_a_dead_or_a_mute_host_leaves(order, cluster, machi
     assert texts(await order("down")) == ["dev is not running"]
 
 
-async def test_a_copy_is_deleted_alone_and_otherwise_left_as_it_is(order, machine, cluster, tmp_path):
+async def test_down_in_a_copy_never_touches_the_original(order, machine, cluster, tmp_path):
     copy, original = tmp_path / "copy" / ".swarmtui", tmp_path / "original dir" / ".swarmtui"
 
     def find(selector: str | None, start: Path, **meant: bool) -> Path:
@@ -734,7 +730,7 @@ async def test_a_copy_is_deleted_alone_and_otherwise_left_as_it_is(order, machin
     assert cluster.running
 
 
-async def test_an_environment_that_was_activated_since_restarts_what_it_changes(order, empty, tmp_path, autojump_clock):
+async def test_a_changed_path_restarts_only_the_affected_services(order, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text('[services.web]\ncommand = "app"\n[services.other]\ncommand = "tool"\n')
     for directory, names in (("system", ("app", "tool")), ("venv", ("app",))):
         (tmp_path / directory).mkdir()

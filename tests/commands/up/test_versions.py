@@ -54,7 +54,7 @@ def host(machine: FakeMachine) -> Callable[[], VersionedHost]:
 @pytest.mark.parametrize(
     ("confirm", "restarted"), [(None, True), (lambda question: True, True), (lambda question: False, False)]
 )
-async def test_a_newer_version_takes_over(up, host, autojump_clock, confirm, restarted):
+async def test_up_upgrades_an_older_cluster_unless_declined(up, host, autojump_clock, confirm, restarted):
     await up()
     for version, runs in (("", "dev runs an older swarmtui"), ("0.0.9", "dev runs swarmtui 0.0.9")):
         host().version, host().orders = version, []
@@ -65,15 +65,15 @@ async def test_a_newer_version_takes_over(up, host, autojump_clock, confirm, res
         assert last.startswith("dev is up")
 
 
-async def test_an_older_version_changes_nothing(up, host, machine, tmp_path, autojump_clock):
+async def test_up_refuses_to_change_a_newer_cluster(up, host, machine, tmp_path, autojump_clock):
     await up()
     host().version = "99.10"
     (tmp_path / "cluster.toml").write_text(FILE.replace("100", "200"))
     written = len(machine.cluster.transactions)
     with pytest.raises(CommandFailed) as refused:
         await up()
-    said = f"dev runs swarmtui 99.10, and this is {__version__}: use the newer one; nothing was changed"
-    assert str(refused.value) == said
+    expected = f"dev runs swarmtui 99.10, and this is {__version__}: use the newer one; nothing was changed"
+    assert str(refused.value) == expected
     assert len(machine.cluster.transactions) == written
 
 
@@ -89,7 +89,7 @@ def test_versions_are_compared_by_their_numbers():
         ("register", "the cluster is still running; check it with: swarmtui status"),
     ],
 )
-async def test_what_ctrl_c_leaves_behind_is_said_truly(up, context, machine, monkeypatch, method, left):
+async def test_the_ctrl_c_message_matches_the_step_reached(up, context, machine, monkeypatch, method, left):
 
     class Interrupted(Exception):
         """Stands in for KeyboardInterrupt, which would end the test run."""

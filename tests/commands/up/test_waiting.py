@@ -155,7 +155,7 @@ async def test_up_fails_when_the_health_check_gives_up(order, tasks, autojump_cl
     assert states(order, "db") == ["starting", "unhealthy"]
 
 
-async def test_up_gives_up_on_a_task_that_gets_no_verdict(order, tasks, autojump_clock, tmp_path):
+async def test_up_times_out_if_a_health_check_never_reports(order, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE.replace("retries = 30", 'retries = 2, timeout = "1s"'))
     tasks.plans = {"db": Plan(healthy_after_s=math.inf)}
     code, took_s, text = await timed(order, "up -d")
@@ -166,7 +166,7 @@ async def test_up_gives_up_on_a_task_that_gets_no_verdict(order, tasks, autojump
 @pytest.mark.parametrize(
     "file", [DATABASE.replace("retries = 30", 'start_period = "10m"'), MIGRATION + APP + AFTER_MIGRATION]
 )
-async def test_a_typed_timeout_is_not_extended(order, tasks, autojump_clock, tmp_path, file):
+async def test_an_explicit_timeout_is_not_extended(order, tasks, autojump_clock, tmp_path, file):
     (tmp_path / "cluster.toml").write_text(file)
     tasks.plans = {"db": Plan(healthy_after_s=math.inf)}
     code, took_s, text = await timed(order, "up -d --wait-timeout 6s")
@@ -184,11 +184,11 @@ async def test_the_host_gets_the_timeout_to_start(order, tasks, autojump_clock, 
     (tmp_path / "cluster.toml").write_text(APP)
     ensure_host, timeouts = machine.ensure_host, []
 
-    async def noting(directory, timeout_s=0.0):
+    async def recording(directory, timeout_s=0.0):
         timeouts.append(timeout_s)
         await ensure_host(directory)
 
-    monkeypatch.setattr(machine, "ensure_host", noting)
+    monkeypatch.setattr(machine, "ensure_host", recording)
     await order("up -d --wait-timeout 2m")
     assert timeouts == [120]
 

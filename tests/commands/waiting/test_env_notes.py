@@ -28,7 +28,7 @@ def pid() -> Iterator[int]:
     process.communicate(b"\n")
 
 
-def said(env_file: Path, pid: int, *, started_at: float = 0.0, env: tuple[str, ...] = ()) -> list[str]:
+def notes(env_file: Path, pid: int, *, started_at: float = 0.0, env: tuple[str, ...] = ()) -> list[str]:
     spec = ServiceSpec("web", task_template=TaskSpec(ContainerSpec(args=("x",), env=env)))
     status = TaskStatus(TaskState.RUNNING, timestamp=started_at, pid=pid)
     task = Task(id="t", service_id="w", service_name="web", status=status)
@@ -37,17 +37,17 @@ def said(env_file: Path, pid: int, *, started_at: float = 0.0, env: tuple[str, .
 
 def test_a_changed_value_is_named_with_the_command_that_applies_it(tmp_path, pid):
     env_file = tmp_path / ".env"
-    assert said(env_file, pid) == []
+    assert notes(env_file, pid) == []
     env_file.write_text("DATABASE=old\nURL=http://${HOST}\n")
-    assert said(env_file, pid) == [
+    assert notes(env_file, pid) == [
         "web is running with outdated values from .env (URL); update it with: swarmtui service update --force web"
     ]
     env_file.write_text("DATABASE=new\nHOST=here\n")
-    assert "(DATABASE)" in said(env_file, pid)[0]
-    assert said(env_file, pid, started_at=time.time() + 60) == []  # started after the file changed
-    assert said(env_file, pid, env=("DATABASE=mine",)) == []  # the service's own value wins
+    assert "(DATABASE)" in notes(env_file, pid)[0]
+    assert notes(env_file, pid, started_at=time.time() + 60) == []  # started after the file changed
+    assert notes(env_file, pid, env=("DATABASE=mine",)) == []  # the service's own value wins
 
 
-def test_a_file_written_again_with_the_same_values_changes_nothing(tmp_path, pid):
+def test_rewriting_the_same_values_causes_no_warning(tmp_path, pid):
     (tmp_path / ".env").write_text("DATABASE=old\n# a comment\n")
-    assert said(tmp_path / ".env", pid) == []
+    assert notes(tmp_path / ".env", pid) == []

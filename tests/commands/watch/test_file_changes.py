@@ -11,12 +11,12 @@ from swarmtui.commands.watch import file_changes
 
 @pytest.mark.parametrize("watched", ["dist", "dist/app.js"])
 @pytest.mark.parametrize("at_once", [True, False])
-async def test_a_directory_that_is_made_again_is_watched_again(tmp_path: Path, monkeypatch, watched, at_once):
+async def test_a_recreated_directory_is_watched_again(tmp_path: Path, monkeypatch, watched, at_once):
     monkeypatch.setattr(file_changes, "QUIET_MS", 5)
     monkeypatch.setattr(file_changes, "POLL_INTERVAL_MS", 5)
     file, seen = tmp_path / "dist" / "app.js", set()
 
-    async def take(changed: list[Path]) -> None:
+    async def on_changes(changed: list[Path]) -> None:
         seen.update(changed)
 
     async def write_until_seen() -> None:
@@ -27,7 +27,7 @@ async def test_a_directory_that_is_made_again_is_watched_again(tmp_path: Path, m
             await trio.sleep(0.03)
 
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(file_changes.follow_changes, [tmp_path / watched], take)
+        nursery.start_soon(file_changes.follow_changes, [tmp_path / watched], on_changes)
         with trio.fail_after(20):
             await write_until_seen()
             seen.clear()

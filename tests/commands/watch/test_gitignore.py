@@ -111,11 +111,11 @@ def compare(root: Path, cases: list[tuple[str, str]]) -> None:
     assert {name: case for name, case in paths.items() if ours.ignores(root / name) != (name in ignored)} == {}
 
 
-def test_single_patterns(tmp_path: Path) -> None:
+def test_single_patterns_match_as_in_git(tmp_path: Path) -> None:
     compare(tmp_path, [(pattern, "") for pattern in PATTERNS])
 
 
-def test_negations_and_nested_files(tmp_path: Path) -> None:
+def test_negations_and_nested_files_match_as_in_git(tmp_path: Path) -> None:
     rng = random.Random(0)
 
     def lines(count: int) -> str:

@@ -38,16 +38,18 @@ command = "db"
 """
 
 
-def forced(cluster: FakeCluster, name: str) -> int:
+def force_update_count(cluster: FakeCluster, name: str) -> int:
     service = cluster.store.by_name(Service, name)
     return service.spec.task_template.force_update if service is not None else -1
 
 
-async def test_a_stopped_service_is_not_said_to_be_restarted(order, cluster, tmp_path, monkeypatch, autojump_clock):
+async def test_a_stopped_service_is_not_reported_as_restarted(order, cluster, tmp_path, monkeypatch, autojump_clock):
     cluster.play = FakeCluster.run_services
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / "src").mkdir()
-    monkeypatch.setattr(watching, "follow_changes", lambda paths, take, _: take([tmp_path / "src" / "app.py"]))
+    monkeypatch.setattr(
+        watching, "follow_changes", lambda paths, on_changes, _: on_changes([tmp_path / "src" / "app.py"])
+    )
     await order("service create -d --name web --replicas 0 -- web")
     await order("stop web")
     assert Line("web stays stopped: src/app.py changed") in (await order("watch web")).items
@@ -63,25 +65,25 @@ async def test_a_service_is_restarted_when_its_files_have_changed(order, cluster
     async with trio.open_nursery() as nursery:
         nursery.start_soon(order, "watch")
         with trio.fail_after(20):
-            while not forced(cluster, "web"):  # the watcher may not have started yet
+            while not force_update_count(cluster, "web"):  # the watcher may not have started yet
                 (tmp_path / "src" / "app.py").write_text("1")
                 await trio.sleep(0.5)
             (tmp_path / "src" / "app.log").write_text("1")
             (tmp_path / "src" / "jobs" / "mail.py").write_text("1")
-            while not forced(cluster, "worker"):
+            while not force_update_count(cluster, "worker"):
                 await trio.sleep(0.05)
         nursery.cancel_scope.cancel()
     assert Line("restarted worker: src/jobs/mail.py changed") in order.out.items
-    assert forced(cluster, "db") == 0
+    assert force_update_count(cluster, "db") == 0
 
 
-async def test_a_service_that_writes_what_is_watched_is_named(order, cluster, tmp_path):
+async def test_a_restart_loop_causes_a_warning(order, cluster, tmp_path):
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / "src").mkdir()
 
     def play(cluster: FakeCluster) -> None:
         cluster.run_services()
-        (tmp_path / "src" / "made.py").write_text(str(forced(cluster, "web")))
+        (tmp_path / "src" / "made.py").write_text(str(force_update_count(cluster, "web")))
 
     cluster.play = play
     await order("service create -d --name web -- web")
@@ -89,7 +91,7 @@ async def test_a_service_that_writes_what_is_watched_is_named(order, cluster, tm
         nursery.start_soon(order, "watch web")
         with trio.fail_after(20):
             while not any("5 times in a row for src/made.py" in item.text for item in order.out.items):
-                if not forced(cluster, "web"):  # the watcher may not have started yet
+                if not force_update_count(cluster, "web"):  # the watcher may not have started yet
                     (tmp_path / "src" / "made.py").write_text("0")
                 await trio.sleep(0.1)
         nursery.cancel_scope.cancel()
@@ -101,7 +103,7 @@ def test_changes_with_a_pause_between_them_are_no_loop(tmp_path: Path):
     assert [loops.record("web", [file], 100 + now) for now in range(6)] == [[], [], [], [], [file], []]
 
 
-async def test_without_a_rule_there_is_nothing_to_watch(order, cluster, tmp_path):
+async def test_watch_fails_without_a_rule_or_with_a_missing_path(order, cluster, tmp_path):
     (tmp_path / "cluster.toml").write_text('[services.web]\ncommand = "app"\n')
     with pytest.raises(CommandFailed, match="no service has files to watch"):
         await order("watch")
@@ -110,7 +112,7 @@ async def test_without_a_rule_there_is_nothing_to_watch(order, cluster, tmp_path
         await order("watch web")
 
 
-def test_rules_as_compose_writes_them():
+def test_compose_watch_rules_are_parsed():
     watch = [{"path": "./src", "action": "rebuild", "ignore": ["node_modules/"]}, {"path": "static", "action": "sync"}]
     rules = watch_rules({"services": {"web": {"develop": {"watch": watch}}, "db": {}}})
     assert rules == {"web": (WatchRule("./src", True, ("node_modules/",)), WatchRule("static", False))}
@@ -118,14 +120,14 @@ def test_rules_as_compose_writes_them():
         watch_rules({"services": {"web": {"develop": {"watch": [{"path": "x", "action": "start"}]}}}})
 
 
-def test_patterns_count_from_the_path_of_their_rule(tmp_path: Path):
+def test_patterns_are_relative_to_their_rules_path(tmp_path: Path):
     rule = WatchRule("src", ignore=("build/", "*.md"), include=("*.py", "*.md"))
     expected = {"src/a.py": True, "src/build/a.py": False, "src/a.md": False, "src/a.txt": False, "other/a.py": False}
     assert {name: any(WatchedFiles(rule, tmp_path).matching_files([tmp_path / name])) for name in expected} == expected
     assert any(WatchedFiles(WatchRule("app.toml"), tmp_path).matching_files([tmp_path / "app.toml"]))
 
 
-def test_the_nearest_gitignore_that_says_anything_decides(tmp_path: Path):
+def test_the_nearest_matching_gitignore_decides(tmp_path: Path):
     (tmp_path / "src").mkdir()
     (tmp_path / ".gitignore").write_text("*.log\nbuild/\n")
     (tmp_path / "src" / ".gitignore").write_text("!keep.log\n")
@@ -147,7 +149,9 @@ def test_the_nearest_gitignore_that_says_anything_decides(tmp_path: Path):
         (WatchRule(".env"), ".env", ".env", ".env"),
     ],
 )
-def test_the_files_that_a_rule_means(tmp_path: Path, rule: WatchRule, git: str, docker: str, expected: str):
+def test_a_rule_covers_the_files_that_are_not_ignored(
+    tmp_path: Path, rule: WatchRule, git: str, docker: str, expected: str
+):
     base = tmp_path / "app"
     for name in (".env", "dist/a.js", "src/a.py", "src/dist/b.py", ".git/HEAD", "node_modules/a.js", ".swarmtui/key"):
         (base / name).parent.mkdir(parents=True, exist_ok=True)
@@ -165,7 +169,7 @@ def test_an_ignored_directory_that_is_deleted_here_stays_in_the_container(tmp_pa
 
 
 @pytest.mark.parametrize(("target", "place"), [("/etc/", "/etc/a.conf"), ("/etc/b.conf", "/etc/b.conf")])
-def test_the_place_of_a_single_file(tmp_path: Path, target: str, place: str):
+def test_a_single_file_keeps_its_name_only_in_a_directory_target(tmp_path: Path, target: str, place: str):
     assert list(container_paths([tmp_path / "a.conf"], WatchRule("a.conf", target=target), tmp_path)) == [place]
 
 
@@ -181,11 +185,11 @@ async def test_a_single_file_is_still_watched_after_an_editor_has_replaced_it(tm
     file, groups = tmp_path / "package.json", []
     file.touch()
 
-    async def take(changed: list[Path]) -> None:
+    async def on_changes(changed: list[Path]) -> None:
         groups.append(changed)
 
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(file_changes.follow_changes, [file], take)
+        nursery.start_soon(file_changes.follow_changes, [file], on_changes)
         with trio.fail_after(20):
             while len(groups) < 4:
                 (tmp_path / "new").write_text("{}")
@@ -195,7 +199,7 @@ async def test_a_single_file_is_still_watched_after_an_editor_has_replaced_it(tm
     assert groups[:4] == [[file]] * 4
 
 
-async def test_what_the_system_will_not_watch_is_one_sentence(tmp_path):
+async def test_an_unwatchable_path_is_a_command_error(tmp_path):
     with pytest.raises(CommandFailed, match="cannot watch files"):
         await file_changes.follow_changes([tmp_path / "gone" / "file"], pytest.fail)
 
@@ -206,13 +210,13 @@ def test_a_gitignore_written_on_windows_is_read_as_git_reads_it(tmp_path):
     assert not GitIgnore(tmp_path).ignores(tmp_path / "app.py")
 
 
-def test_synced_files_are_for_the_image_that_they_were_copied_over(tmp_path):
+def test_synced_files_apply_only_to_their_service_and_image(tmp_path):
     write_synced(tmp_path, "web", "one", {"/app/a": "/src/a"})
     assert read_synced(tmp_path, "web", "sha256:one") == {"/app/a": "/src/a"}
     assert read_synced(tmp_path, "web", "sha256:two") == read_synced(tmp_path, "db", "sha256:one") == {}
 
 
-def test_a_listed_file_is_passed_over_once_it_is_a_directory_or_behind_a_link(tmp_path):
+def test_pack_skips_directories_and_files_behind_links(tmp_path):
     (tmp_path / "new").mkdir()
     (tmp_path / "new" / "file").touch()
     (tmp_path / "link").symlink_to("new")

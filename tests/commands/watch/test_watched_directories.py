@@ -42,12 +42,12 @@ async def watching(base: Path, path: str) -> AsyncIterator[Callable[[str], Await
     """Watch `path`, and yield a function that waits until a file has been reported."""
     rule, seen = WatchRule(path), set()
 
-    async def take(changed: list[Path]) -> None:
+    async def on_changes(changed: list[Path]) -> None:
         seen.update(WatchedFiles(rule, base).matching_files(changed))
 
     async with trio.open_nursery() as nursery:
         paths = WatchedFiles(rule, base).paths
-        nursery.start_soon(file_changes.follow_changes, paths, take, lambda: WatchedFiles(rule, base).enters)
+        nursery.start_soon(file_changes.follow_changes, paths, on_changes, lambda: WatchedFiles(rule, base).enters)
         with trio.fail_after(20):
             while not seen:  # the watcher may not have started yet
                 write(base / path, f"ready{trio.current_time()}")
