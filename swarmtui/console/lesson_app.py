@@ -120,7 +120,7 @@ class LessonApp(ConsoleApp):
 
     def action_leaf(self, pages: int) -> None:
         course, panel = self.course, self.panel
-        if self.held is not None:  # a held view hides the lesson, so return to live first
+        if self.state.held is not None:  # a held view hides the lesson, so return to live first
             self.action_hold()
         elif pages < 0 or not course.is_at_newest:
             course.browse(pages)
@@ -170,7 +170,7 @@ class LessonApp(ConsoleApp):
         page, answer = self.course.page, self.panel.answer
         answer.display = self._expects_answer and self.course.is_at_newest and not self.panel.is_busy
         answer.placeholder = f"type {page.asks} here"
-        if answer.display and self.held is None and not self.main_screen.command_line.display:
+        if answer.display and self.state.held is None and not self.main_screen.command_line.display:
             self.main_screen.set_focus(answer)
         elif self.main_screen.focused is answer:
             self.main_screen.show_pane(0)

@@ -12,6 +12,7 @@ from swarmtui.client.recording_file import RecordingReader
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenReplay
 from swarmtui.commands.framework.output import Document, Line, Note, Output
+from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import LazyBackend
@@ -19,6 +20,7 @@ from swarmtui.console.history.replay import Replay
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.picture import Picture
+from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
 from swarmtui.console.terminal.screen_files import save_screen, screen_text
 
@@ -35,9 +37,20 @@ class ReplayDispatcher(CommandDispatcher):
         self.refuse_if_read_only(invocation.words[0])
 
 
+class ReplayState(ConsoleState):
+    """The state of a replay, where the held moment takes the place of the live cluster."""
+
+    def live_picture(self) -> Picture:
+        return self.travel.hold().picture
+
+    def observe(self, observation: object) -> None:
+        """Ignore the observation. The recording is never changed, so a new marker lasts only until the replay ends."""
+
+
 class ReplayApp(ConsoleApp):
     """The console on a recording. Raises NoSuchMoment if `at` is not in it."""
 
+    STATE_CLASS = ReplayState
     IS_REPLAY: ClassVar[bool] = True
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("plus", "speed(1)", "faster", id="replay.faster", show=False, priority=True),
@@ -46,10 +59,10 @@ class ReplayApp(ConsoleApp):
 
     def __init__(self, reader: RecordingReader, at: str = "", **options: Any) -> None:
         super().__init__(reader.manifest, LazyBackend(None), watch=True, **options)
-        self.travel = self.replay = Replay(reader, self.now, at=at, utc=self.utc)
+        self.state.travel = self.replay = Replay(reader, self.state.now, at=at, utc=self.state.utc)
 
-    def make_dispatcher(self) -> CommandDispatcher:
-        return ReplayDispatcher(self)
+    def make_dispatcher(self, context: KeyContext) -> CommandDispatcher:
+        return ReplayDispatcher(context)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         return super().check_action("step" if action == "speed" else action, parameters)
@@ -59,12 +72,6 @@ class ReplayApp(ConsoleApp):
         damage, self.replay.reader.damage = self.replay.reader.damage, ""
         if damage:
             self.notify(damage, severity="warning")
-
-    def live_picture(self) -> Picture:
-        return self.travel.hold().picture
-
-    def observe(self, observation: object) -> None:
-        """Ignore the observation. The recording is never changed, so a new marker lasts only until the replay ends."""
 
     def action_speed(self, steps: int) -> None:
         self.replay.change_speed(steps)

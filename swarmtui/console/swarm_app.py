@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.actions.swarm_dispatch import SwarmDispatcher
 from swarmtui.console.app import ConsoleApp
@@ -23,8 +24,8 @@ class SwarmApp(ConsoleApp):
         self._open_output_at: float | None = None
         super().__init__(swarm_manifest(swarm.context, swarm.cluster_id), link, watch=not swarm.write, **options)
 
-    def make_dispatcher(self) -> CommandDispatcher:
-        return SwarmDispatcher(self, self._link)
+    def make_dispatcher(self, context: KeyContext) -> CommandDispatcher:
+        return SwarmDispatcher(context, self._link)
 
     def choose_output(self) -> None:
         """Follow only the selected service's output, because each service needs its own connection."""
@@ -33,11 +34,11 @@ class SwarmApp(ConsoleApp):
             return
         target = Target("service", service.name, service.id)
         if target != self._selected:
-            self._selected, self._open_output_at = target, self.now() + REST_S
+            self._selected, self._open_output_at = target, self.state.now() + REST_S
             self._link.poller.focus([service.id])
-        if self._open_output_at is not None and self.now() >= self._open_output_at and screen.output_view.display:
+        if self._open_output_at is not None and self.state.now() >= self._open_output_at and screen.output_view.display:
             self._open_output_at = None
-            if target != self.output_follower.target:
+            if target != self.state.output_follower.target:
                 self.open_output(target)
 
     def show_output(self, target: Target | None, *more: Target) -> None:

@@ -26,7 +26,7 @@ class TourApp(LessonApp):
     def follow_cue(self) -> None:
         if self.panel.is_busy or not self.screen_stack:
             return
-        match self.autoplay.cue(self.course.page, self.now()):
+        match self.autoplay.cue(self.course.page, self.state.now()):
             case Cue.TURN:
                 self.action_leaf(1)
             case Cue.REWIND:
@@ -39,7 +39,7 @@ class TourApp(LessonApp):
         """Detect the user taking over. A key handler would be too late, because bindings run first."""
         if isinstance(event, events.Key | events.MouseDown) and not event.is_forwarded:
             was_playing = self.autoplay.is_playing
-            self.autoplay.take_over(self.now())
+            self.autoplay.take_over(self.state.now())
             self.panel.is_automatic = False
             passed_on = ("q", "ctrl+c", HIDE_KEY) if self.share else ("q", "ctrl+c")
             if was_playing and isinstance(event, events.Key) and event.key not in passed_on:

@@ -39,8 +39,8 @@ class View:
     """Everything that the panes need for one frame.
 
     `held_at` is the time that a held view shows, or None while live, and `behind` counts the events since it was held.
-    `dropped` counts the observations dropped in a flood. `answers` is whether any node responds now, even in a held view.
-    `echo` is the last command that was run, and `echo_ink` shows its outcome.
+    `dropped` counts the observations dropped in a flood. `answers` is whether any node responds now, even in a held
+    view. `echo` is the last command that was run, and `echo_ink` shows its outcome.
     """
 
     picture: Picture

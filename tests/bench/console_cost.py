@@ -50,7 +50,7 @@ def child(rate: float, seconds: float, report: Path) -> None:
         def start(self, sink) -> None:
             super().start(sink)
             self.open()
-            app.recorder.start(report.with_name("cost.rec"), time.time())
+            app.state.recorder.start(report.with_name("cost.rec"), time.time())
             self.feeder = asyncio.get_running_loop().create_task(self.feed())
 
         async def feed(self) -> None:

@@ -37,7 +37,7 @@ async def measure(rate: int, seconds: int) -> None:
                 app.paint()
         app.action_hold()
         await pilot.pause()
-        travel, timeline = app.travel, app.travel.timeline
+        travel, timeline = app.state.travel, app.state.travel.timeline
         print(f"kept     {timeline.ends - timeline.begins:4.0f} of {seconds} s at {rate:,} events a second")
         jumps = [partial(travel.show, dice.uniform(timeline.begins + 5, timeline.ends)) for _ in range(JUMPS)]
         for name, moves in (("a jump", jumps), ("a step", [partial(travel.step, -1)] * JUMPS)):

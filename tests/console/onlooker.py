@@ -18,7 +18,7 @@ from typing import NoReturn
 import attrs
 
 from swarmtui.console.drawing.log_boxes import Entry
-from swarmtui.console.live.record_source import best_source, should_switch_source
+from swarmtui.console.live.cluster_link import best_source, should_switch_source
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import (

@@ -163,7 +163,9 @@ def test_a_command_is_echoed_for_as_long_as_it_runs(ui) -> None:
 @pytest.mark.parametrize("size", [(60, 20), (80, 24), (160, 48)])
 def test_a_long_cluster_name_leaves_room_for_the_header_status(ui, size) -> None:
     async def scene(app, cluster, pilot):
-        app.model.manifest = attrs.evolve(app.model.manifest, name="a-name-of-forty-letters-that-goes-on-and")
+        app.state.model.manifest = attrs.evolve(
+            app.state.model.manifest, name="a-name-of-forty-letters-that-goes-on-and"
+        )
         for key, said in (("", "LIVE"), ("space", "HELD")):
             if key:
                 await pilot.press(key)
@@ -268,7 +270,7 @@ def test_the_focus_is_restored_after_a_typed_command_unless_it_opened_a_pane(ui)
 @pytest.mark.parametrize("size", [(60, 16), (80, 24)])
 def test_a_confirmation_about_many_services_keeps_its_buttons_visible(ui, size) -> None:
     async def scene(app, cluster, pilot):
-        picture = app.live_picture()
+        picture = app.state.live_picture()
         endings = tuple(Ending(f"service-{number}", 1, 1) for number in range(12))
         effect = Effect("", loses_quorum=True, endings=endings, voters=Voters(3, 2, 5, 3))
         question = question_for(Invocation(("kill", "n1")), effect, picture)

@@ -47,9 +47,9 @@ def test_slow_motion_does_not_hide_a_partition(ui):
     async def scene(app, cluster, pilot):
         cluster.partition(["n1", "n2"])
         await seen(app, pilot)
-        host = app.model.host
+        host = app.state.model.host
         pace = attrs.evolve(host.faults[0], id=99, kind="pace", text="pace 100", until=cluster.now + 600)
-        app.model.host = attrs.evolve(host, faults=(*host.faults, pace))
+        app.state.model.host = attrs.evolve(host, faults=(*host.faults, pace))
         cluster.now += 1
         screen = await seen(app, pilot)
         assert "SLOW 100x" in screen
@@ -84,7 +84,7 @@ def test_the_last_keys_are_whole_at_every_width():
 def test_wrapped_output_is_whole_beside_a_long_label(ui):
     async def scene(app, cluster, pilot):
         await seen(app, pilot, "v", "4")
-        app.model.output.label(cluster.followed[0][1], "a-service-with-a-long-name.1", 0)
+        app.state.model.output.label(cluster.followed[0][1], "a-service-with-a-long-name.1", 0)
         cluster.print_lines("one two three four five six seven")
         screen = await seen(app, pilot)
         assert all(word in screen for word in ("one two", "three", "four", "five", "six", "seven"))

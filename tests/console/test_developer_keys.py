@@ -12,7 +12,7 @@ from swarmtui.commands.framework.output import ProgressLine, ProjectProgress
 from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.console.actions import programs
-from swarmtui.console.actions.answers import as_sentences
+from swarmtui.console.actions.dispatch import as_sentences
 from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.keys.user_keys import parse_custom_keys
@@ -86,7 +86,7 @@ def test_a_crashed_program_is_started_from_its_last_output_which_then_follows_it
         await pilot.press("R")
         await app.workers.wait_for_complete()
         assert cluster.ran == [("start", "flaky")]
-        assert app.output_follower.target.kind == "service"
+        assert app.state.output_follower.target.kind == "service"
 
     ui(scene, toasts=True)
 
@@ -140,7 +140,7 @@ def test_up_chooses_the_newest_event_though_the_pane_was_not_drawn_yet(ui):
         cluster.apply_command("kill", "n1")
         app.action_pane(5)
         app.main_screen.action_move(-1)
-        assert app.main_screen.event_stream.chosen == app.model.events.events[-1]
+        assert app.main_screen.event_stream.chosen == app.state.model.events.events[-1]
 
     ui(scene)
 

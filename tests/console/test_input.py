@@ -90,7 +90,7 @@ def test_output_keeps_its_colours_also_where_it_wraps(ui) -> None:
         await press(app, pilot, "4")
         texts = (f"first\t\x1b[1;38;2;1;2;3mERROR{'.' * 60}wrapped\x1b[0m [b]plain", f"\x1b[{'9' * 5000}mabsurd")
         lines = tuple(OutputLine(cluster.now + 9, "stdout", text) for text in texts)
-        app.observe(OutputSeen("n1", OutputLines("t", lines)))
+        app.state.observe(OutputSeen("n1", OutputLines("t", lines)))
         await press(app, pilot)
         for word in ("first", "ERROR", "wrapped", "[b]plain", "absurd"):
             style = app.screen.get_style_at(*position_of(app, word))

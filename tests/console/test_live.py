@@ -65,7 +65,7 @@ class Console:
 
     @property
     def picture(self) -> Any:
-        return self.app.live_picture()
+        return self.app.state.live_picture()
 
     async def until(self, what: str, holds: Callable[[Any], Any]) -> Any:
         """Wait until `holds(picture)` is truthy, and return its result."""
@@ -127,7 +127,7 @@ def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> N
 def test_every_managers_log_is_fetched(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         def all_told(picture: Any) -> bool:
-            book = console.app.model.log
+            book = console.app.state.model.log
             rows = book.rows(["n1", "n2", "n3"], ["n1", "n2", "n3"], picture.leadership.name, book.last, 5)
             return all(cell.term for row in rows for cell in row.cells) and all(row.holders == 3 for row in rows)
 
@@ -142,7 +142,8 @@ def test_task_output_is_followed(live: RealCluster) -> None:
         await console.until(
             "a line of each task",
             lambda _: (
-                len({row.label.partition("@")[0] for row in console.app.model.output.rows if row.text == "up"}) == 4
+                len({row.label.partition("@")[0] for row in console.app.state.model.output.rows if row.text == "up"})
+                == 4
             ),
         )
 
@@ -155,13 +156,13 @@ def test_typed_commands_run_on_the_cluster(live: RealCluster) -> None:
             await console.pilot.press("colon", *f"service scale web={replicas}", "enter")
             await console.until(f"{replicas} replicas", lambda p, n=replicas: p.service("web").wanted == n)
             await console.whole()
-        answer = await console.app.backend.run(("service", "ls"))
+        answer = await console.app.state.backend.run(("service", "ls"))
         assert answer.exit_code == 0
         assert any("web" in line for line in answer.lines)
-        answer = await console.app.backend.run(("kill", "nobody"))
+        answer = await console.app.state.backend.run(("kill", "nobody"))
         assert answer.exit_code == 1
         assert "nobody" in answer.error
-        answer = await console.app.backend.run(("servce", "ls"))
+        answer = await console.app.state.backend.run(("servce", "ls"))
         assert answer.exit_code == 2
 
     run_console(live, scene)
@@ -170,7 +171,7 @@ def test_typed_commands_run_on_the_cluster(live: RealCluster) -> None:
 def test_an_observer_sees_the_host_but_cannot_kill_a_node(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         await console.until("the host", lambda p: p.host_answers)
-        answer = await console.app.backend.run(("kill", "n1"))
+        answer = await console.app.state.backend.run(("kill", "n1"))
         assert answer.exit_code == 1
         assert console.picture.quorum.up == 3
 

@@ -45,7 +45,7 @@ def test_uncommitted_entries_stay_known_during_an_election():
 
 def test_an_overwritten_entry_is_struck_out_and_the_cursor_stays_in_place(ui):
     async def scene(app, cluster, pilot):
-        grid, last = app.main_screen.log_grid, app.model.log.last
+        grid, last = app.main_screen.log_grid, app.state.model.log.last
         await pilot.press("1", "up")
         cluster.event("n4", "raft", "", what="truncated", after=last - 2, last=last - 1, entries=[[last - 1, 1, "red"]])
         app.paint()

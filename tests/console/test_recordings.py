@@ -176,6 +176,6 @@ def test_a_replay_is_played_and_slowed_with_keys(tmp_path: Path) -> None:
             await pilot.press("space")
             clock[0] += 3
             assert "KILLED" in await press(app, pilot)
-            assert app.held.moment == app.travel.timeline.begins + 1.5
+            assert app.state.held.moment == app.state.travel.timeline.begins + 1.5
 
     asyncio.run(scene())

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.console.live.record_source import best_source, should_switch_source
+from swarmtui.console.live.cluster_link import best_source, should_switch_source
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec

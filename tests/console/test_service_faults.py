@@ -78,7 +78,7 @@ def test_cards_services_and_tasks_show_the_fault(ui) -> None:
         inject(cluster, SLOW)
         await pilot.press("3", "end")
         await lines_after(app, cluster, pilot)
-        picture = app.live_picture()
+        picture = app.state.live_picture()
         assert [word for word, _ in task_words(picture.node("n2"), picture)] == ["agent", "+100ms", "web"]
         assert re.search(r"web .* 1 of 5 \+100ms", shown(app))
         assert re.search(r"web\.2 .* \+100ms", shown(app))

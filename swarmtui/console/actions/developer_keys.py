@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from string import Template
 
+from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.actions.programs import open_in_browser, run_on_terminal
-from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.console.keys.commands import Invocation, Target, argument_for
 from swarmtui.console.keys.user_keys import CustomKey
 from swarmtui.console.layouts import OUTPUT, Layout, remember_layout
@@ -38,31 +38,44 @@ def target_variables(target: Target | None, picture: Picture) -> dict[str, str]:
 
 
 class DeveloperKeys:
-    """Each public method is what the key with the action `work('NAME')` does."""
+    """`handlers` has the method for each `work('NAME')` action in the key table."""
 
     def __init__(
         self,
-        app: ClusterApp,
+        context: KeyContext,
         dispatcher: CommandDispatcher,
         *,
         prompt: Callable[[str], None],
         run_typed: Callable[[list[str]], None],
         show_output: Callable[[Target], None],
     ) -> None:
-        self._app = app
+        self._context, self._app, self._screen, self._state = context, context.app, context.screen, context.state
         self._dispatcher = dispatcher
         self._prompt = prompt
         self._run_typed = run_typed
         self._show_output = show_output
-        self._screen = app.main_screen
         self.up_arguments: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
+        self.handlers: dict[str, Callable[[], None]] = {
+            "deploy": self.deploy,
+            "rollback": self.rollback,
+            "scale": self.scale,
+            "shell": self.shell,
+            "as_in_k9s": self.as_in_k9s,
+            "restart_hint": self.restart_hint,
+            "browse": self.browse,
+            "previous": self.previous,
+            "wrap": self.wrap,
+            "follow": self.follow,
+            "full_screen": self.full_screen,
+            "layout": self.layout,
+        }
 
     def _variables(self) -> dict[str, str]:
-        return target_variables(self._screen.target, self._app.live_picture())
+        return target_variables(self._screen.target, self._state.live_picture())
 
     def _service(self) -> ServiceRow | None:
         """Return the selected service or the selected task's service. Notify the user if there is none."""
-        service = self._app.live_picture().service(self._variables().get("SERVICE", ""))
+        service = self._state.live_picture().service(self._variables().get("SERVICE", ""))
         if service is None:
             self._app.notify("select a service or task first (pane 2 or 3)")
         return service
@@ -85,7 +98,7 @@ class DeveloperKeys:
             self._prompt(f"scale {service.name}=")
 
     def shell(self) -> None:
-        target, picture = self._screen.target, self._app.live_picture()
+        target, picture = self._screen.target, self._state.live_picture()
         if not self._service() or target is None:
             return
         word = argument_for(target, picture)
@@ -101,9 +114,8 @@ class DeveloperKeys:
         elif word and alive:
             self._dispatcher.submit(Invocation(("exec", word, "--", *SHELL), shown=f"exec {word} -- $SHELL"))
         else:
-            self._app.notify(
-                f"{target.name} is not running; :run {self._variables()['SERVICE']} sh opens a shell with its environment"
-            )
+            service = self._variables()["SERVICE"]
+            self._app.notify(f"{target.name} is not running; :run {service} sh opens a shell with its environment")
 
     def as_in_k9s(self) -> None:
         current_pane = self._screen.current_pane
@@ -118,20 +130,20 @@ class DeveloperKeys:
         self._app.notify("R restarts it: keys that change something are upper case")
 
     async def run_custom(self, key: CustomKey) -> None:
-        app, variables = self._app, self._variables()
+        variables = self._variables()
         if missing := [name for name in key.variables if name not in variables]:
-            app.notify(f"{key.shown} needs ${missing[0]}: select something that has one")
+            self._app.notify(f"{key.shown} needs ${missing[0]}: select something that has one")
         elif key.built_in is not None:
-            await app.run_action(key.built_in.action)
+            await self._app.run_action(key.built_in.action)
         elif key.command:
             self._run_typed([Template(word).safe_substitute(variables) for word in key.command])
-        elif key.shell and not app.model.can.is_local:
-            app.notify("custom shell keys are not available on a Docker swarm")
-        elif key.shell and not self._dispatcher.refuse_if_read_only(key.shown) and app.directory is not None:
-            variables["SWARMTUI_CLUSTER"] = str(app.directory.parent)
-            app.run_worker(run_on_terminal(app, f"$ {key.shell}", ["sh", "-c", key.shell], variables))
+        elif key.shell and not self._state.model.can.is_local:
+            self._app.notify("custom shell keys are not available on a Docker swarm")
+        elif key.shell and not self._dispatcher.refuse_if_read_only(key.shown) and self._state.directory is not None:
+            variables["SWARMTUI_CLUSTER"] = str(self._state.directory.parent)
+            self._app.run_worker(run_on_terminal(self._context, f"$ {key.shell}", ["sh", "-c", key.shell], variables))
 
-    # ----------------------------------------------------------------------------------------------------- looking
+    # -------------------------------------------------------------------------------------------------------- view
 
     def browse(self) -> None:
         if not (service := self._service()):
@@ -151,7 +163,7 @@ class DeveloperKeys:
         target = self._screen.target
         if target is None:
             self._app.notify(self._screen.why_no_target)
-        elif task := last_exited_task(target, self._app.live_picture()):
+        elif task := last_exited_task(target, self._state.live_picture()):
             self._show_output(Target("task", task.name, task.id))
         else:
             self._app.notify(f"{target.name} has no previous attempt")
@@ -174,5 +186,5 @@ class DeveloperKeys:
         with_nodes = Layout.SWARM if self._screen.is_swarm else Layout.RAFT
         layout = with_nodes if self._screen.pane_layout is Layout.SERVICES else Layout.SERVICES
         self._screen.use_layout(layout)
-        if self._app.directory is not None and not self._app.read_only:
-            remember_layout(layout, self._app.directory)
+        if self._state.directory is not None and not self._state.read_only:
+            remember_layout(layout, self._state.directory)

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from swarmtui.console.actions.answers import as_sentences
+from collections.abc import Sequence
+
+from textual.notifications import SeverityLevel
+
+from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.programs import run_in_background, run_on_terminal, swarmtui_argv
-from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.console.keys.commands import Invocation, Question, question_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
@@ -20,39 +23,56 @@ WAITING_SECONDS = 3600.0  # the result replaces the notification earlier
 ERROR_SECONDS = 10.0
 NOTIFICATION_PADDING = 3  # cells of border and padding around a notification
 LAST_LINES = 3  # output lines shown for a command that failed without an error message
+_DONE = {
+    "kill": "{} killed",
+    "stop": "{} stopped",
+    "start": "{} started",
+    "restart": "{} restarted",
+    "pause": "{} paused",
+    "resume": "{} resumed",
+    "drain": "{} drained",
+    "activate": "{} activated",
+    "update": "{} updated",
+    "rollback": "{} rolled back",
+    "rm": "{} removed",
+    "delete": "{} deleted",
+    "create": "created with ID {}",
+    "put": "written as version {}",
+    "cas": "written as version {}",
+}
 
 
 class CommandDispatcher:
     """Runs commands on behalf of one application."""
 
-    def __init__(self, app: ClusterApp) -> None:
-        self._app = app
+    def __init__(self, context: KeyContext) -> None:
+        self._context, self._app, self._state = context, context.app, context.state
 
     def submit(self, invocation: Invocation, *, typed: bool = False) -> None:
         """Run the command in a background worker: confirm it if necessary, echo it, run it and show the result."""
         if invocation.words[0] == "up" and "--watch" in invocation.words:
             self._app.notify("up --watch keeps running: run it in another terminal")
-        elif invocation not in self._app.pending_commands:  # a second key press while the command runs is ignored
-            self._app.pending_commands.add(invocation)
+        elif invocation not in self._state.pending_commands:  # a second key press while the command runs is ignored
+            self._state.pending_commands.add(invocation)
             self._app.run_worker(self._execute(invocation, typed), group="commands", exit_on_error=False)
 
     async def run_and_wait(self, invocation: Invocation) -> None:
         """Run the command and wait until it has finished. The caller must be a Textual worker."""
-        self._app.pending_commands.add(invocation)
+        self._state.pending_commands.add(invocation)
         await self._execute(invocation, typed=False)
 
     async def _execute(self, invocation: Invocation, typed: bool) -> None:
         from swarmtui.interpreter.captured_run import refusal_of_other_cluster  # keeps start-up fast
 
         try:
-            if refused := refusal_of_other_cluster(invocation.words, self._app.directory):
-                self._show_result(invocation, refused, typed, self._app.now())
+            if refused := refusal_of_other_cluster(invocation.words, self._state.directory):
+                self._show_result(invocation, refused, typed, self._state.now())
                 return
             if not await self._confirm(invocation):
                 return
             self._app.clear_notifications()
-            self._app.echo(invocation.line)
-            began = self._app.now()
+            self._context.echo(invocation.line, "echo")
+            began = self._state.now()
             waits = self._waits_for_leader(invocation)
             if waits:
                 self._app.notify("waiting for a leader…", title=invocation.line, timeout=WAITING_SECONDS)
@@ -61,35 +81,37 @@ class CommandDispatcher:
                 self._app.clear_notifications()
         except Exception as error:  # a bug must be reported without crashing the console
             answer = Answer(1, error=f"internal error: {type(error).__name__}: {error}; try it in a shell")
-            began = self._app.now()
+            began = self._state.now()
         finally:
-            self._app.pending_commands.discard(invocation)
+            self._state.pending_commands.discard(invocation)
         self._show_result(invocation, answer, typed, began)
 
     def _waits_for_leader(self, invocation: Invocation) -> bool:
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
-        picture = self._app.live_picture()
+        picture = self._state.live_picture()
         if invocation.words[0] not in THROUGH_LEADER or (picture.leadership.name and picture.quorum.held):
             return False
-        prediction = predict(invocation, self._app.model, picture)
+        prediction = predict(invocation, self._state.model, picture)
         return prediction is not None and prediction.changes
 
     async def _run(self, invocation: Invocation, typed: bool) -> Answer:
         """Run the command. Interactive commands get their own process, and so does `up`, whose builds print output."""
-        app, (verb, *rest) = self._app, invocation.words
-        if app.directory is not None and verb == "up":
-            return await run_in_background(swarmtui_argv(app.directory, ("up", "--detach", *rest)))
-        if app.directory is not None and verb in ON_TERMINAL:
+        verb, *rest = invocation.words
+        if self._state.directory is not None and verb == "up":
+            return await run_in_background(swarmtui_argv(self._state.directory, ("up", "--detach", *rest)))
+        if self._state.directory is not None and verb in ON_TERMINAL:
             title = f"$ {invocation.line}" + ("" if typed else "    (exit returns to the console)")
-            return await run_on_terminal(app, title, swarmtui_argv(app.directory, invocation.words), {}, waits=typed)
-        return await app.backend.run(invocation.words)
+            return await run_on_terminal(
+                self._context, title, swarmtui_argv(self._state.directory, invocation.words), {}, waits=typed
+            )
+        return await self._state.backend.run(invocation.words)
 
     def refuse_if_read_only(self, what: str) -> bool:
         """Whether the console is read-only. If so, notify the user that `what` is refused."""
-        if self._app.read_only:
+        if self._state.read_only:
             self._app.notify(f"read-only: {what} changes the cluster; open the console without --watch")
-        return self._app.read_only
+        return self._state.read_only
 
     async def _confirm(self, invocation: Invocation) -> bool:
         """Return whether the command may run, asking for confirmation if it is risky.
@@ -99,10 +121,10 @@ class CommandDispatcher:
         """
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
-        app, answered = self._app, None
+        answered = None
         while True:
-            picture = app.live_picture()
-            prediction = predict(invocation, app.model, picture)
+            picture = self._state.live_picture()
+            prediction = predict(invocation, self._state.model, picture)
             if prediction is None or not prediction.changes:
                 return True
             if self.refuse_if_read_only(prediction.command.words):
@@ -113,19 +135,20 @@ class CommandDispatcher:
                 picture,
                 verb=prediction.command.name[-1],
                 undo=prediction.command.undo,
-                held_at=clock_text(app.held.picture.now, utc=app.utc) if app.held is not None else "",
+                held_at=clock_text(self._state.held.picture.now, utc=self._state.utc)
+                if self._state.held is not None
+                else "",
             )
             if question is None or question == answered:
-                app.travel.held = None
+                self._state.travel.held = None
                 return True
-            if not await app.push_screen_wait(Confirm(question)):
+            if not await self._app.push_screen_wait(Confirm(question)):
                 return False
             answered = question
 
     def _show_result(self, invocation: Invocation, answer: Answer, typed: bool, began: float) -> None:
-        app = self._app
         failed = answer.exit_code != 0
-        app.echo(invocation.line, "bad" if failed else "good")
+        self._context.echo(invocation.line, "bad" if failed else "good")
         if failed:
             text = answer.error or "\n".join(answer.lines[-LAST_LINES:]) or f"exit code {answer.exit_code}"
             self._notify(invocation, text, "error")
@@ -134,21 +157,30 @@ class CommandDispatcher:
         is_deployment = invocation.words[0] == "up" or invocation.words[:2] in DEPLOYMENTS
         is_help = "--help" in invocation.words
         if typed and len(lines) > 1 and (is_help or not is_deployment):
-            app.push_screen(TextPage(invocation.line, [*lines, *answer.error.splitlines()], ascii_only=app.ascii_only))
-        elif answer.error and (
-            typed or invocation.words[0] != "partition"
-        ):  # the story pane shows a partition's warnings
+            self._app.push_screen(
+                TextPage(invocation.line, [*lines, *answer.error.splitlines()], ascii_only=self._state.ascii_only)
+            )
+        elif answer.error and (typed or invocation.words[0] != "partition"):  # the story pane shows its warnings
             self._notify(invocation, " · ".join([*lines, *answer.error.splitlines()]), "warning")
         elif lines and (typed or is_deployment):
-            banner = app.live_picture().banner
+            banner = self._state.live_picture().banner
             if is_deployment or banner is None or banner.since < began:  # a newer banner already shows the result
                 self._notify(invocation, " · ".join(lines), "information")
 
-    def _notify(self, invocation: Invocation, text: str, severity: str) -> None:
-        """Show a result in a two-row notification. A long text also takes the title's row, as the command is echoed
-        anyway.
-        """
+    def _notify(self, invocation: Invocation, text: str, severity: SeverityLevel) -> None:
+        """Show a result in a two-row notification. A long text also takes the row of the title."""
         title = invocation.line if len(text) + NOTIFICATION_PADDING <= self._app.size.width else ""
         self._app.notify(
             text, severity=severity, title=title, timeout=None if severity == "information" else ERROR_SECONDS
         )
+
+
+def as_sentences(words: Sequence[str], lines: Sequence[str]) -> list[str]:
+    """Return a command's output lines, with the one-word lines (names, numbers) merged into one sentence."""
+    if tuple(words[:2]) == ("kv", "get") and len(words) == 3 and len(lines) == 1:
+        return [f"{words[2]} is {lines[0] or 'empty'}"]
+    form = next((_DONE[word] for word in words[:2] if word in _DONE), "")
+    bare = [line for line in lines if len(line.split()) == 1]
+    if not form or not bare or any(word.startswith(("--format", "--help")) or word in ("-h", "help") for word in words):
+        return list(lines)
+    return [form.format(", ".join(bare)), *(line for line in lines if line not in bare)]

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
-from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.faults import pace_of
 from swarmtui.objects.slow_motion import stepped
@@ -14,27 +14,26 @@ REPORT_DELAY_S = 2.0  # from the command's completion until the host's report sh
 class PaceKeys:
     """Runs one `pace` command at a time, because concurrent ones can overtake each other."""
 
-    def __init__(self, app: ClusterApp, dispatcher: CommandDispatcher) -> None:
-        self._app, self._dispatcher = app, dispatcher
+    def __init__(self, context: KeyContext, dispatcher: CommandDispatcher) -> None:
+        self._app, self._state, self._dispatcher = context.app, context.state, dispatcher
         self._wanted = 1.0
         self._is_sending = False
         self._answered_at = 0.0
 
     def step(self, steps: int) -> None:
         """Slow down by this many steps, or speed up if `steps` is negative."""
-        app = self._app
         if self._dispatcher.refuse_if_read_only("pace"):
             return
-        if not self._is_sending and app.now() - self._answered_at > REPORT_DELAY_S:
-            self._wanted = pace_of(app.model.host)
+        if not self._is_sending and self._state.now() - self._answered_at > REPORT_DELAY_S:
+            self._wanted = pace_of(self._state.model.host)
         before, self._wanted = self._wanted, stepped(self._wanted, steps)
         if self._wanted == before:
-            app.notify(
+            self._app.notify(
                 "already at full speed; - slows down" if steps < 0 else "already at the slowest pace; + speeds up"
             )
         elif not self._is_sending:
             self._is_sending = True
-            app.run_worker(self._send(), group="commands", exit_on_error=False)
+            self._app.run_worker(self._send(), group="commands", exit_on_error=False)
 
     async def _send(self) -> None:
         sent = None
@@ -43,4 +42,4 @@ class PaceKeys:
                 sent = self._wanted
                 await self._dispatcher.run_and_wait(Invocation(("pace", f"{sent:g}")))
         finally:
-            self._is_sending, self._answered_at = False, self._app.now()
+            self._is_sending, self._answered_at = False, self._state.now()

@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from swarmtui.commands.interactive.lent_terminal import LentTerminal
-from swarmtui.console.cluster_app import ClusterApp
+from swarmtui.console.actions.context import KeyContext
 from swarmtui.interpreter.answer import Answer
 from swarmtui.platforms import IS_MACOS
 from swarmtui.program import command
@@ -37,7 +37,7 @@ def swarmtui_argv(directory: Path, words: Sequence[str]) -> list[str]:
 
 
 async def run_on_terminal(
-    app: ClusterApp, title: str, argv: Sequence[str], variables: Mapping[str, str], *, waits: bool = True
+    context: KeyContext, title: str, argv: Sequence[str], variables: Mapping[str, str], *, waits: bool = True
 ) -> Answer:
     """Run a program on the console's terminal. Meanwhile the console keeps observing but does not paint.
 
@@ -46,7 +46,7 @@ async def run_on_terminal(
     # Ctrl-C must stop only the program. Use a no-op handler, because the program would inherit SIG_IGN.
     before = {number: signal.signal(number, lambda *_: None) for number in (signal.SIGINT, signal.SIGQUIT)}
     try:
-        with app.batch_update(), app.suspend():
+        with context.app.batch_update(), context.app.suspend():
             print(title, flush=True)
             try:
                 if await _run_in_foreground(argv, variables) or waits:
@@ -55,7 +55,7 @@ async def run_on_terminal(
                 return Answer(1, error=f"cannot start the program: {error}")
             return Answer(0)
     finally:
-        app.screen_diff.invalidate()
+        context.screen_diff.invalidate()
         for number, handler in before.items():
             signal.signal(number, handler)
 

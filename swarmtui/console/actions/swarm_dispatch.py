@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
-from swarmtui.console.cluster_app import ClusterApp
 from swarmtui.console.keys.commands import Invocation, Question
 from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.modals.confirm import Confirm
@@ -11,12 +11,10 @@ from swarmtui.docker_swarm.errors import ReadOnly
 
 
 class SwarmDispatcher(CommandDispatcher):
-    """Runs commands through the swarm link. It never starts a process, which could act on a local cluster by
-    mistake.
-    """
+    """Runs commands through the swarm link, never in a subprocess, which could act on a local cluster by mistake."""
 
-    def __init__(self, app: ClusterApp, link: SwarmLink) -> None:
-        super().__init__(app)
+    def __init__(self, context: KeyContext, link: SwarmLink) -> None:
+        super().__init__(context)
         self._link = link
 
     def refuse_if_read_only(self, what: str) -> bool:
@@ -28,24 +26,24 @@ class SwarmDispatcher(CommandDispatcher):
         return False
 
     async def _execute(self, invocation: Invocation, typed: bool) -> None:
-        app, swarm, began = self._app, self._link.swarm, self._app.now()
+        swarm, began = self._link.swarm, self._state.now()
         shown = Invocation(
             invocation.words, f"--docker {swarm.context}{' --write' * swarm.write} {invocation.line.partition(' ')[2]}"
         )
         try:
-            app.clear_notifications()
-            app.echo(shown.line)
+            self._app.clear_notifications()
+            self._context.echo(shown.line, "echo")
             answer = await self._link.run(invocation.words)
             while answer.question:  # there is a new question if the swarm has changed in the meantime
-                held = ["The view is paused; this acts on the current swarm."] if app.held else []
+                held = ["The view is paused; this acts on the current swarm."] if self._state.held else []
                 lines = (*held, *answer.question.splitlines())
-                if not await app.push_screen_wait(
+                if not await self._app.push_screen_wait(
                     Confirm(Question(f"Change the swarm at {swarm.context}?", "change it", lines, "", shown))
                 ):
-                    app.echo("")
+                    self._context.echo("", "echo")
                     return
-                app.travel.held = None
+                self._state.travel.held = None
                 answer = await self._link.run(invocation.words, answer.question)
         finally:
-            app.pending_commands.discard(invocation)
+            self._state.pending_commands.discard(invocation)
         self._show_result(shown, answer, typed, began)

@@ -6,7 +6,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Callable
 
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.console.cluster_app import ClusterApp
+from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.drawing.ink import one_line
 from swarmtui.console.model.node_condition import LOOKS
 from swarmtui.console.model.row_filter import row_filter
@@ -19,10 +19,18 @@ PATTERN_HINT = "words or patterns such as error|warn; !word excludes"
 
 
 class TextKeys:
-    """The action `text('NAME')` calls the method of that name. What is typed at the prompt is passed to `entered`."""
+    """`handlers` has the method for each `text('NAME')` action. `handle_input` receives the typed search."""
 
-    def __init__(self, app: ClusterApp, prompt: Callable[[str, str], None]) -> None:
-        self._app, self._screen, self._prompt = app, app.main_screen, prompt
+    def __init__(self, context: KeyContext, prompt: Callable[[str, str], None]) -> None:
+        self._app, self._screen, self._view, self._prompt = context.app, context.screen, context.view, prompt
+        self.handlers: dict[str, Callable[[], None]] = {
+            "search": self.search,
+            "next": self.next,
+            "previous": self.previous,
+            "select": self.select,
+            "copy": self.copy,
+            "copy_pane": self.copy_pane,
+        }
 
     def search(self) -> None:
         self._focused_pane()
@@ -84,7 +92,7 @@ class TextKeys:
     def _node_lines(self) -> dict[str, str]:
         return {
             node.name: one_line(f"{node.name}  {LOOKS[node.condition].word}  {node.availability}  {node.address}")
-            for node in self._app.view().picture.nodes
+            for node in self._view().picture.nodes
         }
 
     def _copy(self, lines: list[str]) -> None:

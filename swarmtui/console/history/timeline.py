@@ -53,7 +53,9 @@ class _Cursor:
 
 
 class Timeline:
-    """The recorded history from `begins` to `ends`. Once `is_complete` is set, `begins` is the first complete picture."""
+    """The recorded history from `begins` to `ends`. Once `is_complete` is set, `begins` is the first complete
+    picture.
+    """
 
     def __init__(self, manifest: Manifest, chunk_weight: int | None = None) -> None:
         self.begins = self.ends = 0.0

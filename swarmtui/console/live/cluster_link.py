@@ -27,7 +27,6 @@ from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.console.backend import Sink
 from swarmtui.console.live.log_requests import LogRequests
 from swarmtui.console.live.output_streams import OutputStreams
-from swarmtui.console.live.record_source import best_source, should_switch_source
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 from swarmtui.console.live.usage_meter import measure_usage
 from swarmtui.console.model.observations import (
@@ -322,3 +321,20 @@ class ClusterLink:
 
 def _describe_error(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
+
+
+def best_source(marks: Mapping[str, Mark]) -> str:
+    """Return the manager to read records from, given each responding node's latest mark, or "" if there is none."""
+    managers = {node: mark for node, mark in marks.items() if mark.last}
+    return max(managers, key=lambda node: (managers[node].holds_quorum, managers[node].applied, node), default="")
+
+
+def should_switch_source(mine: Mark | None, best: Mark | None) -> bool:
+    """Whether to switch sources because the current one is silent, behind or on the minority side of a partition.
+
+    Being one entry behind is enough, because an idle cluster may never write another.
+    """
+    if mine is None or best is None:
+        return mine is None
+    is_on_the_wrong_side = best.holds_quorum and best.term > mine.term
+    return best.applied > mine.applied or is_on_the_wrong_side

@@ -226,7 +226,9 @@ class LogBook:
     def tail_or_older_ranges(
         self, nodes: Sequence[str], count: int, indexes: Sequence[int]
     ) -> list[tuple[str, int, int]]:
-        """Return the requests of `tail_ranges`, except that a node's missing older entry in `indexes` takes priority."""
+        """Return the requests of `tail_ranges`, except that a node's missing older entry in `indexes` takes
+        priority.
+        """
         ranges = {node: (first, last) for node, first, last in self.tail_ranges(nodes, count)}
         for node in nodes:
             older = (index for index in indexes if node in self.nodes and index <= self.nodes[node].last - count)

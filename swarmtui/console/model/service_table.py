@@ -12,7 +12,6 @@ import attrs
 
 from swarmtui.commands.query.headline import Replicas
 from swarmtui.commands.query.service_health import Kind, Standing, Trouble, crash_loop_of, standings_of, troubles_of
-from swarmtui.console.model.jobs import job_row
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.services import (
     Outages,
@@ -26,7 +25,7 @@ from swarmtui.console.model.services import (
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
 from swarmtui.objects.crashing import End, crash_loop, ends_of
 from swarmtui.objects.dependencies import known_from, why_not_running
-from swarmtui.objects.jobs import job_words, run_of
+from swarmtui.objects.jobs import Run, job_words, run_of
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.wire.host_calls import HostReport
 
@@ -160,3 +159,20 @@ def _with_trouble(
     if row.wanted and (loop := crash_loop_of(service, own, now)):  # its tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
     return row
+
+
+def job_row(row: ServiceRow, service: Service, run: Run) -> ServiceRow:
+    """Return the row with the state and text of the job's current run."""
+    state, text = (row.state, row.text) if row.state is ServiceState.STOPPED else _job_progress(row, service, run)
+    return attrs.evolve(row, state=state, text=text)
+
+
+def _job_progress(row: ServiceRow, service: Service, run: Run) -> tuple[ServiceState, str]:
+    words = job_words(service, run)
+    if run.is_over:
+        return ServiceState.SCHEDULED if service.schedule else ServiceState.COMPLETE, words
+    if not row.running and row.state in (ServiceState.STARTING, ServiceState.RESTARTING):
+        is_retry = any(task.restarts for task in run.active)  # otherwise the row's text is about an earlier run
+        if is_retry or row.state is ServiceState.STARTING:
+            return row.state, f"{words}, {row.text}"
+    return ServiceState.RUNNING, words

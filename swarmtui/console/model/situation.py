@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 from functools import cached_property
 
+import attrs
+
 from swarmtui.commands.framework.quorum import Quorum
 from swarmtui.console.model import faults
-from swarmtui.console.model.minority_leader import MinorityLeader
 from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection, Leadership
@@ -17,6 +19,38 @@ from swarmtui.objects.states import NodeState
 from swarmtui.wire.node_calls import LinkFault
 
 VERSION_WORDS = ("this version speaks", "this version reads")  # substrings of the protocol's version mismatch errors
+
+
+@attrs.frozen
+class MinorityLeader:
+    """A leader that reaches only `reached` of the `voters`, including itself.
+
+    `elects_in_s` has the shortest and longest time left on the other managers' election timers, or None if unknown.
+    """
+
+    name: str
+    reached: int
+    voters: int
+    is_cut_off: bool
+    elects_in_s: tuple[float, float] | None
+
+    @property
+    def sentence(self) -> str:
+        """The state in words, such as `n5 is in the minority: it cannot commit`."""
+        if self.is_cut_off:
+            return f"{self.name} is in the minority: it cannot commit"
+        return f"{self.name} reaches {self.reached} of {self.voters} managers: it cannot commit"
+
+    @property
+    def outlook(self) -> str:
+        """The forecast in words, such as `election expected in 2 to 4 s`."""
+        if self.elects_in_s is None:
+            return "election expected"
+        soonest, latest = self.elects_in_s
+        low, high = int(soonest), math.ceil(latest)
+        if high <= 1:
+            return "election expected within a second"
+        return f"election expected {f'in {low} to {high}' if low else f'within {high}'} s"
 
 
 class Situation:

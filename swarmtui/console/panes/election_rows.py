@@ -1,6 +1,7 @@
 """Turns the events of real elections into rows of a sequence diagram.
 
-Nodes report decisions, not messages. A request is drawn only if its answer was reported, so lost requests do not appear.
+Nodes report decisions, not messages. A request is drawn only if its answer was reported, so lost requests do not
+appear.
 """
 
 from __future__ import annotations

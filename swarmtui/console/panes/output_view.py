@@ -9,14 +9,14 @@ from functools import lru_cache
 from typing import ClassVar
 
 from rich.cells import chop_cells
+from rich.text import Text
 
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.console.drawing.frame import FRAME_CELLS
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink, shorten
+from swarmtui.console.drawing.ink import LITERAL_INK, PLAIN, Line, Pen, Span, fit_name, one_line, service_ink, shorten
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputRow
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.list_pane import MARGIN, SHIFT_LETTERS
-from swarmtui.console.panes.output_colours import coloured
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
 from swarmtui.util.durations import clock_text
@@ -27,6 +27,7 @@ TARGET_SHOWN_MAX = 24
 PREFIX_WIDTH = len("  !")  # cells before the text, in addition to the label
 TIME_FROM_WIDTH = 72
 TEXT_WIDTH_MIN = 10
+LINES_CACHED = 256  # more than a screen shows
 
 
 class OutputView(StreamPane):
@@ -160,3 +161,22 @@ def wrapped(text: str, width: int) -> tuple[str, ...]:
         pieces.append(piece)
         start += len(piece)
     return tuple(pieces) or ("",)
+
+
+def coloured(row: OutputRow, start: int, end: int) -> list[Span]:
+    """Return the coloured spans of `row.text[start:end]`."""
+    spans = []
+    for first, last, ink in _runs(row.coloured):
+        first, last = max(first, start), min(last, end)
+        if first < last:
+            spans += [(row.text[start:first], PLAIN), (row.text[first:last], ink)]
+            start = last
+    return [*spans, (row.text[start:end], PLAIN)]
+
+
+@lru_cache(maxsize=LINES_CACHED)
+def _runs(line: str) -> tuple[tuple[int, int, str], ...]:
+    try:
+        return tuple((span.start, span.end, f"{LITERAL_INK}{span.style}") for span in Text.from_ansi(line).spans)
+    except ValueError:  # an escape sequence has a number with too many digits
+        return ()

@@ -1,4 +1,6 @@
-"""Runs the server in a thread, so that the URL outlives an application: a lesson can restart without losing its viewers."""
+"""Runs the server in a thread, so that the URL outlives an application: a lesson can restart without losing its
+viewers.
+"""
 
 from __future__ import annotations
 

@@ -1,0 +1,26 @@
+"""Defines what key handlers may use of the application. They cannot import it, because it imports them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import attrs
+
+from swarmtui.console.cluster_screen import ClusterScreen
+from swarmtui.console.share.app import ShareableApp
+from swarmtui.console.state import ConsoleState
+from swarmtui.console.terminal.screen_diff import ScreenDiff
+from swarmtui.console.view import View
+
+
+@attrs.frozen
+class KeyContext:
+    """The application's parts. `view`, `paint` and `echo` are the `ConsoleApp` methods of those names."""
+
+    app: ShareableApp
+    screen: ClusterScreen
+    state: ConsoleState
+    screen_diff: ScreenDiff
+    view: Callable[[], View]
+    paint: Callable[[], None]
+    echo: Callable[[str, str], None]

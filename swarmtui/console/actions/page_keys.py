@@ -1,0 +1,60 @@
+"""Handles the keys that open a page about the selection: details, an explanation or an election diagram."""
+
+from __future__ import annotations
+
+from swarmtui.console.actions.context import KeyContext
+from swarmtui.console.modals.text import TextPage
+
+DETAIL_LINES = 10  # output lines on a task's detail page
+
+
+class PageKeys:
+    def __init__(self, context: KeyContext) -> None:
+        self._app, self._screen, self._state, self._view = context.app, context.screen, context.state, context.view
+
+    def detail(self) -> None:
+        """Open the detail page of the selected node, service or task."""
+        from swarmtui.console.details import detail_lines
+
+        target = self._screen.target
+        if target is None:
+            self._app.notify(self._screen.why_no_target)
+            return
+        last_lines: list[str] = []
+        is_shared = self._app.share is not None
+        page = TextPage(
+            f"{target.kind} {target.name}",
+            lambda: detail_lines(target, self._view().picture, utc=self._state.utc, is_shared=is_shared) + last_lines,
+            ascii_only=self._state.ascii_only,
+        )
+
+        async def add_last_lines() -> None:
+            answer = await self._state.backend.run(("logs", "--raw", "--tail", str(DETAIL_LINES), target.id))
+            if answer.lines and page.is_attached:
+                last_lines.extend(["", "last lines", *(f"  {line}" for line in answer.lines)])
+                page.call_later(page.reload)
+
+        self._app.push_screen(page)
+        if target.kind == "task" and not (self._state.held and self._state.held.is_past):
+            self._app.run_worker(add_last_lines())
+
+    def explain(self) -> None:
+        from swarmtui.console.explaining import explanation_of, subjects
+        from swarmtui.console.modals.why import WhyPage
+
+        view = self._view()
+        explanations = [explanation_of(subject, view) for subject in subjects(self._screen, view)]
+        self._app.push_screen(WhyPage(explanations, self._app.size.width, ascii_only=self._state.ascii_only))
+
+    def election(self) -> None:
+        from swarmtui.console.explaining import subjects
+        from swarmtui.console.modals.election import ElectionPage
+        from swarmtui.console.panes.election_rows import elections_in
+
+        view = self._view()
+        elections = elections_in(view.events)
+        if not elections:
+            self._app.notify("the events up to this time include no election")
+            return
+        selected = (term for one in subjects(self._screen, view) for term in elections if one in elections[term])
+        self._app.push_screen(ElectionPage(elections, next(selected, max(elections)), view))

@@ -1,0 +1,109 @@
+"""Holds the console's data, independent of Textual: the model, its history, the recorder and the running commands."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+
+from swarmtui.console.backend import Backend
+from swarmtui.console.clock import Clock
+from swarmtui.console.drawing.ink import needs_ascii
+from swarmtui.console.feed import Buffer
+from swarmtui.console.history.recorder import Recorder
+from swarmtui.console.history.travel import Travel
+from swarmtui.console.keys.commands import Invocation
+from swarmtui.console.model.fold import Model
+from swarmtui.console.model.observations import LogSeen, Observation
+from swarmtui.console.model.picture import Picture
+from swarmtui.console.output_follower import OutputFollower
+from swarmtui.console.view import HeldView, View, output_until
+from swarmtui.objects.manifest import Manifest
+
+ECHO_SECONDS = 8.0
+
+
+class ConsoleState:
+    """Turns the backend's observations into views. The application and its key handlers share one instance."""
+
+    def __init__(
+        self,
+        manifest: Manifest,
+        backend: Backend,
+        *,
+        directory: Path | None = None,
+        watch: bool = False,
+        now: Callable[[], float] | None = None,
+        ascii_only: bool | None = None,
+        utc: bool = False,
+    ) -> None:
+        self.backend = backend
+        self.directory = directory  # the cluster's `.swarmtui/`; None for a replay or a Docker swarm
+        self.read_only = watch
+        self.now = now or Clock().now
+        self.ascii_only = ascii_only if ascii_only is not None else needs_ascii()
+        self.utc = utc
+        self.model = Model(manifest)
+        self.buffer = Buffer()
+        self.output_follower = OutputFollower(backend, self.model.output)
+        self.travel = Travel(self.model, self.now, utc=utc)
+        self.recorder = Recorder(self.model)
+        self.pending_commands: set[Invocation] = set()  # commands that are running or awaiting confirmation
+        self._echo = ("", "echo", 0.0)  # (line, ink, time)
+
+    @property
+    def held(self) -> HeldView | None:
+        return self.travel.held
+
+    def drain(self) -> None:
+        """Pass the buffered observations to the model, the timeline and the recorder."""
+        self.buffer.drain(self.model, self.travel.timeline.add, self.recorder.add)
+
+    def observe(self, observation: Observation) -> None:
+        """Buffer an observation until the next tick. This is the backend's sink."""
+        self.buffer.put(observation, self.now())
+        if self.held is not None and isinstance(observation, LogSeen):
+            self.held.fill_in(observation.node, observation.lines)
+
+    def set_echo(self, line: str, ink: str) -> None:
+        self._echo = (line, ink, self.now())
+
+    def view(self) -> View:
+        """Return the view to draw: the live state or the held one."""
+        now = self.now()
+        held = self.held
+        echo, ink, since = self._echo
+        if now - since > ECHO_SECONDS:  # keep the echo while a command is still running
+            echo = f"{echo} …" if echo and self.pending_commands else ""
+        if held is not None:
+            picture, log, events, output = held.picture, held.log, held.model.events.events, self.travel.output
+            if held.is_past:
+                output = output_until(output, picture.now)
+            behind, held_at = self.model.events.count - self.travel.count, held.picture.now
+            answers = held.is_past or bool(self.model.situation(now).answering)
+        else:
+            model = self.model
+            picture, log, events, output = model.picture(now), model.log, model.events.events, model.output
+            behind, held_at, answers = 0, None, True
+        return View(
+            picture=picture,
+            log=log,
+            events=events,
+            output=output,
+            now=held_at if held_at is not None else now,
+            held_at=held_at,
+            time=None if held is None else self.travel.time_view(),
+            is_recording=self.recorder.path is not None,
+            behind=behind,
+            dropped=self.buffer.dropped,
+            answers=answers,
+            watch=self.read_only,
+            ascii=self.ascii_only,
+            utc=self.utc,
+            echo=echo,
+            echo_ink=ink,
+        )
+
+    def live_picture(self) -> Picture:
+        """Return the current picture even if the view is held. Commands are always checked against this one."""
+        self.drain()
+        return self.model.picture(self.now())
