@@ -11,7 +11,7 @@ from swarmtui.commands.deploy.orphans import remove_orphans
 from swarmtui.commands.deploy.plan import read_project
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.images.transfer import for_images, local_images, missing_images, used_images
+from swarmtui.commands.images.transfer import local_images, missing_images, run_for_images, used_images
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.all_services import for_all_services
@@ -57,4 +57,4 @@ async def _stop_services(context: Context, timeout_s: float) -> None:
 async def remove_images(context: Context, arguments: Arguments, directory: Path) -> None:
     file = _project(context, arguments, directory)
     images = used_images(file) if arguments.text("rmi") == "all" else local_images(file)
-    await for_images(context, "rmi", images - await missing_images(context, images), quiet=False, may_fail=True)
+    await run_for_images(context, "rmi", images - await missing_images(context, images), quiet=False, may_fail=True)

@@ -47,7 +47,7 @@ def refuse_other_project(context: Context, arguments: Arguments, directory: Path
 
 
 def refuse_second_project(context: Context, options: UpOptions, plan: UpPlan) -> None:
-    if plan.selection is None or not plan.is_there or plan.copied is not None:
+    if plan.selection is None or not plan.cluster_exists or plan.copied is not None:
         return
     if is_second_project(context, options, plan.selection):
         name = context.machine.manifest(plan.directory).name

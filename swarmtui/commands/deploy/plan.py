@@ -76,7 +76,7 @@ class UpPlan:
         return (self.path.parent if self.path is not None else self.base) / ".env"
 
     @property
-    def is_there(self) -> bool:
+    def cluster_exists(self) -> bool:
         return _holds_files(self.directory)
 
 
@@ -129,7 +129,7 @@ def _require_utf8_path(base: Path) -> None:
 
 def _plan_copy(context: Context, plan: UpPlan) -> UpPlan:
     """If the directory is a copy of another cluster's, plan a separate cluster with the copied nodes and state."""
-    if not plan.is_there:
+    if not plan.cluster_exists:
         return plan
     original = context.machine.original_of(plan.directory)
     if original is None:
@@ -158,7 +158,7 @@ def _plan_restore(context: Context, options: UpOptions, backup_path: str) -> UpP
     else:
         file = context.machine.file_of_backup(backup)
         plan = UpPlan(start, file, (), f"{NO_PROJECT}: using the backup's nodes and settings")
-    if plan.is_there:
+    if plan.cluster_exists:
         raise CommandFailed(
             f"a cluster already exists in {plan.base}; restore the backup in another directory, or delete "
             "this cluster's data with: swarmtui down --volumes"

@@ -19,11 +19,11 @@ from swarmtui.objects.stacks import stack_of
 from swarmtui.util.errors import ExpectedError
 
 
-def services_of(stack: str, services: Iterable[Service]) -> list[Service]:
+def stack_services(stack: str, services: Iterable[Service]) -> list[Service]:
     return [service for service in services if stack_of(service.spec.labels) == stack]
 
 
-def nothing_in(stack: str) -> CommandFailed:
+def empty_stack_error(stack: str) -> CommandFailed:
     return CommandFailed(f"nothing found in stack: {stack}; see: swarmtui stack ls")
 
 
@@ -45,7 +45,7 @@ async def remove_services(context: Context, services: Iterable[Service]) -> None
 
 
 async def _remove(context: Context, stack: str, *, detach: bool) -> None:
-    services = services_of(stack, (await fetch(context, "service", consistent=True)).services)
+    services = stack_services(stack, (await fetch(context, "service", consistent=True)).services)
     values = [
         (kind, one.name)
         for kind in KINDS
@@ -53,7 +53,7 @@ async def _remove(context: Context, stack: str, *, detach: bool) -> None:
         if stack_of(one.labels) == stack
     ]
     if not services and not values:
-        raise nothing_in(stack)
+        raise empty_stack_error(stack)
     await remove_services(context, services)
     refused: list[str] = []
     for kind, name in values:

@@ -75,7 +75,9 @@ def _sizes(path: Path) -> Iterator[int]:
                 continue
 
 
-async def agree_to_delete(context: Context, arguments: Arguments, directory: Path, more: Sequence[Volume] = ()) -> None:
+async def confirm_deletion(
+    context: Context, arguments: Arguments, directory: Path, more: Sequence[Volume] = ()
+) -> None:
     """List the volumes to be deleted. In a terminal, also list other unsaved data and ask for confirmation.
 
     Raises CommandFailed if the user declines.

@@ -9,7 +9,7 @@ from typing import Any
 
 import trio
 
-from swarmtui.commands.deploy.stack_removal import nothing_in
+from swarmtui.commands.deploy.stack_removal import empty_stack_error
 from swarmtui.commands.docker_swarm.confirmation import confirm
 from swarmtui.commands.docker_swarm.waiting import wait_until
 from swarmtui.commands.framework.command import Arguments, Context
@@ -65,7 +65,7 @@ async def _contents(context: Context, stack: str) -> Contents:
         found = await _list(context, kind, stack)
         contents[kind] = dict(sorted((one.get("Spec", one)["Name"], one.get("ID") or one["Id"]) for one in found))
     if not any(contents.values()):
-        raise nothing_in(stack)
+        raise empty_stack_error(stack)
     return contents
 
 

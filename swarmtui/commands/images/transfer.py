@@ -33,7 +33,7 @@ async def missing_images(context: Context, images: Iterable[str]) -> set[str]:
     return {image for image in images if not await image_id(context.place.environment, image)}
 
 
-async def for_images(
+async def run_for_images(
     context: Context,
     verb: str,
     images: Iterable[str],
@@ -65,4 +65,4 @@ async def pull_images(
     if policy == "never" and wanted:
         raise CommandFailed(f"no such image: {', '.join(sorted(wanted))}; get it with: swarmtui pull")
     platforms = {image_of(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
-    await for_images(context, "pull", wanted, quiet=quiet, may_fail=may_fail, platforms=platforms)
+    await run_for_images(context, "pull", wanted, quiet=quiet, may_fail=may_fail, platforms=platforms)

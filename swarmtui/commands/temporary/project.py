@@ -102,7 +102,7 @@ async def _describe_failure(context: Context, plan: UpPlan, error: Exception, re
     failures = [item.text for item in recorder.items if isinstance(item, Failure)]
     lines = [_without_advice(text) for text in (*failures, str(error)) if text]
     lines += [f"note: {item.text}" for item in recorder.items if isinstance(item, Note)]
-    if plan.is_there:
+    if plan.cluster_exists:
         with suppress(CommandFailed, ClientError):
             async with context.machine.connect(plan.directory) as cluster:
                 lines += await last_output(cluster.tasks, _services_to_show(await cluster.tasks.list()))

@@ -38,7 +38,7 @@ class Deployment:
 
 def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Deployment:
     running = is_running(context, plan)
-    is_new = not plan.is_there or plan.copied is not None
+    is_new = not plan.cluster_exists or plan.copied is not None
     manifest = _ensure_cluster(context, plan)
     keep_files(context, options, plan, is_new=is_new)
     _record_left_out(options, plan, running, existed=not is_new)
@@ -74,7 +74,7 @@ def _update_run_marker(directory: Path, for_run: bool, is_new: bool) -> None:
 
 def _ensure_cluster(context: Context, plan: UpPlan) -> Manifest:
     """Return the cluster's manifest, creating the cluster if needed. Of two concurrent calls, only one creates it."""
-    if plan.is_there and plan.copied is None:
+    if plan.cluster_exists and plan.copied is None:
         return context.machine.manifest(plan.directory)
     file = plan.copied or plan.file
     if file is None:

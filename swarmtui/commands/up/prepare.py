@@ -43,7 +43,7 @@ async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
 
 async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> UpPlan:
     """Check a project that has been read, and build or pull its images."""
-    existing = context.machine.manifest(plan.directory) if plan.is_there else None
+    existing = context.machine.manifest(plan.directory) if plan.cluster_exists else None
     file = with_timing(plan.file, options.timing, existing)
     running = is_running(context, plan)
     if file is not None:
@@ -104,7 +104,7 @@ def _apply_scale_option(plan: UpPlan, options: UpOptions) -> UpPlan:
 
 
 def is_running(context: Context, plan: UpPlan) -> bool:
-    return plan.is_there and context.machine.is_running(plan.directory)
+    return plan.cluster_exists and context.machine.is_running(plan.directory)
 
 
 def _check_service_names(plan: UpPlan, options: UpOptions) -> None:

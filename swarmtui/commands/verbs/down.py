@@ -31,9 +31,9 @@ async def run_down(context: Context, arguments: Arguments) -> None:
     except CopiedCluster as copy:
         if not volumes:
             raise
-        from swarmtui.commands.deploy.volumes import agree_to_delete
+        from swarmtui.commands.deploy.volumes import confirm_deletion
 
-        await agree_to_delete(context, arguments, copy.directory)
+        await confirm_deletion(context, arguments, copy.directory)
         machine.remove(copy.directory)
         context.out.show(Line(f"deleted the copy {copy.directory}; the cluster in {copy.original.parent} is unchanged"))
         return
@@ -44,11 +44,11 @@ async def run_down(context: Context, arguments: Arguments) -> None:
     name = manifest.name
     if volumes:
         from swarmtui.commands.deploy.other_project import refuse_other_project
-        from swarmtui.commands.deploy.volumes import agree_to_delete, container_volumes, delete_container_volumes
+        from swarmtui.commands.deploy.volumes import confirm_deletion, container_volumes, delete_container_volumes
 
         advice = f"to delete all its data: swarmtui down --volumes --cluster {shlex.quote(str(directory.parent))}"
         refuse_other_project(context, arguments, directory, advice)
-        await agree_to_delete(context, arguments, directory, await container_volumes(directory, manifest.id))
+        await confirm_deletion(context, arguments, directory, await container_volumes(directory, manifest.id))
     if await machine.wake_host(directory):
         if arguments.flag("remove_orphans") or arguments.get("timeout") is not None:
             from swarmtui.commands.deploy.down_options import before_shutdown

@@ -10,7 +10,7 @@ from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.output import Column, Listing, Note, Row
 from swarmtui.commands.images.build import image_of, with_built_images
 from swarmtui.commands.images.pull_policy import never_pulled
-from swarmtui.commands.images.transfer import built_images, for_images, local_images, pull_images, used_images
+from swarmtui.commands.images.transfer import built_images, local_images, pull_images, run_for_images, used_images
 from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.commands.options.compose import SERVICES, parse_pull_policy
 from swarmtui.commands.options.project import FILE_OPTIONS
@@ -57,7 +57,7 @@ async def run_push(context: Context, arguments: Arguments) -> None:
     if not images:
         context.out.show(Note("nothing to push: no service has both build and image"))
     may_fail = arguments.flag("ignore_push_failures")
-    await for_images(context, "push", images, quiet=arguments.flag("quiet"), may_fail=may_fail)
+    await run_for_images(context, "push", images, quiet=arguments.flag("quiet"), may_fail=may_fail)
 
 
 async def run_images(context: Context, arguments: Arguments) -> None:

@@ -56,7 +56,7 @@ async def run_run(context: Context, arguments: Arguments) -> None:
         async with dependencies_up(context, options, name, plan):
             await _run(context, arguments, plan)
         return
-    if name in services and (not plan.is_there or plan.copied) and _has_own_volumes(services[name]):
+    if name in services and (not plan.cluster_exists or plan.copied) and _has_own_volumes(services[name]):
         from swarmtui.commands.up.run_dependencies import create_for_run
 
         await create_for_run(context, options, name)
@@ -88,7 +88,7 @@ async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
     there = await _running(context, plan.directory)
     service = with_overrides(_service(name, described, there), arguments, context.place.start)
     file = str(plan.path.relative_to(plan.base)) if plan.path is not None else ""
-    manifest = context.machine.manifest(plan.directory) if plan.is_there else None
+    manifest = context.machine.manifest(plan.directory) if plan.cluster_exists else None
     files = local_files(context, service, plan.file.sources if plan.file is not None else ())
     specs = described | {one.name: one.spec for one in there.values()}
     project = Project(plan.base, file, manifest, addresses_of(specs.values()), files)

@@ -6,7 +6,7 @@ from collections import Counter
 
 import attrs
 
-from swarmtui.commands.deploy.stack_removal import nothing_in, remove_stacks, services_of
+from swarmtui.commands.deploy.stack_removal import empty_stack_error, remove_stacks, stack_services
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -59,19 +59,19 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 async def run_services(context: Context, arguments: Arguments) -> None:
     tables = await show_tables(context, arguments, "service", "task", "node")
-    services = services_of(arguments.text("stack"), tables.services)
+    services = stack_services(arguments.text("stack"), tables.services)
     if not services:
-        raise nothing_in(arguments.text("stack"))
+        raise empty_stack_error(arguments.text("stack"))
     await show_services(context, arguments, tables, services)
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
     """List a stack's tasks, including those that are still stopping after `stack rm`."""
     stack, tables = arguments.text("stack"), await show_tables(context, arguments, "service", "task", "node")
-    ids = {service.id for service in services_of(stack, tables.services)}
+    ids = {service.id for service in stack_services(stack, tables.services)}
     tasks = [one for one in tables.tasks if one.service_id in ids or stack_of(one.spec.container_spec.labels) == stack]
     if not ids and not tasks:
-        raise nothing_in(stack)
+        raise empty_stack_error(stack)
     show_tasks(context, arguments, tables, tasks)
 
 
@@ -104,7 +104,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
 def removal_effect(view: View, arguments: Arguments) -> Effect:
     return ending_services(
-        view, [one for name in arguments.texts("stacks") for one in services_of(name, view.services)]
+        view, [one for name in arguments.texts("stacks") for one in stack_services(name, view.services)]
     )
 
 

@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from swarmtui.commands.deploy import volumes
-from swarmtui.commands.deploy.volumes import Volume, agree_to_delete, format_size, list_volumes
+from swarmtui.commands.deploy.volumes import Volume, confirm_deletion, format_size, list_volumes
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
@@ -51,8 +51,8 @@ async def test_deletion_asks_for_confirmation_only_in_a_terminal(
     context = Context(out=Out(), place=None, machine=None, confirm=confirm)
     if typed and not answer:
         with pytest.raises(CommandFailed, match="nothing was changed"):
-            await agree_to_delete(context, Arguments({}), directory)
+            await confirm_deletion(context, Arguments({}), directory)
     else:
-        await agree_to_delete(context, Arguments({}), directory)
+        await confirm_deletion(context, Arguments({}), directory)
     assert shown == [Note("volumes to be deleted: cache (0 B), pgdata (1.23 MB)")]
     assert len(questions) == asked
