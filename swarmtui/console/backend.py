@@ -26,9 +26,7 @@ class Backend(Protocol):
         """Stop all background work within a bounded time."""
 
     def fetch_log(self, node: str, first: int, last: int) -> None:
-        """Request a range of a node's Raft log, which arrives as `LogSeen`. This is cheap enough to repeat every
-        frame.
-        """
+        """Request a range of a node's Raft log, which arrives as `LogSeen`. This may be repeated every frame."""
 
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         """Follow the output of exactly these tasks, given as (node name, task ID).

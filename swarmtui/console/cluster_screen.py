@@ -206,9 +206,7 @@ class ClusterScreen(Screen[None]):
         self.show_pane(0 if layout is Layout.RAFT else SERVICES)
 
     def use_arrangement(self, place_panes: Callable[[Needs], Regions], *, offers_panes: bool) -> None:
-        """Replace `arrange` with another placement function, as a lesson does. `offers_panes` shows tabs for hidden
-        panes.
-        """
+        """Replace `arrange` with another placement function. `offers_panes` shows tabs for the hidden panes."""
         self._place_panes, self._offers_panes, self._arranged = place_panes, offers_panes, None
 
     def on_resize(self, event: events.Resize) -> None:
@@ -286,9 +284,7 @@ class ClusterScreen(Screen[None]):
 
     @property
     def target(self) -> Target | None:
-        """The node, service or task that a change key acts on: the current pane's selection, or the source of the
-        output.
-        """
+        """The object that a change key acts on: the current pane's selection, or the source of the output."""
         current_pane = self.current_pane
         if current_pane is self.nodes:
             return Target("node", self.nodes.chosen) if self.nodes.chosen else None

@@ -78,8 +78,6 @@ def output_tasks(targets: Sequence[Target], picture: Picture) -> list[TaskRow]:
 
 
 def last_exited_task(target: Target, picture: Picture) -> TaskRow | None:
-    """Return the target's last failed task, or else its last exited one. For a task, search the attempts in its
-    slot.
-    """
+    """Return the last failed, or else last exited, task of a node, a service or a task's slot."""
     ended = [task for task in output_tasks([Target(target.kind, target.name)], picture) if task.state.is_terminal]
     return max(ended, key=lambda task: (task.state is TaskState.FAILED, task.since), default=None)

@@ -76,9 +76,7 @@ class HeldView:
         self.log: LogBook = model.log.copy()
 
     def fill_in(self, node: str, answer: LogLines) -> None:
-        """Add log entries that were fetched after the hold. A past view accepts only those that were committed by
-        then.
-        """
+        """Add log entries fetched after the hold. A past view accepts only those committed by its time."""
         if (log := self.log.nodes.get(node)) is not None:
             certain = tuple(line for line in answer.lines if line.index <= log.commit or not self.is_past)
             self.log.add_entries(node, attrs.evolve(answer, lines=certain))

@@ -41,9 +41,7 @@ class Box:
 
 @attrs.frozen
 class BoxRow:
-    """One node's log, with a box for each index shown. `is_faded` means that the node is down or the row is
-    outdated.
-    """
+    """One node's log, with a box for each index shown. `is_faded` marks a node that is down or an outdated row."""
 
     label: Line
     boxes: tuple[Box, ...]

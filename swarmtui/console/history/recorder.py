@@ -35,8 +35,7 @@ LINE_RECORDS_MAX = 500  # records per line, because the reader limits the line l
 
 
 class Recorder:
-    """Writes a recording. It must receive every observation even while idle, to open a recording with the current
-    state.
+    """Writes a recording. It needs every observation even while idle, to open with the current state.
 
     `start`, `flush` and `stop` raise RecordingError, which ends the recording.
     """
@@ -101,9 +100,7 @@ def _parts(change: RecordsChanged) -> Iterator[RecordsChanged]:
 
 
 def log_tail_requests(model: Model, now: float) -> list[tuple[str, int, int]]:
-    """Return the (node, first, last) requests for the newest log entries, which must be read before they are
-    overwritten.
-    """
+    """Return the (node, first, last) requests that fetch the newest entries before they can be overwritten."""
     return model.log.tail_ranges(sorted(model.situation(now).answering), LOG_END_ROWS)
 
 

@@ -53,9 +53,7 @@ class _Cursor:
 
 
 class Timeline:
-    """The recorded history from `begins` to `ends`. Once `is_complete` is set, `begins` is the first complete
-    picture.
-    """
+    """The history from `begins` to `ends`. Once `is_complete` is set, `begins` is the first complete picture."""
 
     def __init__(self, manifest: Manifest, chunk_weight: int | None = None) -> None:
         self.begins = self.ends = 0.0
@@ -76,9 +74,7 @@ class Timeline:
     # ------------------------------------------------------------------------------------------------------- growing
 
     def add(self, observation: Observation, now: float) -> None:
-        """Add an observation that arrived at `now`. Task output is skipped: it has timestamps, and the nodes store
-        it.
-        """
+        """Add an observation that arrived at `now`. Task output is skipped, because the nodes store it."""
         if isinstance(observation, OutputSeen):
             return
         if self._first == math.inf:

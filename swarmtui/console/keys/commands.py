@@ -55,9 +55,7 @@ class NotApplicable:
 
 @attrs.frozen
 class Question:
-    """The contents of a confirmation dialog. `verb` labels its Yes button, and `undo` says how to revert the
-    command.
-    """
+    """A confirmation dialog's text. `verb` labels the Yes button, and `undo` says how to revert the command."""
 
     title: str
     verb: str

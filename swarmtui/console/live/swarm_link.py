@@ -49,9 +49,7 @@ class SwarmLink:
             self._output.follow({id for _, id in tasks}, self._last.snapshot, restart=restart)
 
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
-        """Run a command. A change first returns a question, and is made only when that question is passed as
-        `agreed`.
-        """
+        """Run a command. A change first returns a question, and is made once that is passed back as `agreed`."""
         if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
             return Answer(4, error=self._last.reason)  # Docker would take 20 s to fail
         try:

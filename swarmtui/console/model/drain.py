@@ -19,9 +19,7 @@ TARGETS_NAMED = 4
 
 @attrs.define
 class Drain:
-    """The progress of a drain. `slots` and `bound` are as in `Incident`; `moved` maps a slot to (new node, seconds
-    taken).
-    """
+    """A drain's progress. `slots` and `bound` are as in `Incident`; `moved` maps a slot to (node, seconds)."""
 
     began: float
     nodes: tuple[str, ...]

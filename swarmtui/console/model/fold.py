@@ -186,9 +186,7 @@ class Model:
                 self._recorded_banner, self.incidents.current = banner, None
 
     def _set_nodes(self, nodes: Iterable[NodeEntry]) -> None:
-        """Replace the set of nodes, keeping what is known of existing IDs. A reused name with a new ID is a new
-        node.
-        """
+        """Replace the set of nodes, keeping the state of known IDs. A reused name with a new ID is a new node."""
         known = {node.id: node for node in self.nodes.values()}
         self.nodes.clear()
         for entry in nodes:

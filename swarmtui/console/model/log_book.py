@@ -57,9 +57,7 @@ class NodeLog:
             self.last_fetched = min(self.last_fetched, index - 1)
 
     def is_fetched(self, index: int) -> bool:
-        """Whether the cached entry is current. One committed since it was fetched is not: its text now has the
-        result.
-        """
+        """Whether the entry is cached and current. Committing changes its text, which then includes the result."""
         return index in self.lines and not (index in self.uncommitted and index <= self.commit)
 
     def committed_entry(self, index: int) -> tuple[int, str, str] | None:
@@ -226,9 +224,7 @@ class LogBook:
     def tail_or_older_ranges(
         self, nodes: Sequence[str], count: int, indexes: Sequence[int]
     ) -> list[tuple[str, int, int]]:
-        """Return the requests of `tail_ranges`, except that a node's missing older entry in `indexes` takes
-        priority.
-        """
+        """Return the requests of `tail_ranges`, but give priority to missing older entries in `indexes`."""
         ranges = {node: (first, last) for node, first, last in self.tail_ranges(nodes, count)}
         for node in nodes:
             older = (index for index in indexes if node in self.nodes and index <= self.nodes[node].last - count)
@@ -329,9 +325,7 @@ class LogBook:
         )
 
     def _entry(self, index: int, order: Sequence[str], *, committed: bool) -> tuple[int, str, str] | None:
-        """Return the entry to show for an index: a certainly committed copy, or else the first copy found in
-        `order`.
-        """
+        """Return the entry to show: a verified copy if the index is committed, else the first copy in `order`."""
         logs = [self.nodes[name] for name in order if name in self.nodes]
         if committed:
             return next((entry for log in logs if (entry := log.committed_entry(index)) is not None), None)

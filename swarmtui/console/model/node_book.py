@@ -171,9 +171,7 @@ class NodeKnowledge:
         return None
 
     def became_at(self, condition: NodeCondition, now: float) -> float:
-        """Return when the node entered a condition that was detected at `now`. A silence is detected only after it
-        began.
-        """
+        """Return when a condition detected at `now` began. That is earlier than `now` only for a silence."""
         if condition is NodeCondition.SILENT and self.link is LinkState.LINKED and self.heard_at is not None:
             return min(now, max(self.heard_at + SILENT_AFTER_S, self.power.since if self.power else 0.0))
         return now
@@ -183,9 +181,7 @@ class NodeKnowledge:
         return self.mark.term if self.mark is not None else 0
 
     def timer(self, now: float) -> tuple[float, float] | None:
-        """Return the election timer's (remaining, total) seconds, extrapolated from the last mark, or None if it is
-        off.
-        """
+        """Return the election timer's extrapolated (remaining, total) seconds, or None if it is not running."""
         mark = self.mark
         if mark is None or mark.timer_left_s is None or not mark.timer_total_s:
             return None

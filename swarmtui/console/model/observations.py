@@ -60,9 +60,7 @@ class RecordsSeen:
 
 @attrs.frozen
 class HostSeen:
-    """The host's report, or None with a `reason` if it did not respond. `final` means that the cluster is gone for
-    good.
-    """
+    """The host's report, or None with a `reason`. `final` means that the cluster is permanently gone."""
 
     report: HostReport | None
     reason: str = ""

@@ -41,9 +41,7 @@ class RecordBook:
         return self._sorted[EVERYTHING]
 
     def apply(self, change: RecordsChanged) -> None:
-        """Apply one change. A reset can span several changes, and its last one deletes the records that it did not
-        list.
-        """
+        """Apply one change. The last part of a reset deletes the records that no part of it listed."""
         if change.reset:
             self._named = set() if change.index >= self.index else None
         if change.index < self.index:

@@ -101,9 +101,7 @@ class _Entry:
 
 
 class ServiceTable:
-    """The service and task rows for one state of the records. Services that are unchanged since `earlier` keep their
-    rows.
-    """
+    """The service and task rows for one state of the records. Unchanged rows are reused from `earlier`."""
 
     def __init__(
         self,
@@ -141,9 +139,7 @@ class ServiceTable:
         return {node: tuple(tasks) for node, tasks in found.items()}
 
     def rows(self, host: HostReport | None, now: float) -> tuple[ServiceRow, ...]:
-        """Return the service rows. This is needed for every frame, because a crash loop can expire without any
-        change.
-        """
+        """Return the service rows. Every frame calls this, because a crash loop can expire with time alone."""
         return tuple(entry.row(host, now) for entry in self._entries.values() if entry.service is not None)
 
 

@@ -151,9 +151,7 @@ class Situation:
         return frozenset(name for name in self.voters if name == node.name or (name in heard and name not in lost))
 
     def _is_still_cut(self, name: str, member: str, leader: NodeKnowledge) -> bool:
-        """Whether the link is cut. The host is polled, so the leader may regain contact before the host reports the
-        healing.
-        """
+        """Whether the link is cut. The leader may regain contact before the next host report shows the healing."""
         is_regained = leader.regained_at.get(member, 0.0) > leader.power_at
         return frozenset((name, leader.name)) in self.cut_pairs and not is_regained
 
@@ -220,9 +218,7 @@ class Situation:
 
     @cached_property
     def quorum(self) -> Quorum:
-        """The quorum as the leader sees it or, without a leader, the largest group of voters that can reach each
-        other.
-        """
+        """The voters that the leader reaches or, without a leader, the largest connected group of voters."""
         if self.leader is not None:
             return Quorum(len(self.voters), len(self.reached_by(self.leader)), held=True)
         needed = majority(len(self.voters))

@@ -22,9 +22,7 @@ class TrafficMark:
 
 
 def traffic_marks(faults: Iterable[FaultReport], tasks: Sequence[TaskRow]) -> Mapping[str, TrafficMark]:
-    """Return the marks by task ID. As in the proxy, a cut overrides a delay, and a later delay overrides an earlier
-    one.
-    """
+    """Return the marks by task ID. As in the proxy, a cut overrides any delay, and the latest delay wins."""
     marks = {}
     for fault in sorted(faults, key=lambda fault: (fault.kind != "link", fault.id)):
         if (rule := fault.traffic) is not None and (word := _word(rule)):

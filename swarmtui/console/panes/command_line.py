@@ -15,9 +15,7 @@ HISTORY_MAX = 200
 
 
 class CommandLine(Horizontal):
-    """The input line. Its `sign` is the prompt: `:` for a command, `/` for a filter, or another for a search or a
-    time.
-    """
+    """The input line. `sign` is its prompt: `:` for a command, `/` for a filter, or `?`, `@` or `m`."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("escape,ctrl+c", "leave", "leave", show=False, priority=True),

@@ -19,9 +19,7 @@ class CommandMenu(LineWidget):
         self._matches: list[str] = []
 
     def narrow_to(self, typed: str | None) -> None:
-        """Show the commands that match the typed text, or hide the menu for None. A fully typed command stays
-        listed.
-        """
+        """Show the commands that match the typed text, or hide the menu for None."""
         words = (typed or "").lstrip()
         self._matches = [name for name in self.commands if name.startswith(words) or words.startswith(f"{name} ")]
         self.display = typed is not None and bool(self._matches)

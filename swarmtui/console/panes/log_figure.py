@@ -43,9 +43,7 @@ class LogFigure:
 
 
 def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> LogFigure:
-    """Draw the figure. `shown_before`, the previous figure's last index, stops a returning node from scrolling it
-    back.
-    """
+    """Draw the figure. `shown_before` is its previous last index, so that it never scrolls backwards."""
     picture, book = view.picture, view.log
     managers = picture.managers
     end = book.last

@@ -149,9 +149,7 @@ def _columns(row: OutputRow) -> tuple[str, str]:
 
 @lru_cache(maxsize=OUTPUT_LINES_MAX)
 def wrapped(text: str, width: int) -> tuple[str, ...]:
-    """Split a line into pieces of at most `width` cells, breaking after a space in a piece's second half if
-    possible.
-    """
+    """Split a line into pieces of at most `width` cells, preferring a space in a piece's second half."""
     pieces: list[str] = []
     start = 0
     while start < len(text):

@@ -22,9 +22,7 @@ CONTEXT_SHARE = 4  # a Docker context gets more, because its name distinguishes 
 
 
 class StatusLine(LineWidget):
-    """The header line. Without `shows_raft` it summarises the services, and without `shows_health` it only names the
-    leader.
-    """
+    """The header. Without `shows_raft` it counts services, and without `shows_health` it only names the leader."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)

@@ -60,9 +60,7 @@ class Story(FramedPane):
         return [*standing, *trouble, *banner_rows] if is_news else [*banner_rows, *trouble, *standing]
 
     def notice_height(self, view: View, width: int) -> int:
-        """Return the height needed as a notice above other panes. Warnings and volume waits are long, and get a
-        frame.
-        """
+        """Return the height needed as a notice above other panes. Long warnings and volume waits get a frame."""
         if view.picture.has_warnings or any(task.waits_for_volume for task in view.picture.tasks):
             return max(FRAMED_ROWS_MIN, len(self.rows(view, width - FRAME_CELLS, WARNING_ROWS_MAX)) + FRAME_CELLS)
         return len(self.rows(view, width, NOTICE_ROWS_MAX))
@@ -144,9 +142,7 @@ def _fault_row(fault: FaultRow, view: View, width: int, unshown_warnings: int) -
 
 
 def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: bool = False) -> list[Line]:
-    """Draw a banner's cause and first step, with the other steps below. The last steps are dropped if they do not
-    fit.
-    """
+    """Draw a banner's cause and first step, followed by as many of the other steps as fit."""
     ink, text_width = "quiet" if is_over else BANNER_INKS[banner.ink], width - TIME_WIDTH - 1
     cause, steps = (
         one_line(banner.cause),

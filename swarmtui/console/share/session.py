@@ -1,6 +1,4 @@
-"""Runs the server in a thread, so that the URL outlives an application: a lesson can restart without losing its
-viewers.
-"""
+"""Runs the server in a thread that outlives the application, so that a lesson can restart and keep its viewers."""
 
 from __future__ import annotations
 

@@ -43,9 +43,7 @@ class ScreenDiff:
         self._rows.clear()
 
     def changes(self, output: str) -> str:
-        """Return shorter output with the same effect. Each piece of a line in `output` must start with a cursor
-        move.
-        """
+        """Return shorter output with the same effect. Each piece of `output` must start with a cursor move."""
         before, *parts = _MOVE.split(output)
         self._style = "0"
         sent = before + "".join(
