@@ -25,7 +25,8 @@ def spec_lines(spec: ServiceSpec, *, hides_values: bool) -> list[str]:
 def change_lines(before: ServiceSpec, after: ServiceSpec, *, hides_values: bool) -> list[str]:
     old, new = _fields(before), _fields(after)
     return [
-        f"{field_name(field)}: {_text(field, old.get(field), hides_values)} → {_text(field, new.get(field), hides_values)}"
+        f"{field_name(field)}: {_text(field, old.get(field), hides_values)}"
+        f" → {_text(field, new.get(field), hides_values)}"
         for field in new | old
         if old.get(field) != new.get(field)
     ]

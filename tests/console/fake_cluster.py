@@ -45,7 +45,7 @@ class ScriptedCluster(ScriptedNodes):
             await asyncio.sleep(0.001)
 
     def fetch_log(self, node: str, first: int, last: int) -> None:
-        self.asked.append((node, first, last))
+        self.log_requests.append((node, first, last))
         member = self.nodes[node]
         if not member.lives or node in self.silent:
             return

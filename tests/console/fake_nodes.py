@@ -105,7 +105,7 @@ class ScriptedNodes:
         self.ran: list[tuple[str, ...]] = []
         self.answers: dict[str, Answer] = {}
         self.followed: list[tuple[str, str]] = []
-        self.asked: list[tuple[str, int, int]] = []
+        self.log_requests: list[tuple[str, int, int]] = []
         self.faults: list[FaultReport] = []
         self.tasks: dict[str, Task] = {}
         self.silent: set[str] = set()

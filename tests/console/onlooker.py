@@ -174,9 +174,10 @@ class Connection:
         assert status is not None
         mark = self.observing.mark()
         return NodeReport(
-            node_id=self.node.id, name=self.node.id, address="", pid=self.life, role="manager", raft_role=mark.raft_role,
-            term=mark.term, leader_id=mark.leader_id, vote="", first=mark.first, last=mark.last, commit=mark.commit,
-            applied=mark.applied, snapshot=0, voters=tuple((v.id, v.name) for v in status.configuration.voters),
+            node_id=self.node.id, name=self.node.id, address="", pid=self.life, role="manager", vote="",
+            raft_role=mark.raft_role, term=mark.term, leader_id=mark.leader_id, first=mark.first, last=mark.last,
+            commit=mark.commit, applied=mark.applied, snapshot=0,
+            voters=tuple((v.id, v.name) for v in status.configuration.voters),
             heard=mark.heard, holds_quorum=mark.holds_quorum, timer_left_s=mark.timer_left_s,
             timer_total_s=mark.timer_total_s, leader_since=None, peers=(), started_at=WALL, election_timeout_s=0.5,
         )  # fmt: skip

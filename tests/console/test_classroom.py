@@ -17,7 +17,7 @@ from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_book import Cell, LogRow
 from swarmtui.console.panes.log_grid import ENTRY_WIDTH_FAIR, LogGrid, log_line
 from swarmtui.interpreter.answer import Answer
-from tests.console.test_keys import asked, settle, shown, until
+from tests.console.driver import settle, shown, until, wait_for_dialog
 
 
 def test_the_log_is_current_after_a_partition_while_it_was_hidden(ui) -> None:
@@ -38,7 +38,7 @@ def test_the_log_is_current_after_a_partition_while_it_was_hidden(ui) -> None:
 def test_an_open_detail_page_is_refreshed(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("enter")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
         before = app.screen.text
         cluster.step(1.0, writes=7)
         app.paint()
@@ -46,7 +46,7 @@ def test_an_open_detail_page_is_refreshed(ui) -> None:
         assert app.screen.text != before
         assert f"log           1 to {cluster.leader.last}, committed {cluster.leader.last}" in app.screen.text
         await pilot.press("escape", "down", "enter")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
         assert "reaches" not in app.screen.text  # a follower only contacts its leader
 
     ui(scene)
@@ -55,7 +55,7 @@ def test_an_open_detail_page_is_refreshed(ui) -> None:
 def test_the_help_fits_80_columns_and_offers_scrolling(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("question_mark")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
         page = app.screen.query_one("#page")
         await until(app, pilot, lambda: page.border_subtitle)
         assert page.max_scroll_x == 0
@@ -276,7 +276,7 @@ def test_a_confirmation_about_many_services_keeps_its_buttons_visible(ui, size) 
         question = question_for(Invocation(("kill", "n1")), effect, picture)
         assert "8 more services lose their last replica too." in question.lines
         app.push_screen(Confirm(question))
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
         await until(app, pilot, lambda: app.screen.query_one("#no").region.height)
         text = shown(app)
         assert "Yes, kill (y)" in text
@@ -312,10 +312,10 @@ def test_titles_are_not_parsed_as_markup(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["ps '[/]'"] = cluster.answers["ps [/]"] = Answer(0, ("one", "two"))
         await pilot.press("colon", *"ps [/]", "enter")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
         assert "swarmtui ps '[/]'" in shown(app)
         await pilot.press("escape", "colon", *"kill n6 [/] [b]x", "enter")  # n6 runs the only task of flaky
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
         await until(app, pilot, lambda: "Kill n6 [/] [b]x?" in shown(app))
         await pilot.press("escape")
         await settle(app, pilot)
@@ -327,7 +327,7 @@ def test_escape_sequences_are_stripped_from_command_output(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["kv get a"] = Answer(0, ("\x1b[2J\x1b[Hone", "\x1b]0;title\x07two\x00"))
         await pilot.press("colon", *"kv get a", "enter")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
         assert app.screen.text == "one\ntwo "
         cluster.answers["kv get b"] = Answer(1, error="\x1b[31mno such key\nnot one")
         await pilot.press("colon", *"kv get b", "enter")
@@ -341,7 +341,7 @@ def test_colon_closes_an_output_page_and_starts_the_next_command(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["ps"] = Answer(0, ("one", "two", "three"))
         await pilot.press("colon", *"ps", "enter")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
         await pilot.press("colon", *"service rm X", "enter")
         await settle(app, pilot)
         assert cluster.ran[-1] == ("service", "rm", "X")  # the X did not open the partition dialog

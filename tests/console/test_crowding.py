@@ -7,18 +7,9 @@ import pytest
 
 from swarmtui.console.drawing.bars import key_row
 from swarmtui.console.model.services import shorten_error
-from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.objects.specs import ReplicatedJobMode
-from tests.console.test_first_screen import on_cluster
+from tests.console.driver import on_cluster, press
 from tests.manager.job_cluster import Jobs
-
-
-async def seen(app, pilot, *keys):
-    await pilot.press(*keys)
-    for _ in range(2):
-        app.paint()
-        await pilot.pause()
-    return screen_text(app)
 
 
 def test_completed_tasks_are_hidden_when_rows_are_scarce(ui):
@@ -28,17 +19,17 @@ def test_completed_tasks_are_hidden_when_rows_are_scarce(ui):
     async def scene(app, cluster, pilot):
         cluster.services, cluster.tasks = (jobs.job,), {task.id: task for task in jobs.tasks("job")}
         cluster.emit_records(reset=True)
-        screen = await seen(app, pilot, "3")
+        screen = await press(app, pilot, "3")
         assert screen.count("● running") == 2
         assert "○ complete" in screen
         assert "more exited" in screen
         assert "└" not in screen  # no slot has two attempts
         assert "job.2 " not in screen
-        assert "job.2 " in await seen(app, pilot, "a")
-        assert "○ complete" not in await seen(app, pilot, "a")
-        assert "more exited" in await seen(app, pilot, "a")
+        assert "job.2 " in await press(app, pilot, "a")
+        assert "○ complete" not in await press(app, pilot, "a")
+        assert "more exited" in await press(app, pilot, "a")
         app.main_screen.task_list.set_filter("complete")
-        assert "job.2 " in await seen(app, pilot, "home")
+        assert "job.2 " in await press(app, pilot, "home")
 
     ui(scene)
 
@@ -46,12 +37,12 @@ def test_completed_tasks_are_hidden_when_rows_are_scarce(ui):
 def test_slow_motion_does_not_hide_a_partition(ui):
     async def scene(app, cluster, pilot):
         cluster.partition(["n1", "n2"])
-        await seen(app, pilot)
+        await press(app, pilot)
         host = app.state.model.host
         pace = attrs.evolve(host.faults[0], id=99, kind="pace", text="pace 100", until=cluster.now + 600)
         app.state.model.host = attrs.evolve(host, faults=(*host.faults, pace))
         cluster.now += 1
-        screen = await seen(app, pilot)
+        screen = await press(app, pilot)
         assert "SLOW 100x" in screen
         assert "╳" in screen.splitlines()[2]
 
@@ -61,8 +52,8 @@ def test_slow_motion_does_not_hide_a_partition(ui):
 def test_a_notification_does_not_cover_the_header_when_a_dialog_opens(ui):
     async def scene(app, cluster, pilot):
         app.notify("an old answer")
-        await seen(app, pilot)
-        assert "HEALTHY" in await seen(app, pilot, "X")
+        await press(app, pilot)
+        assert "HEALTHY" in await press(app, pilot, "X")
 
     ui(scene, toasts=True)
 
@@ -83,10 +74,10 @@ def test_the_last_keys_are_whole_at_every_width():
 
 def test_wrapped_output_is_whole_beside_a_long_label(ui):
     async def scene(app, cluster, pilot):
-        await seen(app, pilot, "v", "4")
+        await press(app, pilot, "v", "4")
         app.state.model.output.label(cluster.followed[0][1], "a-service-with-a-long-name.1", 0)
         cluster.print_lines("one two three four five six seven")
-        screen = await seen(app, pilot)
+        screen = await press(app, pilot)
         assert all(word in screen for word in ("one two", "three", "four", "five", "six", "seven"))
 
     ui(scene, size=(60, 16))
@@ -94,6 +85,6 @@ def test_wrapped_output_is_whole_beside_a_long_label(ui):
 
 def test_one_manager_shows_no_raft_in_a_window_that_is_too_small():
     async def scene(app, cluster, pilot):
-        assert (await seen(app, pilot)).splitlines()[0].strip() == "● HEALTHY"
+        assert (await press(app, pilot)).splitlines()[0].strip() == "● HEALTHY"
 
     on_cluster(scene, 1, 0, (50, 12))

@@ -19,7 +19,6 @@ from swarmtui.console.keys.user_keys import parse_custom_keys
 from swarmtui.console.layouts import Layout, first_layout
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
 from swarmtui.console.panes.line_widget import LineWidget
-from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.grammar import parse
 from swarmtui.interpreter.progress import PlainProgress
@@ -27,17 +26,8 @@ from swarmtui.objects.image_label import image_label
 from swarmtui.objects.specs import ContainerSpec, Runtime, TaskSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.versions import version_of
+from tests.console.driver import wait_for_text
 from tests.console.fake_nodes import fake_manifest
-
-
-async def see(app, pilot, text):
-    """Wait until the screen contains the text, and return the screen."""
-    for _ in range(100):
-        app.paint()
-        await pilot.pause()
-        if text in (screen := screen_text(app)):
-            return screen
-    raise AssertionError(f"no {text!r} in\n{screen}")
 
 
 def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
@@ -45,21 +35,21 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
         web = [task for task in cluster.tasks.values() if task.service_name == "web"]
         cluster.emit(UsageSeen(tuple(TaskUsage(task.id, 3.0, 20 * 2**20) for task in web)))
         await pilot.press("v", "end")
-        screen = await see(app, pilot, "GET / 200")
+        screen = await wait_for_text(app, pilot, "GET / 200")
         assert re.search(r"▸ ● web +:8080 ×5 +15% 100 MB", screen)
         await pilot.press("f")
-        screen = await see(app, pilot, "127.0.0.1:8080")
+        screen = await wait_for_text(app, pilot, "127.0.0.1:8080")
         row = next(line for line in screen.splitlines() if "127.0.0.1:8080" in line)
         assert row.split()[1:7] == ["web", "5/5", "15%", "100", "MB", "0"]
         assert len(cluster.followed) == len(cluster.tasks)
         await pilot.press("f", "3")
-        await see(app, pilot, "web.1")
+        await wait_for_text(app, pilot, "web.1")
         await pilot.press("2")
         cluster.answers["service rollback web"] = Answer(0, ("web",))
         await pilot.press("N", "3", "enter")
-        await see(app, pilot, "web=3 done")
+        await wait_for_text(app, pilot, "web=3 done")
         await pilot.press("B")
-        lines = (await see(app, pilot, "web rolled back")).splitlines()
+        lines = (await wait_for_text(app, pilot, "web rolled back")).splitlines()
         assert cluster.ran == [("service", "scale", "web=3"), ("service", "rollback", "web")]
         assert "web rolled back" in lines[-2]  # above the keys
         cluster.change(web[1], TaskState.FAILED, "task: non-zero exit (1): KeyError")
@@ -82,7 +72,7 @@ def test_a_crashed_program_is_started_from_its_last_output_which_then_follows_it
         cluster.emit_records()
         app.run_typed(["logs", "flaky"])
         await pilot.press("p", "K")
-        await see(app, pilot, "flaky.1 has exited: R starts it")
+        await wait_for_text(app, pilot, "flaky.1 has exited: R starts it")
         await pilot.press("R")
         await app.workers.wait_for_complete()
         assert cluster.ran == [("start", "flaky")]
@@ -106,15 +96,15 @@ def test_the_result_of_up_keeps_its_notes_and_drops_its_progress_lines():
 def test_output_wraps_and_keeps_its_position_when_not_following(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
-        assert "LEADER" not in await see(app, pilot, "GET / 200")
+        assert "LEADER" not in await wait_for_text(app, pilot, "GET / 200")
         cluster.print_lines("x" * 100 + "END")
-        await see(app, pilot, "END")
+        await wait_for_text(app, pilot, "END")
         await pilot.press("w", "s")
-        before = await see(app, pilot, "xx…")
+        before = await wait_for_text(app, pilot, "xx…")
         cluster.print_lines(*["more"] * 2950)  # the oldest lines are dropped
-        assert (await see(app, pilot, "2,950 newer")).splitlines()[4:] == before.splitlines()[4:]
+        assert (await wait_for_text(app, pilot, "2,950 newer")).splitlines()[4:] == before.splitlines()[4:]
         await pilot.press("end", "escape")
-        assert "more" in await see(app, pilot, "LEADER")
+        assert "more" in await wait_for_text(app, pilot, "LEADER")
 
     ui(scene)
 
@@ -124,11 +114,11 @@ def test_nothing_moves_when_a_fault_begins_and_a_dead_log_fades(ui):
         def is_faded():
             return any("-faded" in ink for line in app.main_screen.log_grid._lines for _, ink in line)
 
-        await see(app, pilot, "[7] [7]")
+        await wait_for_text(app, pilot, "[7] [7]")
         before = [widget.region for widget in app.main_screen.query(LineWidget)]
         assert not is_faded()
         cluster.apply_command("kill", "n1")
-        await see(app, pilot, "killed")
+        await wait_for_text(app, pilot, "killed")
         assert [widget.region for widget in app.main_screen.query(LineWidget)] == before
         assert is_faded()
 
@@ -148,13 +138,14 @@ def test_up_chooses_the_newest_event_though_the_pane_was_not_drawn_yet(ui):
 def test_custom_keys_replace_built_in_ones(ui, tmp_path):
     (tmp_path / "config/swarmtui").mkdir(parents=True)
     (tmp_path / "config/swarmtui/keys.toml").write_text(
-        'K = ""\nP = ""\n"!" = "node.drain"\nF8 = { command = "ps $NODE", label = "mine" }\nx = { command = "ps $SERVICE" }'
+        'K = ""\nP = ""\n"!" = "node.drain"\n'
+        'F8 = { command = "ps $NODE", label = "mine" }\nx = { command = "ps $SERVICE" }'
     )
 
     async def scene(app, cluster, pilot):
         await pilot.press("K", "x", "!", "f8")
         await app.workers.wait_for_complete()
-        screen = await see(app, pilot, "F8 mine")
+        screen = await wait_for_text(app, pilot, "F8 mine")
         assert cluster.ran == [("drain", "n1"), ("ps", "n1")]
         assert "K kill" not in screen
         assert "! activate" in screen

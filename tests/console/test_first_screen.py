@@ -4,7 +4,6 @@ key.
 
 from __future__ import annotations
 
-import asyncio
 import re
 
 import attrs
@@ -12,7 +11,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.console.app import ConsoleApp
 from swarmtui.console.arrangement import NODES, Needs, arrange
 from swarmtui.console.drawing.node_card import word_rows
 from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, Layout
@@ -27,36 +25,14 @@ from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import FaultReport, Power
-from tests.console.fake_cluster import ScriptedCluster
-from tests.console.fake_nodes import fake_manifest
+from tests.console.driver import lines_after, on_cluster, settle, shown, wait_for_dialog
 from tests.console.raft_rules import forbidden_statements, frame_of
-from tests.console.scenes import run_for, troubled
+from tests.console.scenes import troubled
 from tests.console.test_drawing import text_of
-from tests.console.test_keys import asked, settle, shown
-
-
-async def lines_after(app, cluster, pilot, seconds: int = 2) -> list[str]:
-    await run_for(app, cluster, seconds)
-    await settle(app, pilot)
-    await settle(app, pilot)
-    return shown(app).splitlines()
 
 
 def card_rows(picture, name: str, width: int) -> list[str]:
     return text_of(word_rows(card_of(picture.node(name), picture, (width, 2), is_selected=False).tasks, width, 2))
-
-
-def on_cluster(scene, managers: int, workers: int, size: tuple[int, int] = (80, 24)) -> None:
-    cluster = ScriptedCluster(fake_manifest(managers, workers))
-    app = ConsoleApp(cluster.manifest, cluster, now=lambda: cluster.now, paint_interval_s=None, ascii_only=False)
-
-    async def perform() -> None:
-        async with app.run_test(size=size) as pilot:
-            await cluster.wait_until_started()
-            cluster.open()
-            await scene(app, cluster, pilot)
-
-    asyncio.run(perform())
 
 
 def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
@@ -185,7 +161,7 @@ def test_colon_describes_commands_before_anything_is_typed(ui) -> None:
 def test_help_opens_with_the_legend(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("question_mark")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
         assert "[3] committed" in shown(app)
 
     ui(scene)

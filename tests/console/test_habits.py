@@ -9,7 +9,7 @@ from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import badge
 from swarmtui.wire.task_calls import OutputLine, OutputLines
-from tests.console.test_developer_keys import see
+from tests.console.driver import wait_for_text
 
 
 def test_a_service_has_one_colour_in_badge_and_row(ui):
@@ -58,9 +58,9 @@ def test_a_progress_bar_shows_its_final_state(printed, shown):
 def test_stopping_a_service_opens_a_confirmation_that_stays_centred(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("v", "end", "S")
-        assert "R starts it again" in await see(app, pilot, "web: 5 of 5 running becomes 0")
+        assert "R starts it again" in await wait_for_text(app, pilot, "web: 5 of 5 running becomes 0")
         await pilot.resize_terminal(140, 40)
-        await see(app, pilot, "Stop web?")
+        await wait_for_text(app, pilot, "Stop web?")
         assert app.screen.query_one(".dialog").region.center == pytest.approx((70, 20), abs=1)
 
     ui(scene)

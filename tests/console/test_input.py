@@ -11,8 +11,8 @@ from swarmtui.console.model.observations import OutputSeen
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.wire.task_calls import OutputLine, OutputLines
+from tests.console.driver import press
 from tests.console.scenes import scripted
-from tests.console.test_past import press
 
 
 def position_of(app, word: str, beside: str = "") -> tuple[int, int]:

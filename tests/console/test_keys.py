@@ -13,30 +13,7 @@ from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
 from swarmtui.interpreter.answer import Answer
-
-TURNS_MAX = 50
-
-
-async def until(app, pilot, holds) -> None:
-    """Run the application until `holds()` is true, or fail with the screen's text."""
-    for _ in range(TURNS_MAX):
-        await pilot.pause()
-        if holds():
-            return
-        app.paint()
-    raise AssertionError(f"never came true; the screen shows\n{shown(app)}")
-
-
-async def settle(app, pilot) -> None:
-    """Wait until all commands have finished, then repaint."""
-    await until(app, pilot, lambda: all(worker.is_finished for worker in app.workers))
-    app.paint()
-    await pilot.pause()
-
-
-async def asked(app, pilot, kind) -> None:
-    """Wait until a dialog of this class is open."""
-    await until(app, pilot, lambda: isinstance(app.screen, kind))
+from tests.console.driver import settle, shown, until, wait_for_dialog
 
 
 def test_no_key_has_two_meanings() -> None:
@@ -118,7 +95,7 @@ def test_losing_the_quorum_asks_for_confirmation_and_defaults_to_no(ui) -> None:
         cluster.step(1.0)
         app.paint()
         await pilot.press("K")
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
         assert app.screen.question.lines[:2] == (
             "n1 leads term 7.",
             "Managers up: 3 of 5 becomes 2 of 5; 3 are needed.",
@@ -140,7 +117,7 @@ def test_losing_the_quorum_asks_for_confirmation_and_defaults_to_no(ui) -> None:
 def test_stopping_the_last_replica_asks_for_confirmation(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("end", "K")  # n7 has ticker's only task
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
         assert app.screen.question.lines[0] == "ticker: 1 of 1 running becomes 0."
         await pilot.press("escape")
         await settle(app, pilot)
@@ -162,7 +139,7 @@ def test_a_harmless_command_needs_no_confirmation(ui) -> None:
 def test_the_partition_dialog_runs_the_command_and_both_sides_are_shown(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("X")
-        await asked(app, pilot, Partition)
+        await wait_for_dialog(app, pilot, Partition)
         await pilot.press("right", "space", "enter")
         await settle(app, pilot)
         assert cluster.ran == [("partition", "n1", "n2")]
@@ -215,7 +192,7 @@ def test_a_services_new_task_is_followed_too(ui) -> None:
 def test_enter_opens_the_details_of_a_node_task_or_service(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("enter")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
         assert "reaches       5/5 managers" in app.screen.text
         assert "● web.1" in app.screen.text
         await pilot.press("escape", "3", "end", "enter")
@@ -267,7 +244,7 @@ def test_risk_is_assessed_on_the_live_cluster_not_the_held_view(ui) -> None:
         for name in ("n4", "n5"):
             cluster.apply_command("kill", name)
         await pilot.press("K")
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
 
     ui(scene)
 
@@ -368,7 +345,7 @@ def test_tab_accepts_the_suggestion(ui) -> None:
 def test_a_typed_command_that_loses_the_quorum_asks_for_confirmation(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("colon", *"kill n1 n2 n3", "enter")
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
 
     ui(scene)
 
@@ -406,7 +383,7 @@ def test_a_command_that_fails_says_why(ui) -> None:
 def test_change_keys_are_ignored_while_a_dialog_is_open(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("question_mark")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
         await pilot.press("K", "D", "t")
         await pilot.pause()
         assert cluster.ran == []
@@ -484,7 +461,7 @@ def test_keys_typed_fast_after_a_colon_are_text(ui) -> None:
 def test_keys_typed_fast_after_declining_a_confirmation_are_text(ui, leave: str) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("colon", *"service rm web", "enter")
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
         for key in (leave, ":", "K", "D"):
             app.post_message(events.Key(key if key != ":" else "colon", key))
         await pilot.pause()
@@ -550,17 +527,10 @@ def test_a_key_pressed_twice_asks_once(ui) -> None:
         app.paint()
         for _ in range(3):
             app.post_message(events.Key("K", "K"))
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
         await pilot.press("n")
         await settle(app, pilot)
         assert not app.screen.is_modal
         assert cluster.ran == []
 
     ui(scene)
-
-
-def shown(app) -> str:
-    """Return the screen's text."""
-    return "\n".join(
-        "".join(segment.text for segment in strip) for strip in app.screen._compositor.render_strips(app.screen.size)
-    )

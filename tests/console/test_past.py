@@ -3,16 +3,8 @@
 from __future__ import annotations
 
 from swarmtui.console.modals.confirm import Confirm
-from swarmtui.console.terminal.screen_files import screen_text
+from tests.console.driver import press
 from tests.console.scenes import run_for
-
-
-async def press(app, pilot, *keys: str) -> str:
-    """Press the keys, repaint and return the screen's text."""
-    await pilot.press(*keys)
-    app.paint()
-    await pilot.pause()
-    return screen_text(app)
 
 
 async def enter(app, pilot, sign: str, text: str) -> str:

@@ -11,7 +11,7 @@ from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.states import TaskState
-from tests.console.test_keys import asked, settle, shown, until
+from tests.console.driver import settle, shown, until, wait_for_dialog
 
 
 def add_service(cluster, name: str) -> None:
@@ -48,7 +48,7 @@ def test_a_key_is_ignored_if_the_selected_service_has_disappeared(ui) -> None:
             "key ignored: the selection no longer exists; select with ↑ ↓"
         ]
         await pilot.press("down", "K")
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
 
     ui(scene, toasts=True)
 
@@ -147,7 +147,7 @@ def test_a_held_view_asks_before_it_kills_what_it_shows(ui) -> None:
         await pilot.press("down", "down", "down", "space")
         cluster.apply_command("pause", "n4")
         await pilot.press("K")
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
         assert app.screen.question.lines[1] == "n4 is now PAUSED."
         await pilot.press("n")
         await settle(app, pilot)
@@ -172,7 +172,7 @@ def test_a_confirmation_is_repeated_if_the_risk_has_changed(ui) -> None:
         }
         cluster.emit_records(reset=True)
         await pilot.press("down", "down", "K")
-        await asked(app, pilot, Confirm)
+        await wait_for_dialog(app, pilot, Confirm)
         assert not any("Quorum" in line for line in app.screen.question.lines)
         cluster.apply_command("kill", "n4")
         cluster.apply_command("kill", "n5")
@@ -199,7 +199,7 @@ def test_a_read_only_console_refuses_typed_changes_and_runs_reads(ui) -> None:
         assert all("read-only: kill changes the cluster" in note.message for note in app._notifications)
         assert cluster.ran == []
         await pilot.press("colon", *"ps", "enter")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
 
     ui(scene, watch=True, toasts=True)
 

@@ -28,7 +28,7 @@ from swarmtui.objects.records import Secret, Task
 from swarmtui.objects.specs import ContainerSpec, TaskSpec
 from swarmtui.wire.node_calls import RecordsChanged
 from swarmtui.wire.task_calls import OutputLine, OutputLines
-from tests.console.test_past import press
+from tests.console.driver import press
 from tests.console.test_timeline import ACTS, MANIFEST, folded, state_of, stream_of, timed_event, timeline_of
 
 FAILOVER = [("kill", "n1", 1.0), ("start", "n1", 1.0)]

@@ -9,7 +9,7 @@ from swarmtui.console.model.row_filter import RowFilter
 from swarmtui.console.spec_text import change_lines, spec_lines
 from swarmtui.console.terminal.clipboard import copy_with_programs
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
-from tests.console.test_developer_keys import see
+from tests.console.driver import wait_for_text
 
 ROWS = [("web.1", "GET /healthz 200"), ("web.10", "[error] a+b"), ("webx1", "WARN disk!")]
 
@@ -45,20 +45,20 @@ def test_a_catastrophic_pattern_falls_back_to_plain_text():
 def test_a_search_stays_at_its_hit_with_context_while_output_continues(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
-        await see(app, pilot, "GET / 200")
+        await wait_for_text(app, pilot, "GET / 200")
         cluster.print_lines(*(f"line {number}" + " timeout" * (number in (20, 70)) for number in range(100)))
-        await see(app, pilot, "line 99")
+        await wait_for_text(app, pilot, "line 99")
         await pilot.press("ctrl+f", *"timeout", "enter")
-        assert "line 70 timeout" in await see(app, pilot, "timeout: 2 of 2")
+        assert "line 70 timeout" in await wait_for_text(app, pilot, "timeout: 2 of 2")
         cluster.print_lines(*["later"] * 500)
-        screen = await see(app, pilot, "line 70 timeout")
+        screen = await wait_for_text(app, pilot, "line 70 timeout")
         assert all(text in screen for text in ("line 65", "line 75"))
         await pilot.press("b")
-        assert "line 21" in await see(app, pilot, "line 20 timeout")
+        assert "line 21" in await wait_for_text(app, pilot, "line 20 timeout")
         await pilot.press("n", "c")
         assert app.clipboard == "line 70 timeout"
         await pilot.press("end")
-        await see(app, pilot, "later")
+        await wait_for_text(app, pilot, "later")
 
     ui(scene)
 
@@ -66,19 +66,19 @@ def test_a_search_stays_at_its_hit_with_context_while_output_continues(ui):
 def test_a_search_shows_the_hit_in_a_long_line_and_ignores_the_time(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
-        await see(app, pilot, "GET / 200")
+        await wait_for_text(app, pilot, "GET / 200")
         cluster.print_lines("short needle", "x" * 5000 + "<needle>" + "y" * 5000)
-        await see(app, pilot, "yyy")
+        await wait_for_text(app, pilot, "yyy")
         await pilot.press("ctrl+f", *"needle", "enter")
-        assert "<needle>" in await see(app, pilot, "needle: 2 of 2")
+        assert "<needle>" in await wait_for_text(app, pilot, "needle: 2 of 2")
         await pilot.press("b")
-        await see(app, pilot, "needle: 1 of 2")
+        await wait_for_text(app, pilot, "needle: 1 of 2")
         await pilot.press("w", "ctrl+f", *"<needle", "enter")
-        await see(app, pilot, "x<needle>y")
+        await wait_for_text(app, pilot, "x<needle>y")
         cluster.print_lines(*["flood"] * 3000)
-        assert "1 of 1" not in await see(app, pilot, "newer")
+        assert "1 of 1" not in await wait_for_text(app, pilot, "newer")
         await pilot.press("ctrl+f", "colon", "enter")
-        await see(app, pilot, "no match")
+        await wait_for_text(app, pilot, "no match")
 
     ui(scene)
 
@@ -86,12 +86,12 @@ def test_a_search_shows_the_hit_in_a_long_line_and_ignores_the_time(ui):
 def test_clearing_a_filter_shows_the_context_of_the_selected_line(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
-        await see(app, pilot, "GET / 200")
+        await wait_for_text(app, pilot, "GET / 200")
         cluster.print_lines(*(f"line {number}" for number in range(100)))
         await pilot.press("slash", *"42$", "enter")
-        assert "line 43" not in await see(app, pilot, "line 42")
+        assert "line 43" not in await wait_for_text(app, pilot, "line 42")
         await pilot.press("up", "escape")
-        assert "line 41" in await see(app, pilot, "line 43")
+        assert "line 41" in await wait_for_text(app, pilot, "line 43")
 
     ui(scene)
 
@@ -101,15 +101,15 @@ def test_a_line_a_selection_and_a_pane_are_copied_whole_and_without_colours(ui):
 
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
-        await see(app, pilot, "GET / 200")
+        await wait_for_text(app, pilot, "GET / 200")
         cluster.print_lines("job one", "job \x1b[31mtwo\x1b[0m", f"job {long}")
-        await see(app, pilot, "END")
+        await wait_for_text(app, pilot, "END")
         await pilot.press("c")
         assert app.clipboard == f"job {long}"
         await pilot.press("x", "up", "up", "up", "up", "c")
         assert app.clipboard == f"job two\njob {long}"
         await pilot.press("slash", *"job", "enter")
-        await see(app, pilot, "/job · 3")
+        await wait_for_text(app, pilot, "/job · 3")
         await pilot.press("slash", "end", "space", "exclamation_mark", *"end", "enter", "ctrl+x")
         assert [line.split("  ")[-1] for line in app.clipboard.splitlines()] == ["job one", "job two"]
 
@@ -119,7 +119,7 @@ def test_a_line_a_selection_and_a_pane_are_copied_whole_and_without_colours(ui):
 def test_rows_are_selected_with_the_mouse_and_a_page_is_copied(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("v", "3")
-        await see(app, pilot, "agent.n1")
+        await wait_for_text(app, pilot, "agent.n1")
         pane = app.main_screen.task_list
         await pilot.mouse_down(pane, offset=(5, 2))
         pane.post_message(MouseMove(pane, 5, 4, 0, 2, button=1, shift=False, meta=False, ctrl=False))
@@ -127,7 +127,7 @@ def test_rows_are_selected_with_the_mouse_and_a_page_is_copied(ui):
         await pilot.press("c")
         assert [line.split()[0] for line in app.clipboard.splitlines()] == ["agent.n1", "agent.n2", "agent.n3"]
         await pilot.press("2", "enter")
-        await see(app, pilot, "spec, without defaults")
+        await wait_for_text(app, pilot, "spec, without defaults")
         await pilot.press("c")
         assert "7 of 7 desired, global" in app.clipboard
 

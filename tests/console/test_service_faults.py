@@ -13,8 +13,7 @@ from swarmtui.console.panes.node_cards import task_words
 from swarmtui.host.faults import FaultTable
 from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import Bypass
-from tests.console.test_first_screen import lines_after, on_cluster
-from tests.console.test_keys import asked, settle, shown
+from tests.console.driver import lines_after, on_cluster, settle, shown, wait_for_dialog
 
 WEB, TICKER, WEB_2 = End(EndKind.SERVICE, "web"), End(EndKind.SERVICE, "ticker"), End(EndKind.SERVICE, "web", "2")
 CUT = TrafficRule(((WEB,), (TICKER,)))
@@ -65,7 +64,7 @@ def test_x_cuts_off_a_service_or_some_tasks(ui) -> None:
         cluster.apply_command = lambda *words: None
         for keys in (("2", "end", "X", "enter"), ("3", "end", "X", "left", "space", "enter")):
             await pilot.press(*keys[:3])
-            await asked(app, pilot, Partition)
+            await wait_for_dialog(app, pilot, Partition)
             await pilot.press(*keys[3:])
             await settle(app, pilot)
         assert cluster.ran == [("partition", "service/web"), ("partition", "task/web.4", "task/web.5")]
@@ -98,7 +97,7 @@ def test_a_bypass_is_named_with_its_remedy_at_80x24(managers: int) -> None:
         assert bypasses[0].text in text
         assert managers > 1 or re.search(r"● web +cut", text)
         await pilot.press("enter")
-        await asked(app, pilot, TextPage)
+        await wait_for_dialog(app, pilot, TextPage)
         assert shown(app).count("warning") >= len(bypasses)
 
     on_cluster(scene, managers, 0)

@@ -67,7 +67,8 @@ def test_commands_fail_as_not_connected_before_the_backend_starts():
 def test_the_first_frame_does_not_import_the_client():
     code = (
         "import sys; import swarmtui.client.discovery, swarmtui.console.app, swarmtui.console.backend;"
-        "sys.exit(bool({'trio', 'cryptography', 'swarmtui.wire.rpc', 'swarmtui.commands.framework.output'} & set(sys.modules)))"
+        "sys.exit(bool({'trio', 'cryptography', 'swarmtui.wire.rpc', 'swarmtui.commands.framework.output'}"
+        " & set(sys.modules)))"
     )
     assert subprocess.run([sys.executable, "-c", code]).returncode == 0
 
