@@ -1,4 +1,4 @@
-"""The programs of the default cluster, as tasks run them: with an environment and nothing else."""
+"""The programs of the default cluster, run as a task would run them."""
 
 from __future__ import annotations
 
@@ -101,7 +101,7 @@ def test_web_outlives_a_client_that_hangs_up(web: tuple[subprocess.Popen[str], i
     _, port, _ = web
     for _ in range(20):
         with socket.create_connection(("127.0.0.1", port)) as rude:
-            rude.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # a reset, no farewell
+            rude.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # close with a reset
             rude.sendall(b"GET / HTTP/1.0\r\n\r\n")
     assert get(port) == "web.2 on n3, term 7\n"
 
@@ -119,7 +119,6 @@ def test_agent_says_how_busy_the_machine_is() -> None:
 
 
 def test_flaky_fails_and_says_why() -> None:
-    """Without its patience: the module's own main, its sleep made short."""
     code = "import time; time.sleep = lambda _: None; from swarmtui.demo import flaky; flaky.main()"
     done = subprocess.run(
         [sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, timeout=30, check=False
@@ -130,7 +129,7 @@ def test_flaky_fails_and_says_why() -> None:
 
 
 class FakeKeys:
-    """A kv that answers after some time, refuses for a while, or says nothing."""
+    """A fake `kv` client that responds after `delay_s`, and refuses the next `refused` writes."""
 
     def __init__(self) -> None:
         self.value = b"41"
@@ -200,14 +199,14 @@ async def test_ticker_counts_on_and_says_what_a_gap_cost(
 async def test_ticker_is_not_turned_back_by_a_write_that_arrives_late(
     autojump_clock: trio.testing.MockClock, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """As after a partition: the write was given up, made again, and the count had gone on for long."""
+    """After a partition, a write that timed out can arrive when the counter has long moved on."""
     cluster = FakeCluster()
     monkeypatch.setattr("swarmtui.connect", lambda: cluster, raising=False)
     with trio.move_on_after(1.4):
         async with trio.open_nursery() as nursery:
             nursery.start_soon(ticker.main)
             await trio.sleep(0.7)
-            cluster.kv.write(cluster.kv.version, "50")  # by the ticker that this one took the place of
+            cluster.kv.write(cluster.kv.version, "50")  # written by the ticker that this one replaced
             with pytest.raises(Conflict):
                 cluster.kv.write(7, "42")
     assert [line.split()[1] for line in capsys.readouterr().out.splitlines()] == ["42", "43", "51"]

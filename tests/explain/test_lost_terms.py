@@ -1,4 +1,4 @@
-"""Terms without a winner, missing votes and waiting tasks are explained by what really happened."""
+"""Explanations of terms without a winner, missing votes and waiting tasks."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def fault(table: FaultTable, action: str = "begin", time: float = 0.0) -> Event:
 
 
 def candidacy(term: int, voters: str, why: Why) -> list[Event]:
-    """n4 gets these votes, and then asks about the next term."""
+    """Return the events of n4 getting these votes and then starting a pre-vote for the next term."""
     return [
         became("n4", Role.CANDIDATE, why, term),
         *(said(name, "vote granted", term=term, to="n4") for name in voters.split()),

@@ -1,5 +1,4 @@
-"""Goal: elections and entries are explained with the right names, numbers and rule. Method: events made of the core's own effects,
-as a node makes them."""
+"""Explanations of elections and log entries, from events built out of the core's real effects."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Goal: what is said of services and tasks is what the real manager did and does next. Method: the mini cluster's records."""
+"""Explanations of services and tasks match what the real manager does in a `MiniCluster`."""
 
 from __future__ import annotations
 

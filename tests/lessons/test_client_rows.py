@@ -1,4 +1,4 @@
-"""What a lesson shows of its client's requests."""
+"""How a lesson displays its client's requests."""
 
 import pytest
 

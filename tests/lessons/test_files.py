@@ -1,4 +1,4 @@
-"""Lessons as files: the packaged ones are whole, and a teacher's mistakes are named with their lines."""
+"""Lesson files: the built-in ones are complete, and mistakes are reported with their lines."""
 
 from __future__ import annotations
 

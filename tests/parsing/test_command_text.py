@@ -1,4 +1,4 @@
-"""What a command may say, and which ports its program may need."""
+"""Parsing of commands, and conflicts between the ports that their programs listen on."""
 
 from __future__ import annotations
 
@@ -84,7 +84,6 @@ def test_of_such_a_program_there_is_one(tasks: str) -> None:
 
 
 def test_tasks_that_would_share_a_port_are_told_of() -> None:
-    """Few programs can; the others failed for ever, and nobody knew why."""
     text = "[services.web]\ncommand = 'x'\nports = ['8080:80']\nscale = {}\n"
     (note,) = parse_cluster_file(text.format(2), environment={}, name="x").notes
     assert note == (

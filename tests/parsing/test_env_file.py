@@ -1,4 +1,4 @@
-"""Env files mean what Docker Compose makes of them; what cannot be read is named and harms nothing else."""
+"""Env files are parsed as Docker Compose does; an invalid line is reported and does not affect the others."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def test_a_variable_that_nobody_has_set_is_noted_by_the_key_that_asks_for_it() -
     [
         *((f"PASS={value}", "line 2: PASS") for value in ("hunter${", "hunter${2!}", "hunter${}", "hunter${hunter!}")),
         *((f"PASS={value}", "line 2: PASS") for value in ("hunter$hunter", "hunter\0", '"hunter', "'hunter")),
-        ("hunter/2", "line 2: this is not a valid variable"),  # of a value over several lines that has no quotes
+        ("hunter/2", "line 2: this is not a valid variable"),  # as in an unquoted multi-line value
         ("no name = hunter2", "line 2: 'no name =' is not a valid variable"),
     ],
 )
@@ -90,9 +90,7 @@ def test_a_file_that_is_something_else_is_not_told_line_by_line() -> None:
 def test_a_large_file_that_is_something_else_is_soon_read() -> None:
     began = time.process_time()
     read_env_file("no such thing\n" * 70_000)
-    assert (
-        time.process_time() - began < 10
-    )  # a tenth of a second; it took minutes to count the lines of each fault anew
+    assert time.process_time() - began < 10  # takes 0.1 s; recounting lines for each error takes minutes
 
 
 def test_variables_that_double_one_another_are_refused() -> None:

@@ -1,4 +1,4 @@
-"""Text as people save it gives what the clean file gives."""
+"""Decoding gives the same text for every common encoding and line ending."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a user names is read, or refused within a moment, whatever it is."""
+"""Any path that a user names is either read or refused promptly."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def test_a_file_is_read_whole(tmp_path: Path) -> None:
 
 
 def test_a_pipe_is_read_until_its_writer_closes_it(pipe: Path) -> None:
-    text = b"SECRET=1\n" * 20_000  # more than a pipe holds
+    text = b"SECRET=1\n" * 20_000  # more than a pipe's buffer holds
     writer = threading.Thread(target=pipe.write_bytes, args=(text,))
     writer.start()
     assert read_user_file(pipe) == text

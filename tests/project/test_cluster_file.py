@@ -1,4 +1,4 @@
-"""cluster.toml: what it makes of a valid file, and the one sentence for each wrong one."""
+"""Parsing of cluster.toml: valid files, and the error message for each kind of mistake."""
 
 from __future__ import annotations
 

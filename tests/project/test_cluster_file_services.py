@@ -1,4 +1,4 @@
-"""`[services.NAME]`: Compose's keys, read into a spec or refused by key."""
+"""Parsing of `[services.NAME]`: valid keys, and the error message for each invalid one."""
 
 from __future__ import annotations
 

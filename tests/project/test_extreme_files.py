@@ -39,7 +39,7 @@ TOP_KEYS = ("include: [@]", "name: @", "configs: {c: {file: @}}", "x-swarmtui: {
 
 
 def read(path: Path, text: str) -> None:
-    """Reads the file as `up` does, and as the export for Docker does."""
+    """Load the file as `up` does, and as the export for Docker does."""
     path.write_text(text)
     with contextlib.suppress(CommandFailed):
         for spec in read_project_files([path], Choice(), path.parent, {}, "shop").services.values():
@@ -50,7 +50,7 @@ def read(path: Path, text: str) -> None:
 
 
 def variants(toml: str) -> list[str]:
-    """The text with each of its values replaced in turn."""
+    """Return copies of the text with each of its values replaced in turn by each extreme value."""
     places = {found[1]: found for found in re.finditer(r"^([\w.]+) = (.*)$", toml, re.MULTILINE)}.values()
     return [toml[: place.start(2)] + value + toml[place.end(2) :] for place in places for value in VALUES]
 

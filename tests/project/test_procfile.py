@@ -1,4 +1,4 @@
-"""A Procfile's line is a service that a shell runs, with the port that foreman would give it."""
+"""Each line of a Procfile becomes a service that runs in a shell, with the port that foreman would give it."""
 
 from __future__ import annotations
 
@@ -45,7 +45,6 @@ def test_an_auto_port_replaces_the_port_of_the_procfile(keys, variables):
 
 @pytest.mark.parametrize(("environment", "first"), [({}, 5000), ({"PORT": "8000"}, 8000)])
 def test_ports_are_those_of_foreman(environment: dict[str, str], first: int) -> None:
-    """Its second task, if there is one, gets the next number."""
     file = procfile("web: x\nworker: y\n", **environment)
     ports = [service.task_template.container_spec.env for service in file.services.values()]
     assert ports == [(f"PORT={{{{add {first - 1} .Task.Slot}}}}",), (f"PORT={{{{add {first + 99} .Task.Slot}}}}",)]

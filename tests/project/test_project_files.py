@@ -1,4 +1,4 @@
-"""A Compose file or a Procfile says the same as a cluster.toml: one reader, one set of checks."""
+"""A Compose file gives the same specs as the equivalent cluster.toml, and is validated in the same way."""
 
 from __future__ import annotations
 

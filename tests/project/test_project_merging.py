@@ -1,4 +1,4 @@
-"""Several files of one project: merged, extended and included as Compose does it, and errors still know their place."""
+"""Merging, `extends` and `include` follow Compose's rules, and errors keep their file and line."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_a_later_file_adds_and_replaces() -> None:
 
 
 def test_variables_stand_in_every_value() -> None:
-    """Also in that of a variable that is called like a key."""
+    """Includes environment variables that are named like a service key."""
     file = project('services: {web: {command: "$A $$A", environment: {command: "$A", test: "${B:-$A}"}}}', A="1")
     assert (args(file), env(file)) == (("1", "$A"), {"command": "1", "test": "1"})
 

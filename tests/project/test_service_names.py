@@ -1,4 +1,4 @@
-"""Services may be called what Compose allows, as Laravel Sail's `laravel.test`."""
+"""Service names may be anything that Compose allows, such as Laravel Sail's `laravel.test`."""
 
 from pathlib import Path
 

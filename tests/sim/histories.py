@@ -1,4 +1,4 @@
-"""Histories for the tests of the checker: written by hand, generated from sequential runs, and an oracle that tries all."""
+"""Test support for the linearizability checker: operation builders, a history generator and a brute-force oracle."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def get(began: float, ended: float, value: str | None, version: int, client: str
 
 
 def put(began: float, ended: float, value: str, version: int | None = None, client: str = "w") -> Operation:
-    """Open-ended, and so unknown, with `ended` NEVER."""
+    """Return a put. Its outcome is unknown if `ended` is NEVER."""
     return _made(Kind.PUT, client, began, ended, Ending.DONE, value=value.encode(), version=version)
 
 
@@ -48,8 +48,11 @@ def _made(kind: Kind, client: str, began: float, ended: float, ending: Ending, *
 
 
 def overlapping_run(rng: random.Random, count: int, unknown: float, repeated: float = 0.3) -> list[Operation]:
-    """What clients could have seen of a sequential run in which the operation at step n happens at time n: each begins
-    some time before and ends some time after; a share of values is `repeated`; some never hear of their end; some unknown ones never happen."""
+    """Generate a linearizable history in which operation n takes effect at time n, between its start and end.
+
+    A share of the values are `repeated`. A share of the writes have an `unknown` outcome, and some of those never
+    happen.
+    """
     version, value, log = 0, None, 0
     found: list[Operation] = []
     for at in range(count):
@@ -93,7 +96,7 @@ def overlapping_run(rng: random.Random, count: int, unknown: float, repeated: fl
 
 
 def mutated(rng: random.Random, history: Sequence[Operation]) -> list[Operation]:
-    """One answer, or one time, is another."""
+    """Return the history with one response or one time changed at random."""
     changed = list(history)
     at = rng.randrange(len(changed))
     one, other = changed[at], rng.choice(changed)
@@ -112,8 +115,7 @@ def mutated(rng: random.Random, history: Sequence[Operation]) -> list[Operation]
 
 
 def can_be_ordered(history: Sequence[Operation]) -> bool:
-    """By trying everything: each subset of unknown writes, each order that respects real time, each version that somebody
-    was told for what was written at a version not told."""
+    """Decide linearizability by trying every subset of unknown writes, every legal order and every reported version."""
     known = [one for one in history if one.ending is not Ending.UNKNOWN]
     open_writes = [one for one in history if one.ending is Ending.UNKNOWN and one.kind is not Kind.GET]
     for count in range(len(open_writes) + 1):
@@ -139,7 +141,7 @@ def _explains(order: list[Operation]) -> bool:
 
 
 def _walk(order: list[Operation], version: float, value: bytes | None, last: float, told: list[int]) -> bool:
-    """`last` is the version of the newest change, `version` 0 while there is no key."""
+    """Whether the order is valid from this state. `last` is the latest change's version; `version` 0 means no key."""
     if not order:
         return True
     one, rest = order[0], order[1:]

@@ -1,7 +1,4 @@
-"""Reads that ask a quorum themselves, under whatever breaks: none is stale, and a rule that is left out shows.
-
-Method: runs of few seeds made for it, with stale leaders all the time, beside the fresh seeds of test_sim_seeds.
-"""
+"""Quorum reads stay linearizable in runs with constant faults and stale leaders."""
 
 from __future__ import annotations
 

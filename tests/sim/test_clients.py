@@ -1,7 +1,4 @@
-"""The simulator's own eyes: wrong answers to clients are noticed by the histories alone.
-
-Method: make a node or a client lie in one way that some real system once did, and run seeds until it shows.
-"""
+"""The simulator's history check detects wrong responses, which these tests plant as real systems have had them."""
 
 from __future__ import annotations
 
@@ -51,7 +48,7 @@ def test_right_answers_make_histories_that_can_be_ordered():
 
 @pytest.mark.parametrize("seed", range(5))
 def test_writes_that_share_entries_or_time_out_are_answered_truly(seed):
-    """Here the nodes' own proposals meet every end that a write may have."""
+    """These runs give the nodes' real `Proposals` every outcome that a write can have."""
     SimulatedCluster(seed, CROWDED).run()
 
 
@@ -61,13 +58,13 @@ def test_reads_of_local_state_are_noticed(monkeypatch: pytest.MonkeyPatch):
 
 
 def test_refusing_what_may_still_happen_is_noticed(monkeypatch: pytest.MonkeyPatch):
-    """A write that nobody answered in time is unknown. Who says that it failed lies sooner or later."""
+    """A write that timed out may still be applied, so reporting it as failed is eventually wrong."""
     monkeypatch.setattr(Client, "_give_up", lambda client, turn: client._refused(turn, "timeout"))
     assert "histories are linearizable" in first_failure()
 
 
 def test_sending_again_after_unknown_is_noticed(monkeypatch: pytest.MonkeyPatch):
-    """Without a session, a second try after silence may be applied a second time."""
+    """Without a session, a retry after a timeout may be applied twice."""
     arrive = Client._arrive
 
     def twice(client, node, turn, asked, transaction):

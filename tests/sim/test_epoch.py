@@ -1,7 +1,4 @@
-"""The end of a majority in the simulator: a survivor begins a new epoch, new members join, and who was put out is told.
-
-Method: small clusters that lose everything in the middle of a load; the power fails while the epoch is written.
-"""
+"""Simulated quorum loss: a survivor starts a new epoch, new members join, and old members learn of their removal."""
 
 from __future__ import annotations
 

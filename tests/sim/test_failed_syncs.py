@@ -1,8 +1,6 @@
-"""Disks that fail and recover: what only the page cache had must not be believed by the next process.
+"""After a failed fsync, recovery must not trust data that is only in the page cache (Rebello et al., ATC 2020).
 
-Goal: the simulator knows this failure (Rebello et al., USENIX ATC 2020). Method: clusters whose syncs fail again and again and whose
-power goes now and then are well; the same clusters, with a recovery that reads what the kernel shows, forget what they
-acknowledged.
+The same simulated clusters pass with the real recovery, and lose acknowledged writes with one that reads the cache.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""What the leader's death costs, in virtual time: a hundred deaths, each at another moment.
+"""Failover time after the leader crashes, in virtual time, over a hundred crashes at different moments.
 
-Goal: with refused dials as hints the next leader commits within tens of milliseconds, also in the worst case. It is
-elected in the very next term, also on a busy machine, where a vote takes longer than all early attempts together.
+With refused connections as hints, the next leader commits within tens of milliseconds. It is elected in the very next
+term, even on a busy machine where one vote takes longer than all early attempts together.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ TIME_SLICE_S = 0.003
 
 
 def starve(cluster: SimulatedCluster, node: SimulatedNode, wait_s: float) -> None:
-    """From now on the node runs for one time slice at a time, and waits `wait_s` on average for the next."""
+    """Let the node run only one time slice at a time, with `wait_s` between slices on average."""
     node.paused_until = cluster.now
     waits_s = cluster.rng.uniform(0, 2 * wait_s)
     cluster.after(waits_s, node.resume)
@@ -27,7 +27,7 @@ def starve(cluster: SimulatedCluster, node: SimulatedNode, wait_s: float) -> Non
 
 
 def failover(seed: int, nodes: int, wait_s: float = 0.0) -> tuple[float, int]:
-    """Simulated seconds and terms from the leader's death to the next commit. Nodes wait up to `wait_s` for a core."""
+    """Return the seconds and terms from the leader's crash to the next commit. Nodes wait up to `wait_s` for a CPU."""
     parameters = Parameters(
         nodes=nodes,
         fault_s=100.0,
@@ -61,4 +61,4 @@ def test_next_leader_writes_within_tens_of_milliseconds(nodes):
 def test_one_death_costs_one_term_where_nodes_are_slow_and_uneven(nodes, wait_s):
     stops, terms = zip(*(failover(seed, nodes, wait_s) for seed in range(DEATHS)), strict=True)
     assert terms.count(1) >= 0.98 * DEATHS
-    assert statistics.median(stops) < Parameters().options.election_timeout_s  # nobody waited for a timer
+    assert statistics.median(stops) < Parameters().options.election_timeout_s  # no node waited for its election timer

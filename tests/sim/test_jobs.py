@@ -1,4 +1,4 @@
-"""Jobs in the simulator: random orders, nodes that die, leaders that change, and clocks that are set."""
+"""Simulated jobs under random commands, node crashes, leader changes and clock changes."""
 
 from __future__ import annotations
 

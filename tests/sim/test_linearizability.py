@@ -1,4 +1,4 @@
-"""The checker of histories: known good ones are accepted, known bad ones are not, and it agrees with trying everything."""
+"""The linearizability checker accepts good histories, rejects bad ones, and agrees with brute force."""
 
 from __future__ import annotations
 
@@ -186,7 +186,7 @@ def test_versions_of_different_keys_follow_real_time():
     assert check_versions([first, put(0.5, 3, "b", 4)]) is None
     second = put(2, 3, "b", 4)
     assert check_versions([first, second]) == (first, second)
-    assert judge_key([second]).verdict is Verdict.LINEARIZABLE  # by itself nothing is wrong with it
+    assert judge_key([second]).verdict is Verdict.LINEARIZABLE  # each key alone is linearizable
 
 
 def test_gives_up_within_its_limit_and_says_so():

@@ -1,4 +1,4 @@
-"""What the simulator itself once had wrong, shown without a seed: its model of the disk, and what it takes for noise."""
+"""Regression tests for the simulator's own disk model and message count."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ ALONE = Configuration((Member("n1", "n1", "sim:1"),))
 
 
 def test_a_later_leaders_older_snapshot_is_kept_beside_a_newer_one():
-    """The newer one had arrived and was not installed when the leader changed."""
+    """The newer one was received but not yet installed when the leader changed."""
     disk = SimulatedDisk(ALONE, None, random.Random(1))
     newer, older = (SnapshotMark(index, 1, ALONE, 5, "") for index in (9, 7))
     disk.waiting = [SaveSnapshot(newer, b"newer"), SaveSnapshot(older, b"older")]
@@ -25,7 +25,7 @@ def test_a_later_leaders_older_snapshot_is_kept_beside_a_newer_one():
 
 
 def test_what_removed_members_say_to_one_another_is_no_noise_of_the_cluster():
-    """They ask one another for votes for ever, and no member hears of it."""
+    """Removed members request each other's votes forever, which does not affect the cluster."""
     cluster = SimulatedCluster(1, Parameters(nodes=3))
     cluster.observer.removed = {"n1", "n2"}
     for target in ("n2", "n3"):

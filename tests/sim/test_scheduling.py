@@ -1,4 +1,4 @@
-"""Scheduling in the simulator: the manager's loops on simulated leaders, agents under them, everything else going wrong."""
+"""The manager's loops and simulated agents under random faults, and the detection of planted bugs."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def test_in_a_calm_cluster_one_leadership_schedules():
 
 @pytest.mark.parametrize("seed", range(5))
 def test_what_an_overloaded_leader_refused_is_looked_at_again(seed):
-    """Nothing else reminds the manager of it: its loops hear only of what is applied."""
+    """A refused proposal must be retried, because the loops are only woken by applied entries."""
     cluster = SimulatedCluster(seed, OVERLOADED)
     cluster.run()
     assert cluster.counts["refused overload"] > 10
@@ -102,7 +102,7 @@ def test_managers_come_and_go_through_everything(seed):
 
 
 def test_a_member_that_is_forgotten_before_it_left_is_noticed(monkeypatch: pytest.MonkeyPatch):
-    """The record says worker at once, and the host forgets a log that still counts."""
+    """The planted bug records the worker role at once, so the host deletes a log that still counts for the quorum."""
 
     def too_early(roles: RoleManager, node: Node, moment: Moment) -> Decision | None:
         if node.role is NodeRole.WORKER:

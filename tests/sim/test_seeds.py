@@ -1,9 +1,8 @@
-"""The simulator over the same seeds at each run, over every seed that ever failed, and its own determinism.
+"""Runs the simulator on fixed seeds and on every seed that ever failed, and checks that it is deterministic.
 
-Goal: no schedule breaks an invariant, no history of a client is impossible, and every healed cluster becomes whole. With
-`-m soak` two thousand fresh seeds on all cores, printed, so that a failure can be repeated with `python -m swarmtui.sim --seed N`.
-SWARMTUI_SIM_SEED fixes the first one, SWARMTUI_SIM_SEEDS how many, SWARMTUI_SIM_SECONDS when it is enough on a machine that is slow
-or busy; what ran is printed, and under a quarter of them nothing was shown.
+`-m soak` also runs 2,000 new seeds on all cores; replay a failure with `python -m swarmtui.sim --seed N`.
+SWARMTUI_SIM_SEED sets the first seed, SWARMTUI_SIM_SEEDS the count and SWARMTUI_SIM_SECONDS the time limit. The soak
+fails if fewer than a quarter of the seeds ran in that time.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ from swarmtui.sim.soak import fresh_seed, soak
 FRESH_RUNS = int(os.environ.get("SWARMTUI_SIM_SEEDS", "2000"))
 FRESH_S = float(os.environ.get("SWARMTUI_SIM_SECONDS", "180"))
 FRESH_SEED = int(os.environ.get("SWARMTUI_SIM_SEED", fresh_seed()))
-WORKERS_END_S = 20.0  # each after the seed that it is at
+WORKERS_END_S = 20.0  # a worker exits only after finishing its current seed
 KNOWN = [
     int(line.split()[0])
     for line in Path(__file__).with_name("seeds.txt").read_text().splitlines()
@@ -60,7 +59,7 @@ def test_fresh_seeds():
 
 @pytest.mark.slow
 def test_no_worker_outlives_a_soak_that_is_killed():
-    """They hold its standard output open as long as they live."""
+    """The workers keep the soak's standard output open for as long as they live."""
     code = "from swarmtui.sim import soak; soak.REPORT_EVERY_S = 0; soak.soak(1, 60, lambda said: print(said, flush=True), 2)"
     with subprocess.Popen([sys.executable, "-c", code], stdout=subprocess.PIPE) as soaking:
         assert soaking.stdout is not None
@@ -99,7 +98,7 @@ def test_S60_same_seed_gives_the_same_trace(seed):
 
 @pytest.mark.slow
 def test_same_seed_is_the_same_in_processes_that_hash_differently():
-    """A set of ids has another order in each process: what the manager's loops propose must not follow it."""
+    """Sets are ordered differently in each process, which must not affect what the manager's loops propose."""
     command = [sys.executable, "-m", "swarmtui.sim", "--seed", "14", "--brief"]
     outcomes = {
         subprocess.run(command, env={**os.environ, "PYTHONHASHSEED": hashing}, capture_output=True, check=True).stdout
@@ -114,7 +113,9 @@ def test_seeds_from_before_there_were_themes_are_drawn_as_they_were():
 
 
 def drawn_figures(seed: int) -> list[str]:
-    """Every figure that a seed made other than its default: one that is added and not drawn changes nothing here."""
+    """Return the parameters that differ from their defaults, so that adding an undrawn one does not change the
+    result.
+    """
 
     def differing(drawn: object, default: object, name: str) -> Iterator[str]:
         if attrs.has(type(drawn)):
@@ -128,8 +129,7 @@ def drawn_figures(seed: int) -> list[str]:
 
 @pytest.mark.parametrize(("seed", "digest"), [(17, "30517a8f22b76604"), (482070582, "e077844a7f6653a0")])
 def test_a_seed_that_was_kept_draws_what_it_always_drew(seed, digest):
-    """Else every seed of seeds.txt runs something else than what it was kept for. The second one has services: these are
-    the last draw."""
+    """Otherwise the seeds in seeds.txt would test something else. The second seed has services, the last draw."""
     figures = drawn_figures(seed)
     assert hashlib.sha256("\n".join(figures).encode()).hexdigest()[:16] == digest, figures
 
@@ -142,4 +142,4 @@ def test_watching_a_run_changes_nothing():
 def test_quiet_cluster_elects_once_and_sends_heartbeats_only():
     outcome = SimulatedCluster(1, Parameters(nodes=3, duration_s=60.0)).run()
     assert outcome.term == 2
-    assert outcome.events < 60 * 10 * 2 * 4  # two messages a peer and heartbeat, and the alarms
+    assert outcome.events < 60 * 10 * 2 * 4  # two messages per peer and heartbeat, plus the timers

@@ -1,4 +1,4 @@
-"""Updates in the simulator: good and bad versions, every restart policy, and interruptions at random."""
+"""Simulated updates with good and bad versions, every restart policy, and random interruptions."""
 
 from __future__ import annotations
 

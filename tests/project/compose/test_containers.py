@@ -1,4 +1,4 @@
-"""What a project's file says of containers."""
+"""Parsing of container services."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Secrets and configs as files declare them, and where tasks find them."""
+"""Parsing of secrets and configs, and their paths inside tasks."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """No service key of the Compose specification is dropped silently: each is applied, harmless, or reported.
 
-A key counts as applied if leaving it out changes the result. `specification.yaml` has a sample of every key, and is checked
-against the schema inside Docker Compose.
+A key counts as applied if leaving it out changes the result. `specification.yaml` has a sample of every key, and is
+checked against the schema inside Docker Compose.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ def result(keys: dict[str, Any]) -> object:
 
 
 def variants(value: Any, new: object = REMOVED) -> Iterator[tuple[str, Any]]:
-    """Yields each key at any depth, and `value` with that key removed or set to `new`."""
+    """Yield each key at any depth, with a copy of `value` in which that key is removed or set to `new`."""
     if isinstance(value, list):
         for index, item in enumerate(value):
             yield from ((path, [*value[:index], one, *value[index + 1 :]]) for path, one in variants(item, new))
@@ -96,14 +96,14 @@ def test_a_process_reports_every_container_key() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("bad", [[[None]], {"?": []}, "\0?", -1e99, True], ids=repr)
 def test_a_value_of_any_type_is_accepted_or_refused_with_its_line(bad: object) -> None:
-    for sample in (one for one in SAMPLES if "develop" not in one):  # only `watch` reads those
+    for sample in (one for one in SAMPLES if "develop" not in one):  # `develop` is validated only by `watch`
         for path, keys in variants(sample, bad):
             outcome = result(keys)
             assert not isinstance(outcome, str) or "line 1: " in outcome, path
 
 
 def schema_keys(node: dict[str, Any], definitions: dict[str, Any]) -> Iterator[str]:
-    """Yields a regular expression for each key."""
+    """Yield a regular expression for each key of the schema."""
     if "$ref" in node:
         node = definitions[node["$ref"].rpartition("/")[2]]
     for inner in filter(None, (*node.get("oneOf", ()), *node.get("allOf", ()), node.get("items"))):

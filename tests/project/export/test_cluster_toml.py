@@ -1,4 +1,4 @@
-"""What `config` prints is a cluster.toml that means the same."""
+"""`config` prints a cluster.toml that is equivalent to the project."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`stack config`: what becomes of each thing that Docker's swarm says otherwise, or not at all."""
+"""`stack config`: the translation of keys that Docker Swarm spells differently or does not support."""
 
 from __future__ import annotations
 
