@@ -39,7 +39,7 @@ def web(tmp_path: Path) -> Iterator[tuple[subprocess.Popen[str], int, Path]]:
     assert process.stdout is not None
     assert process.stdout.readline() == f"web.2 on n3: listening on port {port}\n"
     yield process, port, state
-    end(process)
+    stop(process)
 
 
 def start(name: str, **environment: str) -> subprocess.Popen[str]:
@@ -48,7 +48,7 @@ def start(name: str, **environment: str) -> subprocess.Popen[str]:
     return subprocess.Popen(command, env=env, stdout=subprocess.PIPE, text=True)
 
 
-def end(process: subprocess.Popen[str]) -> None:
+def stop(process: subprocess.Popen[str]) -> None:
     process.kill()
     process.wait()
     if process.stdout is not None:
@@ -60,7 +60,7 @@ def get(port: int) -> str:
         return str(response.read().decode())
 
 
-def test_web_says_who_answers_and_in_which_term(web: tuple[subprocess.Popen[str], int, Path]) -> None:
+def test_web_reports_its_task_node_and_term(web: tuple[subprocess.Popen[str], int, Path]) -> None:
     _, port, state = web
     assert get(port) == "web.2 on n3, term 7\n"
     state.write_text(json.dumps({"term": 8, "index": 500}))
@@ -73,10 +73,10 @@ def test_a_global_web_task_is_named_after_its_node() -> None:
         assert process.stdout is not None
         assert process.stdout.readline().startswith("web.n5 on n5")
     finally:
-        end(process)
+        stop(process)
 
 
-def test_web_is_not_held_up_by_connections_that_never_ask(web: tuple[subprocess.Popen[str], int, Path]) -> None:
+def test_web_is_not_blocked_by_idle_connections(web: tuple[subprocess.Popen[str], int, Path]) -> None:
     _, port, _ = web
     idle = [socket.create_connection(("127.0.0.1", port)) for _ in range(5)]
     assert get(port) == "web.2 on n3, term 7\n"
@@ -85,7 +85,7 @@ def test_web_is_not_held_up_by_connections_that_never_ask(web: tuple[subprocess.
     assert get(port) == "web.2 on n3, term 7\n"
 
 
-def test_web_serves_who_is_waiting_when_it_is_stopped(web: tuple[subprocess.Popen[str], int, Path]) -> None:
+def test_web_finishes_pending_requests_on_sigterm(web: tuple[subprocess.Popen[str], int, Path]) -> None:
     process, port, _ = web
     process.send_signal(signal.SIGSTOP)
     with socket.create_connection(("127.0.0.1", port)) as waiting:
@@ -97,7 +97,7 @@ def test_web_serves_who_is_waiting_when_it_is_stopped(web: tuple[subprocess.Pope
     assert process.wait(5) == 0
 
 
-def test_web_outlives_a_client_that_hangs_up(web: tuple[subprocess.Popen[str], int, Path]) -> None:
+def test_web_survives_a_connection_reset(web: tuple[subprocess.Popen[str], int, Path]) -> None:
     _, port, _ = web
     for _ in range(20):
         with socket.create_connection(("127.0.0.1", port)) as rude:
@@ -106,19 +106,19 @@ def test_web_outlives_a_client_that_hangs_up(web: tuple[subprocess.Popen[str], i
     assert get(port) == "web.2 on n3, term 7\n"
 
 
-def test_web_costs_little(web: tuple[subprocess.Popen[str], int, Path]) -> None:
+def test_web_uses_little_memory(web: tuple[subprocess.Popen[str], int, Path]) -> None:
     process, _, _ = web
     assert psutil.Process(process.pid).memory_info().rss < 20 * 1024 * 1024
 
 
-def test_agent_says_how_busy_the_machine_is() -> None:
+def test_agent_prints_the_load_average() -> None:
     process = start("agent", SWARMTUI_NODE="n4")
     assert process.stdout is not None
     assert process.stdout.readline().startswith("n4: load ")
-    end(process)
+    stop(process)
 
 
-def test_flaky_fails_and_says_why() -> None:
+def test_flaky_exits_with_an_error_message() -> None:
     code = "import time; time.sleep = lambda _: None; from swarmtui.demo import flaky; flaky.main()"
     done = subprocess.run(
         [sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, timeout=30, check=False
@@ -128,7 +128,7 @@ def test_flaky_fails_and_says_why() -> None:
     assert done.stdout == "here: working, for now\n"
 
 
-class FakeKeys:
+class FakeKv:
     """A fake `kv` client that responds after `delay_s`, and refuses the next `refused` writes."""
 
     def __init__(self) -> None:
@@ -157,7 +157,7 @@ class FakeKeys:
 
 class FakeCluster:
     def __init__(self) -> None:
-        self.kv = FakeKeys()
+        self.kv = FakeKv()
 
     async def __aenter__(self) -> FakeCluster:
         return self
@@ -166,7 +166,7 @@ class FakeCluster:
         return
 
 
-async def test_ticker_counts_on_and_says_what_a_gap_cost(
+async def test_ticker_keeps_counting_and_reports_the_latency_of_an_outage(
     autojump_clock: trio.testing.MockClock, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     cluster = FakeCluster()
@@ -196,7 +196,7 @@ async def test_ticker_counts_on_and_says_what_a_gap_cost(
     ]
 
 
-async def test_ticker_is_not_turned_back_by_a_write_that_arrives_late(
+async def test_a_late_write_does_not_set_the_ticker_back(
     autojump_clock: trio.testing.MockClock, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """After a partition, a write that timed out can arrive when the counter has long moved on."""
@@ -218,7 +218,7 @@ def test_programs_are_short(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["web", "flaky", "agent"])
-def test_programs_start_quickly(name: str) -> None:
+def test_programs_import_no_heavy_modules(name: str) -> None:
     heavy = (
         "import sys, swarmtui.demo."
         + name
@@ -236,7 +236,7 @@ def test_programs_start_quickly(name: str) -> None:
     assert done.stdout == "[]\n", done.stderr
 
 
-def test_the_default_cluster_is_what_the_design_says() -> None:
+def test_the_default_cluster_has_the_documented_nodes_and_services() -> None:
     file = parse_cluster_file(default_cluster_file().read_text(), environment={}, name="x")
     assert file.name == "demo"
     assert [node.name for node in file.nodes] == [f"n{number}" for number in range(1, 8)]

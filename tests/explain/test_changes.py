@@ -26,17 +26,17 @@ def after_update(program: Program):
 
 
 def test_a_bad_update_is_explained_by_what_it_changed():
-    said = after_update(Program(ends=0.1, code=3))
-    assert said.answer[1] == "The last update changed: command (from `sleep inf` to `new`)."
-    assert "press B" in said.answer[2]
-    assert (said.rules, said.rows) == ([rules.UPDATE], ())
+    explanation = after_update(Program(ends=0.1, code=3))
+    assert explanation.answer[1] == "The last update changed: command (from `sleep inf` to `new`)."
+    assert "press B" in explanation.answer[2]
+    assert (explanation.rules, explanation.rows) == ([rules.UPDATE], ())
 
 
 def test_a_good_update_is_not_blamed():
     assert after_update(Program()).rules == [rules.PLACEMENT]
 
 
-def test_an_event_that_is_ahead_of_the_records():
+def test_an_event_ahead_of_the_records_explains_the_delay():
     cluster = started(3, 1)
     (task,), facts = cluster.running(), facts_of(cluster)
     starting = attrs.evolve(task, version=task.version - 1, status=attrs.evolve(task.status, state=TaskState.STARTING))
@@ -44,7 +44,7 @@ def test_an_event_that_is_ahead_of_the_records():
     reported = Event(facts.now, "n1", 1, "task", "web.1 started on n1", object=task.id, data={"state": "running"})
     recorded = attrs.evolve(reported, text="task web.1 recorded as running", index=task.version, data={"name": "web.1"})
     for event, words in ((reported, "not committed yet"), (recorded, f"Entry {task.version} is committed")):
-        said = " ".join(explain_event(event, earlier).answer)
-        assert words in said
-        assert "is not running yet" not in said
+        explanation = " ".join(explain_event(event, earlier).answer)
+        assert words in explanation
+        assert "is not running yet" not in explanation
         assert explain_event(event, facts).answer[1].startswith("Now: web.1 has been running")

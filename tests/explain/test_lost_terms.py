@@ -56,15 +56,18 @@ def test_lost_terms_are_named_with_their_cause(voters, why, cause, rule):
     assert explain_term(5, known).rules == [rule]
 
 
-def test_a_candidate_was_killed_or_overtaken():
-    votes = [became("n1", Role.CANDIDATE, term=6), *(said(n, "vote granted", term=6, to="n1") for n in ("n2", "n3"))]
+def test_a_lost_term_names_a_killed_or_overtaken_candidate():
+    votes = [
+        became("n1", Role.CANDIDATE, term=6),
+        *(said(n, "vote granted", term=6, to="n1") for n in ("n2", "n3")),
+    ]
     assert (
         describe_lost_terms(7, won_after(*votes, fault(KILLED))) == "term 6 had no winner: the candidate n1 was killed"
     )
     assert describe_lost_terms(7, won_after(*votes)).endswith("the next term began before n1's votes arrived")
 
 
-def test_a_term_whose_leader_only_a_follower_tells_of_was_not_lost():
+def test_a_term_whose_leader_only_a_follower_reported_is_not_lost():
     follows = became("n2", Role.FOLLOWER, Why("leader-heard", leader="n1"), 6, leader="n1")
     assert describe_lost_terms(7, won_after(said("n2", "vote granted", term=6, to="n1"), follows)) == ""
 
@@ -86,7 +89,7 @@ def test_a_missing_vote_names_the_fault_that_was_in_force(events, text):
 
 
 @pytest.mark.parametrize("reason", ["genesis", "only-voter", "dial-refused", "rival"])
-def test_what_is_swarmtuis_own_cites_no_paper(reason):
+def test_swarmtuis_own_rules_cite_no_paper(reason):
     assert not rules.BY_REASON[reason].source
     assert "swarmtui's own" in rules.BY_REASON[reason].text
 
@@ -99,7 +102,7 @@ def test_what_is_swarmtuis_own_cites_no_paper(reason):
         (KILLED, -1, 0.5, "n1 is marked down once the leader finds its port closed"),
     ],
 )
-def test_the_wait_that_applies_to_a_lost_node_is_named(table, fault_after_s, now_after_s, text):
+def test_the_timeout_that_applies_to_a_lost_node_is_named(table, fault_after_s, now_after_s, text):
     known = won_after()
     won_at = known.events[-1].time
     events = [*known.events, fault(table, time=won_at + fault_after_s)]

@@ -54,14 +54,18 @@ def test_every_reason_of_the_core_has_its_rule():
     assert {Why(name).rule for name in REASON_TEXTS} <= names
 
 
-def test_the_winner_is_told_with_its_timer_and_all_who_voted_for_it():
+def test_a_win_names_the_timer_and_the_voters():
     assert describe_win(election(), 7) == "n5 won: its 3.2 s timer ran out first; n2, n3 and n4 voted for it"
     assert "its 64 s timer" in describe_win(election(pace=20), 7)
 
 
 def test_a_winner_is_not_called_first_when_another_was_refused_before():
     behind = Why("log-behind", my_last=41, my_term=6, its_last=39, its_term=6)
-    events = [became("n2", Role.PRE_CANDIDATE, term=6), said("n4", "pre-vote refused", behind, 6, to="n2"), *election()]
+    events = [
+        became("n2", Role.PRE_CANDIDATE, term=6),
+        said("n4", "pre-vote refused", behind, 6, to="n2"),
+        *election(),
+    ]
     explanation = explain_term(7, facts(events))
     assert explanation.answer[0].startswith("n5 won: its 3.2 s timer ran out;")
     assert "n4 refused n2's pre-vote: its log ends at 41, n2's at 39" in explanation.rows[3][2]
@@ -94,7 +98,7 @@ def test_a_refusal_reads_the_same_from_both_ends(why, text, section):
         assert explanation.rules[0].source == f"Raft paper, section {section}"
 
 
-def test_split_votes_are_counted_and_terms_that_nobody_knows_are_said_to_be_so():
+def test_split_votes_are_counted_and_unknown_terms_are_reported_as_unknown():
     events = [became("n1", Role.CANDIDATE), became("n2", Role.CANDIDATE), said("n3", "vote granted", to="n1")]
     known = facts(events, n1=Standing("follower", 8))
     assert explain_term(7, known).answer == [
@@ -104,14 +108,14 @@ def test_split_votes_are_counted_and_terms_that_nobody_knows_are_said_to_be_so()
     assert "has not begun" in explain_term(9, known).answer[0]
 
 
-def test_a_leader_steps_down_but_one_that_was_restarted_did_not():
+def test_a_restarted_leader_is_not_said_to_have_stepped_down():
     events = [*election(), became("n5", Role.FOLLOWER, Why("newer-term", seen=8, of="n1"), 8)]
     assert explain_event(attrs.evolve(events[-1]), facts(events)).answer[0].startswith("n5 stepped down")
     events[-1] = attrs.evolve(events[-1], seq=1)
     assert explain_event(events[-1], facts(events)).answer[0].startswith("n5 is a follower in term 8")
 
 
-def test_an_entry_is_the_committed_one_whatever_a_minority_holds():
+def test_the_committed_entry_is_explained_even_if_a_minority_holds_another():
     lost = said("n2", "truncated", after=40, last=43, entries=[[41, 6, "put a = 1"]])
     known = facts(
         [lost],
@@ -148,7 +152,7 @@ def test_a_leader_knows_the_holders_of_its_own_recent_commits_only():
 
 
 @pytest.mark.parametrize("kind", EVENT_KINDS)
-def test_an_event_without_figures_as_of_an_older_node_still_has_its_text_and_a_rule(kind):
+def test_an_event_without_data_from_an_older_node_still_has_text_and_a_rule(kind):
     explanation = explain_event(Event(1.0, "n1", 1, kind, "something"), facts())
     assert "something" in explanation.answer[0]
     assert explanation.rules
@@ -160,7 +164,7 @@ def test_lines_fit_their_width_and_hold_no_escape_sequence():
     assert all(len(line) <= 50 and line.isprintable() for line in lines)
 
 
-def test_asking_again_and_again_does_not_push_out_what_a_node_did_before():
+def test_repeated_pre_votes_collapse_into_one_row():
     asked = [said("n5", "pre-vote asked again", Why("timer", timer_ms=500 + 100 * at)) for at in range(20)]
     *_, (_, before), (_, last) = explain_node("n5", facts([*election(), *asked])).rows
     assert "n5 won" in before

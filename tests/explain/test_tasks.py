@@ -24,10 +24,10 @@ def reasons(cluster: MiniCluster) -> dict[str, str]:
     return {row[0]: row[-1] for row in explain_service(facts.services["id-web"], facts).rows}
 
 
-def started(nodes: int, replicas: int | None, **wishes: object) -> MiniCluster:
+def started(nodes: int, replicas: int | None, **options: object) -> MiniCluster:
     cluster = MiniCluster(nodes)
     cluster.run(0.5)
-    cluster.service("web", replicas, **wishes)
+    cluster.service("web", replicas, **options)
     cluster.run(1)
     return cluster
 
@@ -46,7 +46,7 @@ def test_each_node_has_its_reason_with_numbers():
     assert len(pending.rows) == 3
 
 
-def test_a_global_task_is_not_in_its_own_way():
+def test_a_global_tasks_own_reservation_does_not_make_its_node_ineligible():
     assert set(reasons(started(3, None, cpus=3)).values()) == {"chosen: eligible"}
 
 

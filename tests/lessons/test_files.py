@@ -42,13 +42,13 @@ def test_no_packaged_lesson_relies_on_slow_motion_which_would_end():
     assert {command for command in commands if command.startswith("pace")} == {"pace stop", "pace 1"}
 
 
-def test_the_example_for_teachers_is_a_lesson():
+def test_the_example_in_the_teaching_guide_is_a_valid_lesson():
     page = (Path(__file__).parents[2] / "docs/guides/teaching.md").read_text()
     assert parse_lesson(page.split("```toml\n")[1].split("```")[0], "mine", check_command).steps
 
 
 @pytest.mark.parametrize(
-    ("wrong", "said"),
+    ("wrong", "message"),
     [
         ('run = "kil n1"', "did you mean 'kill'"),
         ('run = ["heal", "down"]', "cannot be used in a lesson"),
@@ -73,11 +73,11 @@ def test_the_example_for_teachers_is_a_lesson():
         ("[cluster]\nmanagers = 0", "cluster.managers"),
     ],
 )
-def test_a_mistake_is_named_with_its_line(wrong, said):
+def test_a_mistake_is_named_with_its_line(wrong, message):
     text = BEGINNING + wrong
     with pytest.raises(InvalidClusterFile) as caught:
         parse_lesson(text, "mine", check_command)
-    assert said in str(caught.value)
+    assert message in str(caught.value)
     assert (caught.value.line, caught.value.others) == (len(text.splitlines()), ())
 
 
@@ -91,21 +91,21 @@ def test_a_mistake_is_named_with_its_line(wrong, said):
         ("n3.commit == {commit}", False),
     ],
 )
-def test_conditions(condition, holds):
+def test_conditions_are_evaluated_against_the_figures(condition, holds):
     assert Condition.parse(condition).holds({"term": "10", "old": "2"}) is holds
 
 
-def test_neither_a_value_nor_a_node_that_joined_is_a_missing_node():
+def test_values_and_joined_nodes_are_not_reported_as_unknown_nodes():
     assert parse_lesson(
         BEGINNING + 'run = ["kv put a n9", "offer n1 a n9", "swarm join", "kill n9"]', "mine", check_command
     )
 
 
-def test_the_script_says_which_figures_are_meant(tmp_path):
+def test_lesson_show_prints_the_figure_placeholders(tmp_path):
     script = subprocess.check_output([sys.executable, "-m", "swarmtui", "lesson", "show", "4"], cwd=tmp_path, text=True)
     assert "answer   {n1.last}" in script
     assert "keeps    {n1.last} as {row}" in script
 
 
-def test_other_braces_stay():
+def test_variables_and_templates_are_not_treated_as_placeholders():
     assert fill_placeholders("{term} ${HOME} {{.Task.Slot}}", {"term": "2"}) == "2 ${HOME} {{.Task.Slot}}"

@@ -32,9 +32,9 @@ def refusal(text: str) -> str:
         ("DEBUG=1 serve", "DEBUG=1"),
     ],
 )
-def test_what_only_a_shell_understands_is_refused_with_the_list_that_does_it(command: str, word: str) -> None:
-    said = refusal(f'[services.web]\ncommand = "{command}"\n')
-    assert f'{word!r} needs a shell, but commands run without one; use ["sh", "-c", "{command}"]' in said
+def test_shell_syntax_is_refused_with_a_hint_to_use_sh(command: str, word: str) -> None:
+    message = refusal(f'[services.web]\ncommand = "{command}"\n')
+    assert f'{word!r} needs a shell, but commands run without one; use ["sh", "-c", "{command}"]' in message
 
 
 @pytest.mark.parametrize(
@@ -46,7 +46,7 @@ def test_what_only_a_shell_understands_is_refused_with_the_list_that_does_it(com
         ('command = "curl http://x/?a=1&b=2"', ("curl", "http://x/?a=1&b=2")),
     ],
 )
-def test_a_word_that_is_meant_stays(written: str, args: tuple[str, ...]) -> None:
+def test_quoted_or_listed_shell_characters_are_kept_as_arguments(written: str, args: tuple[str, ...]) -> None:
     assert services(f"[services.web]\n{written}\n")["web"].task_template.container_spec.args == args
 
 
@@ -55,7 +55,7 @@ def test_a_word_that_is_meant_stays(written: str, args: tuple[str, ...]) -> None
     [("ports = ['8000:auto']", "{{.Task.Port}}"), ("", "99")],
     ids=["the task's own", "the variable, without one"],
 )
-def test_port_in_a_command(ports: str, port: str) -> None:
+def test_the_port_variable_in_a_command_is_the_tasks_port_if_it_has_one(ports: str, port: str) -> None:
     for command in ('"serve --port $PORT"', '["serve", "--port", "${PORT}"]'):
         web = services(f"[services.web]\ncommand = {command}\n{ports}\n", PORT="99")["web"]
         assert web.task_template.container_spec.args == ("serve", "--port", port)
@@ -70,20 +70,20 @@ def test_port_in_a_health_check_is_the_tasks_own() -> None:
     assert health.test == ("CMD-SHELL", "curl -f :{{.Task.Port}}$X")
 
 
-def test_a_program_that_listens_on_the_published_port_itself() -> None:
+def test_a_program_may_listen_on_the_published_port_itself() -> None:
     web = services("[services.web]\ncommand = 'x'\nports = ['8000:8000']\n")["web"]
     assert web.endpoint_spec.ports == (PortConfig(8000, 8000),)
 
 
 @pytest.mark.parametrize("tasks", ["scale = 2", "deploy = { mode = 'global' }"])
-def test_of_such_a_program_there_is_one(tasks: str) -> None:
+def test_a_program_on_the_published_port_is_limited_to_one_task(tasks: str) -> None:
     assert refusal(f"[services.web]\ncommand = 'x'\nports = ['8000:8000']\n{tasks}\n") == (
         "line 3: services.web.ports: its program listens on port 8000 itself, so only one task can run; "
         'use "8000:auto" and have the program listen on $PORT'
     )
 
 
-def test_tasks_that_would_share_a_port_are_told_of() -> None:
+def test_tasks_that_would_share_a_port_get_a_warning() -> None:
     text = "[services.web]\ncommand = 'x'\nports = ['8080:80']\nscale = {}\n"
     (note,) = parse_cluster_file(text.format(2), environment={}, name="x").notes
     assert note == (
@@ -94,7 +94,7 @@ def test_tasks_that_would_share_a_port_are_told_of() -> None:
 
 
 @pytest.mark.parametrize(
-    ("first", "second", "said"),
+    ("first", "second", "message"),
     [
         ("8000:8000", "8000:auto", "both need port 8000; start one"),
         ("8000:80", "8001:80", 'both need port 80; use "8001:auto"'),
@@ -102,12 +102,12 @@ def test_tasks_that_would_share_a_port_are_told_of() -> None:
         ("80:auto", "8000:80", 'both need port 80; use "8000:auto"'),
     ],
 )
-def test_two_services_that_need_the_same_port_cannot_run_together(first: str, second: str, said: str) -> None:
+def test_two_services_that_need_the_same_port_cannot_run_together(first: str, second: str, message: str) -> None:
     text = "".join(
         f"[services.{name}]\ncommand = 'x'\nports = ['{port}']\n" for name, port in (("a", first), ("b", second))
     )
     (conflict,) = port_conflicts(services(text))
-    assert conflict.startswith(f"a and b cannot run together: {said}")
+    assert conflict.startswith(f"a and b cannot run together: {message}")
 
 
 @pytest.mark.parametrize("runtime", ["process", "container"])

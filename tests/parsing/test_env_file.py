@@ -41,23 +41,23 @@ from swarmtui.parsing.interpolation import VALUE_CHARACTERS_MAX
         ("A=1\nA=2", "2"),
     ],
 )
-def test_what_a_value_is(text: str, value: str) -> None:
+def test_values_are_parsed_as_in_compose(text: str, value: str) -> None:
     assert read_env_file(text).variables["A"] == value
 
 
-def test_the_shells_variables_come_before_the_files() -> None:
+def test_references_prefer_the_shells_variables_to_the_files() -> None:
     read = read_env_file("A=file\nB=$A\nTERM_OF_SHELL\nNOT_THERE\n", {"A": "shell", "TERM_OF_SHELL": "x"})
     assert read.variables == {"A": "file", "B": "shell", "TERM_OF_SHELL": "x"}
 
 
-def test_a_line_that_cannot_be_read_is_left_out_and_named() -> None:
+def test_an_invalid_line_is_skipped_and_reported() -> None:
     read = read_env_file("A=1\nwhat is this\nB='x\ny'\nC=\"open\nD=2\nE=${\n=3\nF=6")
     assert read.variables == {"A": "1", "B": "x\ny", "D": "2", "F": "6"}
     assert [fault.partition(":")[0] for fault in read.faults] == ["line 2", "line 5", "line 7", "line 8"]
     assert 'is missing its closing "' in read.faults[1]
 
 
-def test_a_variable_that_nobody_has_set_is_noted_by_the_key_that_asks_for_it() -> None:
+def test_an_unset_variable_is_reported_with_the_key_that_refers_to_it() -> None:
     read = read_env_file("A=1\nPASS=pa$word\nB=$A ${C:-} $$x '$y'\nC='$z'\n")
     assert read.variables["PASS"] == "pa"
     assert len(read.notes) == 2
@@ -66,7 +66,7 @@ def test_a_variable_that_nobody_has_set_is_noted_by_the_key_that_asks_for_it() -
 
 
 @pytest.mark.parametrize(
-    ("line", "said"),
+    ("line", "message"),
     [
         *((f"PASS={value}", "line 2: PASS") for value in ("hunter${", "hunter${2!}", "hunter${}", "hunter${hunter!}")),
         *((f"PASS={value}", "line 2: PASS") for value in ("hunter$hunter", "hunter\0", '"hunter', "'hunter")),
@@ -74,33 +74,33 @@ def test_a_variable_that_nobody_has_set_is_noted_by_the_key_that_asks_for_it() -
         ("no name = hunter2", "line 2: 'no name =' is not a valid variable"),
     ],
 )
-def test_what_is_said_of_a_value_does_not_show_it(line: str, said: str) -> None:
+def test_messages_never_show_a_value(line: str, message: str) -> None:
     read = read_env_file(f"A=1\n{line}\n")
     (sentence,) = (*read.faults, *read.notes)
-    assert sentence.startswith(said)
+    assert sentence.startswith(message)
     assert "hunter" not in sentence
 
 
-def test_a_file_that_is_something_else_is_not_told_line_by_line() -> None:
+def test_the_number_of_reported_errors_is_limited() -> None:
     read = read_env_file("no such thing\n" * 1000)
     assert len(read.faults) == FAULTS_MAX + 1
     assert read.faults[-1] == f"and {1000 - FAULTS_MAX} more lines"
 
 
-def test_a_large_file_that_is_something_else_is_soon_read() -> None:
+def test_a_large_invalid_file_is_parsed_quickly() -> None:
     began = time.process_time()
     read_env_file("no such thing\n" * 70_000)
     assert time.process_time() - began < 10  # takes 0.1 s; recounting lines for each error takes minutes
 
 
-def test_variables_that_double_one_another_are_refused() -> None:
+def test_exponentially_growing_variables_are_refused() -> None:
     read = read_env_file("A=xx\n" + "A=$A$A\n" * 60 + "B=1\n")
     assert len(read.variables["A"]) <= VALUE_CHARACTERS_MAX
     assert read.variables["B"] == "1"
     assert "expands to more than" in read.faults[0]
 
 
-def test_many_variables_that_repeat_a_long_one_end_the_reading() -> None:
+def test_parsing_stops_at_the_total_size_limit() -> None:
     count = 10_000
     read = read_env_file(f"A={'x' * 100_000}\n" + "".join(f"B{number}=$A\n" for number in range(count)))
     assert sum(map(len, read.variables.values())) <= CHARACTERS_MAX
@@ -109,6 +109,6 @@ def test_many_variables_that_repeat_a_long_one_end_the_reading() -> None:
 
 
 @given(st.text(alphabet="AB='\"\\$#{}: \n\t\0é", max_size=60))
-def test_any_text_is_read_to_its_end(text: str) -> None:
+def test_any_text_is_parsed_and_yields_no_nul_character(text: str) -> None:
     read = read_env_file(text)
     assert all("\0" not in value for value in read.variables.values())

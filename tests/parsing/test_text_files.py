@@ -28,17 +28,17 @@ TEXT = 'name = "Grüße"\n# two\n'
         codecs.BOM_UTF16_LE + TEXT.replace("\n", "\r\n").encode("utf-16-le"),
     ],
 )
-def test_every_way_to_save_it_reads_alike(data: bytes) -> None:
+def test_every_encoding_and_line_ending_decodes_to_the_same_text(data: bytes) -> None:
     assert decode_text(data) == TEXT
     assert foreign_byte(decode_text(data)) == ""
 
 
-def test_a_byte_that_is_no_utf_8_is_kept_and_found() -> None:
+def test_an_invalid_utf_8_byte_is_kept_and_reported() -> None:
     text = decode_text(b"a\nb\nna\xefve\n")
     assert text.encode(errors="surrogateescape") == b"a\nb\nna\xefve\n"
     assert foreign_byte(text) == "line 3 contains invalid UTF-8 (0xef); save the file as UTF-8"
 
 
 @given(st.binary(max_size=200))
-def test_any_bytes_are_some_text(data: bytes) -> None:
+def test_any_bytes_can_be_decoded(data: bytes) -> None:
     assert "\r" not in decode_text(data)

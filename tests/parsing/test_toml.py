@@ -31,7 +31,7 @@ ports = [
         ("cluster.name", 0),
     ],
 )
-def test_the_line_of_a_key_or_of_the_nearest_table(key: str, line: int) -> None:
+def test_line_of_finds_a_key_or_its_nearest_table(key: str, line: int) -> None:
     assert line_of(TEXT, key) == line
 
 

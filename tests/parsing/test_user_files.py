@@ -38,7 +38,7 @@ def test_a_pipe_without_a_writer_is_refused(pipe: Path, monkeypatch: pytest.Monk
         read_user_file(pipe)
 
 
-def test_a_writer_that_never_ends_is_not_waited_for(pipe: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_pipe_that_is_never_closed_times_out(pipe: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(user_files, "PIPE_TIMEOUT_S", 0.05)
     held = os.open(pipe, os.O_RDWR)
     try:

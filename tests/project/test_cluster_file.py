@@ -16,15 +16,15 @@ from swarmtui.project.cluster_file import (
 )
 
 
-def parse(text: str, **how) -> ClusterFile:
-    how.setdefault("environment", {})
-    how.setdefault("name", "here")
-    return parse_cluster_file(text, **how)
+def parse(text: str, **options) -> ClusterFile:
+    options.setdefault("environment", {})
+    options.setdefault("name", "here")
+    return parse_cluster_file(text, **options)
 
 
-def refusal(text: str, **how) -> str:
+def refusal(text: str, **options) -> str:
     with pytest.raises(InvalidClusterFile) as refused:
-        parse(text, **how)
+        parse(text, **options)
     assert "\n" not in str(refused.value)
     return str(refused.value)
 
@@ -42,7 +42,7 @@ def test_an_empty_file_is_three_managers_of_the_fast_profile():
     assert file.task_ports == (20_000, 29_999)
 
 
-def test_managers_come_first_and_zones_by_turns():
+def test_managers_come_first_and_zones_rotate():
     file = parse("[cluster]\nmanagers = 2\nworkers = 3\n")
     assert [(node.name, str(node.role), node.labels["zone"]) for node in file.nodes] == [
         ("n1", "manager", "a"),
@@ -54,7 +54,7 @@ def test_managers_come_first_and_zones_by_turns():
     assert len(file.managers) == 2
 
 
-def test_tables_of_nodes_refine_counted_ones():
+def test_node_tables_configure_the_counted_nodes():
     file = parse(
         """
         [cluster]
@@ -71,7 +71,7 @@ def test_tables_of_nodes_refine_counted_ones():
     assert file.nodes[0].labels == {"zone": "a"}
 
 
-def test_tables_of_nodes_alone_name_every_node():
+def test_node_tables_without_counts_list_every_node():
     file = parse('[nodes.alpha]\nrole = "manager"\n[nodes.beta]\nlabels = ["zone=x"]\n')
     assert [(node.name, str(node.role), node.labels) for node in file.nodes] == [
         ("alpha", "manager", {}),
@@ -80,7 +80,7 @@ def test_tables_of_nodes_alone_name_every_node():
     assert file.nodes_named
 
 
-def test_the_command_lines_counts_stand_above_the_files():
+def test_command_line_counts_override_the_file():
     file = parse("[cluster]\nmanagers = 3\nworkers = 1\n", managers=1, workers=0)
     assert [node.name for node in file.nodes] == ["n1"]
     assert "--managers: must be a whole number from 1" in refusal("", managers=0)
@@ -100,7 +100,7 @@ def test_profiles_fill_in_what_the_file_leaves_out(name):
     assert file.restart_delay_after_death_s == profile.restart_delay_after_death_s
 
 
-def test_the_profiles_are_the_designs_table():
+def test_the_timing_profiles_have_their_documented_values():
     figures = {
         name: (
             profile.raft.heartbeat_s,
@@ -225,11 +225,11 @@ def test_variables_are_replaced_everywhere_and_missing_ones_noted():
         ("[services]\nweb = 3", "services.web: must be a table, not 3"),
     ],
 )
-def test_wrong_files_are_refused_by_key(text, sentence):
+def test_an_invalid_value_is_reported_with_its_key(text, sentence):
     assert sentence in refusal(text)
 
 
-def test_all_errors_of_a_file_are_told_at_once_in_its_order_and_with_their_lines():
+def test_all_errors_are_reported_together_in_line_order():
     with pytest.raises(InvalidClusterFile) as refused:
         parse(
             """[cluster]
@@ -247,8 +247,8 @@ def test_all_errors_of_a_file_are_told_at_once_in_its_order_and_with_their_lines
             environment = { A = ["x"] }
             """
         )
-    told = str(refused.value).split("\n")
-    assert [line.partition(";")[0].partition(": expected")[0] for line in told] == [
+    messages = str(refused.value).split("\n")
+    assert [line.partition(";")[0].partition(": expected")[0] for line in messages] == [
         "line 2: cluster.managres: unknown key",
         "line 3: cluster.node_timeout: invalid duration 'soon'",
         "line 7: services.web.scale: must be a whole number from 0 to 10000, not -1",
@@ -282,7 +282,7 @@ def test_the_cause_is_named_with_its_line(text, sentence):
     assert sentence in refusal(text)
 
 
-def test_any_spelling_with_one_meaning_is_read():
+def test_keys_and_values_are_case_insensitive_and_accept_synonyms():
     clean = parse('[cluster]\nprofile = "fast"\nmanagers = 3\nnode_timeout = "5s"\n[raft]\nhurry = true\n')
     typed = parse('[Cluster]\nPROFILE = "Fast"\nManagers = "3"\nnode_timeout = "5 seconds"\n[raft]\nHurry = "Yes"\n')
     assert typed == clean
@@ -299,7 +299,7 @@ def test_a_file_that_is_too_large_is_refused():
 
 
 @given(st.text(max_size=300))
-def test_any_text_is_a_cluster_or_a_refusal(text):
+def test_any_text_is_parsed_or_refused_with_a_message(text):
     try:
         parse(text)
     except InvalidClusterFile as refused:

@@ -34,18 +34,18 @@ from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
         (0, 0),
     ],
 )
-def test_durations(text, nanoseconds):
+def test_valid_durations_are_parsed(text, nanoseconds):
     assert parse_duration_ns(text) == nanoseconds
 
 
 @pytest.mark.parametrize("text", ["", "5", 5, True, "-1s", "s", "1s2", "5M", "1 week", "1:30", "9999999999h"])
-def test_what_is_no_duration(text):
+def test_invalid_durations_are_refused(text):
     with pytest.raises(ValueError, match="expected a duration such as"):
         parse_duration_ns(text)
 
 
 @given(st.integers(0, 10**18))
-def test_a_written_duration_reads_back_as_itself(nanoseconds):
+def test_a_formatted_duration_round_trips(nanoseconds):
     assert parse_duration_ns(format_duration_ns(nanoseconds)) == nanoseconds
 
 
@@ -61,17 +61,17 @@ def test_a_written_duration_reads_back_as_itself(nanoseconds):
         ("1.5k", 1536),
     ],
 )
-def test_sizes(text, size):
+def test_valid_sizes_are_parsed(text, size):
     assert parse_size_bytes(text) == size
 
 
 @pytest.mark.parametrize("text", ["", "x", "-1", "1 M B", True, "1e9", "9" * 30])
-def test_what_is_no_size(text):
+def test_invalid_sizes_are_refused(text):
     with pytest.raises(ValueError, match="expected a size such as"):
         parse_size_bytes(text)
 
 
-def test_cpus():
+def test_cpu_counts_are_parsed_or_refused():
     assert parse_nano_cpus("0.5") == 500_000_000
     assert parse_nano_cpus(2) == 2_000_000_000
     for text in ("nan", "inf", "-1", "x", True):
@@ -101,7 +101,7 @@ def test_cpus():
         ("5 $ a day, a$", "5 $ a day, a$"),
     ],
 )
-def test_variables(text, result):
+def test_variables_are_interpolated_as_in_compose(text, result):
     missing: set[str] = set()
     assert interpolate(text, {"A": "one", "EMPTY": ""}, missing) == result
     assert missing == set()
@@ -114,20 +114,20 @@ def test_missing_variables_are_named_unless_they_are_not_used():
 
 
 @pytest.mark.parametrize("text", ["${", "${A", "${A:x}", "${}", "${NO?}", "${EMPTY:?why}", "${NO:-" * 30])
-def test_what_is_no_variable(text):
+def test_invalid_interpolation_is_refused(text):
     with pytest.raises(InvalidInterpolation):
         interpolate(text, {"A": "one", "EMPTY": ""}, set())
 
 
 @given(st.text(alphabet="$ab{}:-?+ ", max_size=30))
-def test_interpolation_ends_in_a_text_or_a_refusal(text):
+def test_any_text_is_interpolated_or_refused(text):
     try:
         assert isinstance(interpolate(text, {"a": "1"}, set()), str)
     except InvalidInterpolation:
         assert "$" in text
 
 
-def test_templates_that_are_known_pass_and_are_filled():
+def test_known_templates_are_accepted_and_filled():
     for name in TEMPLATE_FIELDS:
         if name != "Service.Labels":
             check_template(f"a {{{{.{name}}}}} {{{{ .{name} }}}}")
@@ -143,7 +143,7 @@ def test_merging_keeps_each_variable_once():
     assert merge_env(("A=1", "B=2"), ("A=3", "C=")) == ("A=3", "B=2", "C=")
 
 
-def test_a_named_image_is_kept_and_a_default_one_renewed():
+def test_an_explicit_image_label_is_kept_and_a_default_one_is_recomputed():
     before = with_image_label(TaskSpec(ContainerSpec(args=("sleep", "1"))))
     changed = TaskSpec(ContainerSpec(image=before.container_spec.image, args=("sleep", "2")))
     assert with_image_label(changed, before=before).container_spec.image != before.container_spec.image
@@ -152,11 +152,11 @@ def test_a_named_image_is_kept_and_a_default_one_renewed():
 
 
 @pytest.mark.parametrize("text", ["SIGINT", "int", "2"])
-def test_stop_signals(text: str) -> None:
+def test_a_stop_signal_may_be_a_name_or_a_number(text: str) -> None:
     assert check_signal(text) == "SIGINT"
 
 
 @pytest.mark.parametrize("text", ["SIGNOTHING", "", "999"])
-def test_unknown_stop_signals(text: str) -> None:
+def test_unknown_stop_signals_are_refused(text: str) -> None:
     with pytest.raises(ValueError, match="unknown signal"):
         check_signal(text)

@@ -37,7 +37,7 @@ def refusal(body: str) -> str:
     return str(refused.value)
 
 
-def test_the_example_of_the_design_reads_as_it_says():
+def test_a_typical_service_is_parsed_into_its_spec():
     spec = service(
         """
         command = ["python", "app.py", "--port", "{{.Task.Port}}"]
@@ -104,11 +104,11 @@ def test_every_other_key_lands_in_its_field():
         ("restart = 'no'\ndeploy = { restart_policy = { max_attempts = 2 } }", RestartPolicy(max_attempts=2)),
     ],
 )
-def test_restart_as_compose_writes_it(written, policy):
+def test_the_short_restart_key_sets_the_restart_policy(written, policy):
     assert service(f"command = 'x'\n{written}").task_template.restart_policy == policy
 
 
-def test_keys_that_say_nothing_to_a_process_are_reported_with_service_and_consequence():
+def test_keys_without_effect_on_a_process_are_reported_with_their_consequence():
     body = "command = 'x'\nvolumes = ['./a:/b']\nprivileged = true\nx-mine = 3\ndeploy = { resources = { reservations = { pids = 5 } } }"
     text = f"[services.a]\n{body}\n[services.b]\n{body}\n[volumes.a]\n"
     file = parse_cluster_file(text, environment={}, name="x")
@@ -122,7 +122,7 @@ def test_keys_that_say_nothing_to_a_process_are_reported_with_service_and_conseq
     )
 
 
-def test_limits_by_their_long_and_their_short_keys():
+def test_limits_can_be_given_by_long_or_short_keys():
     long = "deploy.resources.limits = { cpus = 0.5, memory = '64m', pids = 9 }"
     short = "cpus = 0.5\nmem_limit = '64m'\npids_limit = 9"
     for written in (long, short, f"{long}\n{short}", f"{long}\npids_limit = -1"):
@@ -137,16 +137,16 @@ def test_defaults_are_dockers():
     assert spec.update_config == spec.rollback_config == UpdateConfig()
 
 
-def test_a_global_service():
+def test_mode_global_gives_a_global_service():
     assert service("command = 'x'\ndeploy = { mode = 'global' }").mode == GlobalMode()
 
 
-def test_environment_as_list_takes_bare_names_from_here():
+def test_a_bare_name_in_environment_takes_its_value_from_the_shell():
     spec = service("command = 'x'\nenvironment = ['A=1', 'HOME', 'NOPE', 'A=2']", HOME="/root")
     assert spec.task_template.container_spec.env == ("A=2", "HOME=/root")
 
 
-def test_env_files_rank_below_environment_and_below_swarmtuis_own():
+def test_environment_and_swarmtuis_variables_override_env_files():
     spec = service("command = 'x'\nenv_file = 'a.env'\nenvironment = { A = 9 }")
     assert spec.task_template.container_spec.env == ("A=9", "B=two words", "C=x\ny", "D=4")
 
@@ -163,11 +163,11 @@ def test_env_files_rank_below_environment_and_below_swarmtuis_own():
         ("{ published = '8080', target = 'auto', protocol = 'tcp' }", PortConfig(8080, 0)),
     ],
 )
-def test_ports_in_every_form(written, port):
+def test_every_port_notation_of_a_process_is_parsed(written, port):
     assert service(f"command = 'x'\nports = [{written}]").endpoint_spec.ports == (port,)
 
 
-def test_the_default_image_shows_a_change_and_nothing_else():
+def test_the_default_image_label_changes_only_with_the_task_template():
     def image(body: str) -> str:
         return service(body).task_template.container_spec.image
 
@@ -267,16 +267,16 @@ def test_the_default_image_shows_a_change_and_nothing_else():
         ),
     ],
 )
-def test_wrong_services_are_refused_by_key(body, sentence):
+def test_an_invalid_service_is_reported_with_its_key(body, sentence):
     assert sentence in refusal(body)
 
 
-def test_a_service_s_name_must_be_one():
+def test_an_invalid_service_name_is_refused():
     with pytest.raises(InvalidClusterFile, match="invalid service name"):
         parse_cluster_file("[services.'a b']\ncommand='x'", environment={}, name="x")
 
 
-def test_notes_of_env_files_are_the_clusters() -> None:
+def test_a_warning_about_a_shared_env_file_appears_once() -> None:
     files = {"own.env": "PASS=pa$word\n"}
     text = "[services.a]\ncommand = 'x'\nenv_file = 'own.env'\n[services.b]\ncommand = 'x'\nenv_file = 'own.env'\n"
     read = parse_cluster_file(text, environment={}, name="test", read_file=files.__getitem__)

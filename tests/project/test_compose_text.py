@@ -28,7 +28,7 @@ def test_unknown_templates_expand_to_themselves(text: str) -> None:
 
 
 @pytest.mark.parametrize("runtime", [{}, {"image": "box"}])
-def test_foreign_braces_stay_text(runtime: dict[str, str]) -> None:
+def test_braces_that_are_not_swarmtui_templates_stay_literal(runtime: dict[str, str]) -> None:
     service = {
         "command": "echo '{{ a }}' {{.Task.Slot}} $RULE",
         "environment": ["A={{ user }}", "RULE", 'ESCAPED={{"{{"}}'],

@@ -58,25 +58,25 @@ def variants(toml: str) -> list[str]:
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["command", "image"])
 @pytest.mark.parametrize("key", SERVICE_KEYS)
-def test_keys_of_a_compose_service(tmp_path, kind, key):
+def test_extreme_values_in_a_compose_service_cause_no_internal_error(tmp_path, kind, key):
     for value in VALUES:
         text = f"services:\n a:\n  {kind}: x\n  {key.replace('@', value)}\nsecrets: {{s: {{file: s}}}}"
         read(tmp_path / "compose.yaml", text)
 
 
 @pytest.mark.parametrize("key", TOP_KEYS)
-def test_top_level_keys_of_a_compose_file(tmp_path, key):
+def test_extreme_top_level_values_in_a_compose_file_cause_no_internal_error(tmp_path, key):
     for value in VALUES:
         read(tmp_path / "compose.yaml", f"services: {{a: {{command: x}}}}\n{key.replace('@', value)}")
 
 
 @pytest.mark.slow
-def test_keys_of_a_cluster_file(tmp_path):
+def test_extreme_values_in_cluster_toml_cause_no_internal_error(tmp_path):
     for text in variants((Path(__file__).parents[1] / "data" / "every-key.toml").read_text()):
         read(tmp_path / "cluster.toml", text)
 
 
-def test_keys_of_a_lesson():
+def test_extreme_values_in_a_lesson_cause_no_internal_error():
     for text in variants(packaged()["kill-leader"].read_text()):
         with contextlib.suppress(InvalidClusterFile):
             parse_lesson(text, "mine", lambda words: None)
@@ -91,21 +91,21 @@ def test_a_long_number_in_toml_is_refused_with_its_line(number):
 
 def test_a_long_number_in_yaml_is_text():
     assert env(project(f"services: {{web: {{command: x, environment: {{N: {DIGITS}}}}}}}")) == {"N": DIGITS}
-    said = refusal(f"services:\n web: {{command: x, scale: {DIGITS}}}")
-    assert re.fullmatch(r"line 2: services\.web\.\S+ must be a whole number .{,150}", said)
+    message = refusal(f"services:\n web: {{command: x, scale: {DIGITS}}}")
+    assert re.fullmatch(r"line 2: services\.web\.\S+ must be a whole number .{,150}", message)
 
 
 @pytest.mark.parametrize("depth", [100, 300, 450, 5000])
-def test_deep_nesting_in_toml(depth):
+def test_deep_nesting_in_toml_is_refused(depth):
     assert "nested too deeply" in refusal(f"x-a = {'[' * depth}{']' * depth}", names=("cluster.toml",))
 
 
-def test_deep_nesting_by_dotted_keys():
+def test_deep_nesting_by_dotted_keys_is_refused():
     assert "nested too deeply" in refusal(".".join(['"a"'] * 1500) + " = 1", names=("cluster.toml",))
 
 
 @pytest.mark.parametrize("text", ["%YAML 1.9\n---\na: 1", f"%YAML 1.{DIGITS}\n---", r'a: "\UFFFFFFFF"'], ids=len)
-def test_what_the_yaml_library_does_not_expect(text):
+def test_input_that_crashes_the_yaml_library_is_refused(text):
     assert "valid YAML" in refusal(text)
 
 
@@ -114,15 +114,15 @@ def chain(key: str) -> str:
     return "\n".join(["[services]", *services, "s1200 = {command = 'x'}"])
 
 
-def test_a_long_chain_of_extends():
-    said = refusal(chain("extends = 's%d'"), names=("cluster.toml",))
-    assert re.fullmatch(r"line \d+: services\.s\d+\.extends: .* more than 100 .*", said)
+def test_a_long_chain_of_extends_is_refused():
+    message = refusal(chain("extends = 's%d'"), names=("cluster.toml",))
+    assert re.fullmatch(r"line \d+: services\.s\d+\.extends: .* more than 100 .*", message)
 
 
 @pytest.mark.slow
-def test_a_long_chain_of_dependencies():
+def test_a_long_chain_of_dependencies_is_accepted():
     assert len(project(chain("depends_on = ['s%d']"), names=("cluster.toml",)).services) == 1201
 
 
-def test_a_procfile_with_a_port_that_is_none():
+def test_a_procfile_ignores_an_invalid_port_variable():
     assert env(project("web: x", names=("Procfile",), PORT=DIGITS)) == env(project("web: x", names=("Procfile",)))

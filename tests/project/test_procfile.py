@@ -24,7 +24,7 @@ def test_a_line_is_run_by_a_shell_as_it_was_written() -> None:
     assert len(file.nodes) == 1
 
 
-def test_the_input_of_a_line_stays_open():
+def test_a_procfile_command_keeps_its_stdin_open():
     file = project("web: esbuild --watch", names=("Procfile",))
     assert file.services["web"].task_template.container_spec.open_stdin
 
@@ -44,7 +44,7 @@ def test_an_auto_port_replaces_the_port_of_the_procfile(keys, variables):
 
 
 @pytest.mark.parametrize(("environment", "first"), [({}, 5000), ({"PORT": "8000"}, 8000)])
-def test_ports_are_those_of_foreman(environment: dict[str, str], first: int) -> None:
+def test_ports_are_numbered_as_in_foreman(environment: dict[str, str], first: int) -> None:
     file = procfile("web: x\nworker: y\n", **environment)
     ports = [service.task_template.container_spec.env for service in file.services.values()]
     assert ports == [(f"PORT={{{{add {first - 1} .Task.Slot}}}}",), (f"PORT={{{{add {first + 99} .Task.Slot}}}}",)]
@@ -54,7 +54,7 @@ def test_a_name_may_have_a_dot() -> None:
     assert list(procfile("worker.high: x\n").services) == ["worker.high"]
 
 
-def test_all_wrong_lines_are_told() -> None:
+def test_all_invalid_lines_are_reported() -> None:
     with pytest.raises(InvalidClusterFile) as refused:
         procfile("web python app.py\napi: x\napi: y\nworker/high: x\nweb:\n")
     assert str(refused.value).splitlines() == [

@@ -12,7 +12,7 @@ from swarmtui.project.cluster_file import parse_cluster_file
 from tests.objects.project_files import args, env, project, refusal
 
 
-def test_a_compose_file_is_what_the_same_cluster_toml_is() -> None:
+def test_a_compose_file_equals_the_equivalent_cluster_toml() -> None:
     compose = project(
         """
         name: shop
@@ -44,22 +44,22 @@ def test_a_compose_file_is_what_the_same_cluster_toml_is() -> None:
     assert compose == toml
 
 
-def test_who_brings_a_compose_file_gets_one_manager_and_no_restarts() -> None:
+def test_a_compose_file_defaults_to_one_manager_and_no_restarts() -> None:
     file = project("services:\n  web:\n    command: x\n")
     assert (len(file.nodes), file.nodes_named) == (1, False)
     assert file.services["web"].task_template.restart_policy.condition is RestartCondition.NONE
 
 
-def test_a_service_without_a_word_is_told() -> None:
+def test_an_empty_service_is_reported_as_missing_its_command() -> None:
     assert refusal("services:\n  web:\n").startswith("line 2: services.web.command: is missing")
 
 
-def test_only_who_has_a_yaml_file_waits_for_its_reader() -> None:
+def test_the_yaml_library_is_not_imported_at_startup() -> None:
     program = "import sys, swarmtui.commands.up.bring_up; sys.exit('ruamel.yaml' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
 
 
-def test_values_are_what_was_written() -> None:
+def test_yaml_scalars_keep_their_spelling() -> None:
     file = project(
         """
         services:
@@ -93,7 +93,7 @@ def test_values_are_what_was_written() -> None:
     }
 
 
-def test_ports_as_compose_writes_them() -> None:
+def test_compose_port_notations_are_normalized_for_a_process() -> None:
     text = """
     services:
       web:
@@ -112,7 +112,7 @@ def test_ports_as_compose_writes_them() -> None:
     assert "published ports listen on 127.0.0.1 only" in refusal(text.replace("0.0.0.0", "10.0.0.1"))
 
 
-def test_anchors_and_merge_keys() -> None:
+def test_anchors_and_merge_keys_are_resolved() -> None:
     file = project(
         """
         x-common: &common
@@ -131,20 +131,20 @@ def test_anchors_and_merge_keys() -> None:
 
 
 @pytest.mark.filterwarnings("error")
-def test_an_anchor_may_be_given_again() -> None:
+def test_an_anchor_may_be_redefined() -> None:
     file = project("x-a: &a {command: one}\nx-b: &a {command: two}\nservices: {web: *a}\n")
     assert args(file) == ("two",)
 
 
-def test_all_errors_are_told_with_their_lines() -> None:
-    said = refusal(
+def test_all_errors_are_reported_with_their_lines() -> None:
+    message = refusal(
         "services:\n  web:\n    comand: x\n  api:\n    command: x\n    ports:\n      - 80:81\n      - http\n"
     )
-    assert said.splitlines() == [
+    assert message.splitlines() == [
         'line 2: services.web.command: is missing; specify the program to run, such as ["python", "app.py"]',
         "line 3: services.web.comand: unknown key; did you mean command? valid: "
-        + said.splitlines()[1].rpartition("valid: ")[2],
-        "line 8: services.api.ports[1]: " + said.splitlines()[2].partition("ports[1]: ")[2],
+        + message.splitlines()[1].rpartition("valid: ")[2],
+        "line 8: services.api.ports[1]: " + message.splitlines()[2].partition("ports[1]: ")[2],
     ]
 
 
@@ -182,11 +182,11 @@ def test_all_errors_are_told_with_their_lines() -> None:
         ("#" * 300_000, "the file is larger than 262144 bytes"),
     ],
 )
-def test_a_wrong_yaml_file_is_one_sentence(text: str, sentence: str) -> None:
+def test_invalid_yaml_is_reported_with_its_cause(text: str, sentence: str) -> None:
     assert sentence in refusal(text)
 
 
-def test_a_container_runs_as_a_process_where_the_file_says_how() -> None:
+def test_a_command_under_x_swarmtui_turns_a_container_into_a_process() -> None:
     file = project(
         """
         services:

@@ -44,13 +44,13 @@ def test_a_later_file_adds_and_replaces() -> None:
     assert web.mode.replicas == 2  # type: ignore[union-attr]
 
 
-def test_variables_stand_in_every_value() -> None:
+def test_variables_are_interpolated_in_every_value() -> None:
     """Includes environment variables that are named like a service key."""
     file = project('services: {web: {command: "$A $$A", environment: {command: "$A", test: "${B:-$A}"}}}', A="1")
     assert (args(file), env(file)) == (("1", "$A"), {"command": "1", "test": "1"})
 
 
-def test_reset_and_override() -> None:
+def test_reset_removes_and_override_replaces_an_earlier_value() -> None:
     later = """
     services:
       web:
@@ -67,7 +67,7 @@ def test_reset_and_override() -> None:
     assert (web.endpoint_spec.ports, web.task_template.container_spec.labels) == ((), {})
 
 
-def test_a_cluster_toml_and_a_compose_file_go_together() -> None:
+def test_a_cluster_toml_and_a_compose_file_can_be_merged() -> None:
     toml = "[cluster]\nmanagers = 3\n[services.web]\ncommand = 'serve'\nenvironment = { A = 1 }\n"
     file = project(toml, "services: {web: {environment: {B: 2}}}", names=("cluster.toml", "compose.yaml"))
     assert (len(file.nodes), env(file)) == (3, {"A": "1", "B": "2"})
@@ -75,8 +75,8 @@ def test_a_cluster_toml_and_a_compose_file_go_together() -> None:
 
 def test_errors_name_the_file_that_has_to_change() -> None:
     later = "services:\n  web:\n    ports:\n      - http\n"
-    said = refusal(BASE.replace("store", "''"), later, files=ENVS).splitlines()
-    assert [line.partition(": services")[0] for line in said] == ["1.yaml: line 10", "2.yaml: line 4"]
+    message = refusal(BASE.replace("store", "''"), later, files=ENVS).splitlines()
+    assert [line.partition(": services")[0] for line in message] == ["1.yaml: line 10", "2.yaml: line 4"]
 
 
 def test_a_service_extends_another_one() -> None:
@@ -98,7 +98,7 @@ def test_a_service_extends_another_one() -> None:
 
 
 @pytest.mark.parametrize(
-    ("extends", "said"),
+    ("extends", "message"),
     [
         ("wbe", "1.yaml: line 4: services.web.extends: no such service: wbe; did you mean web?"),
         ("web", "services.web.extends: circular reference"),
@@ -109,12 +109,12 @@ def test_a_service_extends_another_one() -> None:
         ),
     ],
 )
-def test_what_cannot_be_extended(extends: str, said: str) -> None:
+def test_an_invalid_extends_is_refused(extends: str, message: str) -> None:
     text = f"services:\n  web:\n    command: x\n    extends: {extends}\n"
-    assert said.removeprefix("1.yaml: ") in refusal(text)
+    assert message.removeprefix("1.yaml: ") in refusal(text)
 
 
-def test_an_included_project_has_its_own_place_and_variables() -> None:
+def test_an_included_project_has_its_own_directory_and_variables() -> None:
     included = """
     services:
       db: {command: "store --size $SIZE --color $COLOR", env_file: own.env}
@@ -138,7 +138,7 @@ def test_an_included_project_has_its_own_place_and_variables() -> None:
 
 
 @pytest.mark.parametrize(
-    ("include", "said"),
+    ("include", "message"),
     [
         ("no.yaml", "line 1: include: 'no.yaml' cannot be read: No such file or directory"),
         ("1.yaml", "line 1: include: circular reference"),
@@ -148,10 +148,10 @@ def test_an_included_project_has_its_own_place_and_variables() -> None:
         ("{paht: x.yaml}", "must be a file, or {path: FILE"),
     ],
 )
-def test_what_cannot_be_included(include: str, said: str) -> None:
+def test_an_invalid_include_is_refused(include: str, message: str) -> None:
     files = {"round.yaml": "include: [1.yaml]\n", "bad.toml": "services ="}
     files["1.yaml"] = "include: [round.yaml]\n"
-    assert said in refusal(f"include: [{include}]\nservices: {{web: {{command: x}}}}\n", files=files)
+    assert message in refusal(f"include: [{include}]\nservices: {{web: {{command: x}}}}\n", files=files)
 
 
 def test_an_included_service_can_be_overridden() -> None:
@@ -177,12 +177,12 @@ def test_many_services_may_each_have_a_file_and_extend_one_base() -> None:
     assert list(file.services) == [f"s{number}" for number in range(120)]
 
 
-@pytest.mark.parametrize(("each", "said"), [(1, "nested more than 100 deep"), (2, "more than 200 files")])
-def test_includes_without_end_are_refused(each: int, said: str, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(("each", "message"), [(1, "nested more than 100 deep"), (2, "more than 200 files")])
+def test_too_deep_or_too_many_includes_are_refused(each: int, message: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(loader, "FILES_MAX", 200)
     count = 150 if each == 1 else 40
     files = {f"f{number}.yaml": f"include: {[f'f{number + 1}.yaml'] * each}" for number in range(count)}
-    assert said in refusal("include: [f0.yaml]", files={**files, f"f{count}.yaml": ""})
+    assert message in refusal("include: [f0.yaml]", files={**files, f"f{count}.yaml": ""})
 
 
 @pytest.mark.parametrize(
@@ -224,7 +224,7 @@ def test_tags_in_x_swarmtui_apply_to_an_earlier_one_or_else_to_the_service() -> 
     assert (file.services["web"].task_template.is_container, env(file)) == (True, {"B": "2"})
 
 
-def test_one_port_of_a_process_in_two_notations() -> None:
+def test_the_same_port_in_two_notations_is_merged_into_one() -> None:
     later = "services: {web: {ports: [{published: 8080, target: 80}]}}"
     assert project(BASE, later, files=ENVS).services["web"].endpoint_spec.ports == (PortConfig(8080, 80),)
 
@@ -239,7 +239,7 @@ def test_one_port_of_a_process_in_two_notations() -> None:
         ("${UNSET:-a{b} ${SET}", "a{b set"),
     ],
 )
-def test_only_the_alternative_that_is_used_counts(text: str, value: str) -> None:
+def test_an_unused_alternative_of_a_variable_is_not_evaluated(text: str, value: str) -> None:
     file = project(f"services: {{web: {{command: x, environment: ['A={text}']}}}}", SET="set")
     assert (env(file), file.notes) == ({"A": value}, ())
 
@@ -256,14 +256,14 @@ services:
     ("profiles", "services"),
     [([], ["web"]), (["debug"], ["web", "debug"]), (["*"], ["web", "debug", "test"])],
 )
-def test_services_of_a_profile_come_with_it(profiles: list[str], services: list[str]) -> None:
+def test_a_profile_activates_its_services(profiles: list[str], services: list[str]) -> None:
     file = project(PROFILES, profiles=profiles)
     assert list(file.services) == services
     assert set(file.services) | set(file.others) == {"web", "debug", "test"}
 
 
-def test_what_waits_for_a_service_of_another_profile_says_which() -> None:
-    said = refusal(PROFILES, profiles=["test"])
-    assert said.splitlines()[0] == (
+def test_a_dependency_on_an_inactive_service_names_the_missing_profile() -> None:
+    message = refusal(PROFILES, profiles=["test"])
+    assert message.splitlines()[0] == (
         "line 5: services.test.depends_on: debug belongs to an inactive profile; use --profile debug"
     )

@@ -17,7 +17,7 @@ from tests.objects.project_files import project, refusal
 
 
 @pytest.mark.parametrize("name", ["laravel.test", "php8.3", "_base", ".base", "web_"])
-def test_names_of_compose_are_read_stored_and_written(name: str) -> None:
+def test_compose_service_names_are_parsed_stored_and_exported(name: str) -> None:
     file = project(f"services: {{{name}: {{command: app}}}}")
     for spec in (file.services[name], in_stack(file.services[name], "shop")):
         assert check(Transaction((Create(Service(id="a", spec=spec)),))) is None
@@ -41,12 +41,12 @@ def test_an_error_names_the_line_of_the_service_with_the_dot(name: str, text: st
     assert "5" in refusal(text, names=(name,))
 
 
-def test_the_line_for_etc_hosts_has_names_with_dots(tmp_path: Path) -> None:
+def test_the_etc_hosts_hint_includes_names_with_dots(tmp_path: Path) -> None:
     file = project("services: {api.test: {command: x}, web: {command: 'x http://api.test:80'}}")
     assert "127.0.0.1 api.test'" in hosts_hint(file.services, tmp_path / "hosts")
 
 
-def test_the_way_to_docker_says_that_its_swarm_refuses_the_name() -> None:
+def test_the_stack_export_warns_that_docker_rejects_a_name_with_a_dot() -> None:
     files = [FileText("compose.yaml", "services: {a.b: {image: x}}")]
     (note,) = swarm_file(files, Surroundings({}, pytest.fail), name="shop", directory="/").notes[:1]
     assert note.startswith("a.b: rename it")

@@ -14,31 +14,33 @@ from swarmtui.sim.history import NEVER, Ending, Kind, Operation
 
 def get(began: float, ended: float, value: str | None, version: int, client: str = "r") -> Operation:
     read = None if value is None else value.encode()
-    return _made(Kind.GET, client, began, ended, Ending.DONE, value=read, version=version)
+    return _operation(Kind.GET, client, began, ended, Ending.DONE, value=read, version=version)
 
 
 def put(began: float, ended: float, value: str, version: int | None = None, client: str = "w") -> Operation:
     """Return a put. Its outcome is unknown if `ended` is NEVER."""
-    return _made(Kind.PUT, client, began, ended, Ending.DONE, value=value.encode(), version=version)
+    return _operation(Kind.PUT, client, began, ended, Ending.DONE, value=value.encode(), version=version)
 
 
 def cas(began: float, ended: float, expected: int, value: str, version: int | None = None) -> Operation:
-    return _made(Kind.CAS, "c", began, ended, Ending.DONE, value=value.encode(), expected=expected, version=version)
+    return _operation(
+        Kind.CAS, "c", began, ended, Ending.DONE, value=value.encode(), expected=expected, version=version
+    )
 
 
 def conflict(began: float, ended: float, expected: int, found: int) -> Operation:
-    return _made(Kind.CAS, "c", began, ended, Ending.CONFLICT, value=b"lost", expected=expected, version=found)
+    return _operation(Kind.CAS, "c", began, ended, Ending.CONFLICT, value=b"lost", expected=expected, version=found)
 
 
 def delete(began: float, ended: float, version: int | None = None, expected: int | None = None) -> Operation:
-    return _made(Kind.DELETE, "d", began, ended, Ending.DONE, expected=expected, version=version)
+    return _operation(Kind.DELETE, "d", began, ended, Ending.DONE, expected=expected, version=version)
 
 
 def nothing_to_delete(began: float, ended: float) -> Operation:
-    return _made(Kind.DELETE, "d", began, ended, Ending.ABSENT)
+    return _operation(Kind.DELETE, "d", began, ended, Ending.ABSENT)
 
 
-def _made(kind: Kind, client: str, began: float, ended: float, ending: Ending, **rest) -> Operation:
+def _operation(kind: Kind, client: str, began: float, ended: float, ending: Ending, **rest) -> Operation:
     if ended == NEVER:
         ending = Ending.UNKNOWN
     return Operation(client=client, key="k", kind=kind, began=began, ended=ended, ending=ending, **rest)
@@ -57,12 +59,12 @@ def overlapping_run(rng: random.Random, count: int, unknown: float, repeated: fl
     found: list[Operation] = []
     for at in range(count):
         kind = rng.choice([Kind.GET, Kind.GET, Kind.PUT, Kind.CAS, Kind.DELETE])
-        wished = f"v{rng.randint(0, 3) if rng.random() < repeated else at + 10}".encode()
+        written = f"v{rng.randint(0, 3) if rng.random() < repeated else at + 10}".encode()
         expected = rng.choice([version, version, 0, log, max(0, log - 1)])
         if kind in (Kind.GET, Kind.PUT) or (kind is Kind.DELETE and rng.random() < 0.6):
             expected = None
         happens = True
-        ending, told = Ending.DONE, version
+        ending, reported = Ending.DONE, version
         hidden = kind is not Kind.GET and rng.random() < unknown
         if hidden:
             happens = rng.random() < 0.6
@@ -73,12 +75,12 @@ def overlapping_run(rng: random.Random, count: int, unknown: float, repeated: fl
                 ending = Ending.CONFLICT
             elif happens:
                 log += rng.randint(1, 3)
-                told = log
-                version, value = (0, None) if kind is Kind.DELETE else (log, wished)
-        shown = value if kind is Kind.GET else wished if kind is not Kind.DELETE else None
+                reported = log
+                version, value = (0, None) if kind is Kind.DELETE else (log, written)
+        shown = value if kind is Kind.GET else written if kind is not Kind.DELETE else None
         began, ended = at - rng.uniform(0, 4), at + rng.uniform(0, 4)
         if hidden:
-            ending, ended, told = Ending.UNKNOWN, NEVER, None
+            ending, ended, reported = Ending.UNKNOWN, NEVER, None
         found.append(
             Operation(
                 client=f"c{at}",
@@ -89,7 +91,7 @@ def overlapping_run(rng: random.Random, count: int, unknown: float, repeated: fl
                 ending=ending,
                 value=shown,
                 expected=expected,
-                version=None if ending is Ending.ABSENT else told,
+                version=None if ending is Ending.ABSENT else reported,
             )
         )
     return found
@@ -120,7 +122,7 @@ def can_be_ordered(history: Sequence[Operation]) -> bool:
     open_writes = [one for one in history if one.ending is Ending.UNKNOWN and one.kind is not Kind.GET]
     for count in range(len(open_writes) + 1):
         for chosen in itertools.combinations(open_writes, count):
-            if any(_explains(order) for order in _orders([*known, *chosen])):
+            if any(_is_valid_order(order) for order in _orders([*known, *chosen])):
                 return True
     return False
 
@@ -135,29 +137,31 @@ def _orders(operations: list[Operation]) -> Iterator[list[Operation]]:
                 yield [one, *rest]
 
 
-def _explains(order: list[Operation]) -> bool:
-    told = sorted({version for one in order for version in (one.version, one.expected) if version})
-    return _walk(order, 0, None, 0, told)
+def _is_valid_order(order: list[Operation]) -> bool:
+    reported = sorted({version for one in order for version in (one.version, one.expected) if version})
+    return _walk(order, 0, None, 0, reported)
 
 
-def _walk(order: list[Operation], version: float, value: bytes | None, last: float, told: list[int]) -> bool:
+def _walk(order: list[Operation], version: float, value: bytes | None, last: float, reported: list[int]) -> bool:
     """Whether the order is valid from this state. `last` is the latest change's version; `version` 0 means no key."""
     if not order:
         return True
     one, rest = order[0], order[1:]
     if one.kind is Kind.GET:
-        return value == one.value and version == one.version and _walk(rest, version, value, last, told)
+        return value == one.value and version == one.version and _walk(rest, version, value, last, reported)
     if one.ending is Ending.ABSENT:
-        return version == 0 and _walk(rest, version, value, last, told)
+        return version == 0 and _walk(rest, version, value, last, reported)
     if one.ending is Ending.CONFLICT:
-        return version == one.version != one.expected and _walk(rest, version, value, last, told)
+        return version == one.version != one.expected and _walk(rest, version, value, last, reported)
     if one.expected is not None and one.expected != version:
         return False
     if one.kind is Kind.DELETE and version == 0:
         return False
-    wanted: list[float] = [one.version] if one.version is not None else [*told, math.floor(last) + 1]
+    wanted: list[float] = [one.version] if one.version is not None else [*reported, math.floor(last) + 1]
     return any(
-        _walk(rest, 0 if one.kind is Kind.DELETE else new, None if one.kind is Kind.DELETE else one.value, new, told)
+        _walk(
+            rest, 0 if one.kind is Kind.DELETE else new, None if one.kind is Kind.DELETE else one.value, new, reported
+        )
         for new in wanted
         if new > last
     )

@@ -39,7 +39,7 @@ def first_failure() -> str:
     return "nothing was noticed"
 
 
-def test_right_answers_make_histories_that_can_be_ordered():
+def test_correct_responses_give_linearizable_histories():
     cluster = SimulatedCluster(0, BUSY)
     cluster.run()
     assert len(cluster.clients.history) > 100
@@ -47,7 +47,7 @@ def test_right_answers_make_histories_that_can_be_ordered():
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_writes_that_share_entries_or_time_out_are_answered_truly(seed):
+def test_batched_and_timed_out_writes_get_correct_responses(seed):
     """These runs give the nodes' real `Proposals` every outcome that a write can have."""
     SimulatedCluster(seed, CROWDED).run()
 
@@ -57,13 +57,13 @@ def test_reads_of_local_state_are_noticed(monkeypatch: pytest.MonkeyPatch):
     assert "histories are linearizable" in first_failure()
 
 
-def test_refusing_what_may_still_happen_is_noticed(monkeypatch: pytest.MonkeyPatch):
+def test_reporting_a_timeout_as_a_refusal_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """A write that timed out may still be applied, so reporting it as failed is eventually wrong."""
     monkeypatch.setattr(Client, "_give_up", lambda client, turn: client._refused(turn, "timeout"))
     assert "histories are linearizable" in first_failure()
 
 
-def test_sending_again_after_unknown_is_noticed(monkeypatch: pytest.MonkeyPatch):
+def test_a_retry_without_a_session_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """Without a session, a retry after a timeout may be applied twice."""
     arrive = Client._arrive
 

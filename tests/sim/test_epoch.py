@@ -12,7 +12,7 @@ from swarmtui.storage import recovery
 LOST = Parameters(nodes=5, duration_s=2.0, clients=2, with_store=True, segment_bytes=4096, loses_majority=True)
 
 
-def test_a_survivor_begins_a_new_epoch_and_everybody_else_is_told():
+def test_a_survivor_starts_a_new_epoch_and_old_members_learn_of_their_removal():
     ghosts = 0
     for seed in range(8):
         cluster = SimulatedCluster(seed, LOST)
@@ -25,7 +25,7 @@ def test_a_survivor_begins_a_new_epoch_and_everybody_else_is_told():
     assert ghosts > 4
 
 
-def test_members_that_are_not_put_out_are_noticed(monkeypatch: pytest.MonkeyPatch):
+def test_an_epoch_that_does_not_remove_the_old_members_is_noticed(monkeypatch: pytest.MonkeyPatch):
     epoch_of = recovery.epoch_of
 
     def forgiving(holding: recovery.Holding, member: recovery.Member) -> tuple[int, int, recovery.Configuration]:

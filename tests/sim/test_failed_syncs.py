@@ -30,10 +30,10 @@ def failed(seed: int) -> bool:
     return False
 
 
-def test_recovery_that_reads_the_disk_is_well():
+def test_recovery_from_the_disk_loses_no_write():
     assert not any(map(failed, SEEDS))
 
 
-def test_recovery_that_reads_the_page_cache_is_found_wrong(monkeypatch: pytest.MonkeyPatch):
+def test_recovery_from_the_page_cache_is_noticed(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(SimulatedFile, "look_at_disk", SimulatedFile.sync)
     assert any(map(failed, SEEDS))

@@ -58,7 +58,7 @@ def test_next_leader_writes_within_tens_of_milliseconds(nodes):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("nodes", "wait_s"), [(3, 0.05), (5, 0.01), (5, 0.05)])
-def test_one_death_costs_one_term_where_nodes_are_slow_and_uneven(nodes, wait_s):
+def test_failover_takes_one_term_even_on_slow_uneven_nodes(nodes, wait_s):
     stops, terms = zip(*(failover(seed, nodes, wait_s) for seed in range(DEATHS)), strict=True)
     assert terms.count(1) >= 0.98 * DEATHS
     assert statistics.median(stops) < Parameters().options.election_timeout_s  # no node waited for its election timer

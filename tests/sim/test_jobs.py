@@ -30,7 +30,7 @@ def run(seeds: range) -> Counter[str]:
 
 
 @pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 30), marks=pytest.mark.soak)])
-def test_runs_come_to_their_end_through_everything(seeds):
+def test_job_runs_complete_despite_faults(seeds):
     counts = run(seeds)
     assert counts["leaderships"] > len(seeds)
     assert all(counts[what] for what in ("runs over", "runs by schedule", "clocks set"))

@@ -146,7 +146,7 @@ def test_sequential_run_with_overlap_is_linearizable(seed, count, unknown):
 
 @given(st.integers(0, 2**40), st.integers(1, 7))
 @settings(max_examples=400, deadline=None)
-def test_agrees_with_trying_everything(seed, count):
+def test_the_checker_agrees_with_brute_force(seed, count):
     rng = random.Random(seed)
     history = overlapping_run(rng, count, 0.3)
     for _ in range(3):
@@ -157,7 +157,7 @@ def test_agrees_with_trying_everything(seed, count):
 
 @given(st.integers(0, 2**40))
 @settings(max_examples=60, deadline=None)
-def test_the_smallest_explanation_is_itself_impossible(seed):
+def test_a_shrunk_history_is_still_not_linearizable(seed):
     rng = random.Random(seed)
     history = mutated(rng, overlapping_run(rng, 40, 0.2))
     if judge_key(history).verdict is Verdict.VIOLATED:
@@ -174,7 +174,7 @@ def test_explanation_names_the_stale_read_and_leaves_out_the_rest():
     assert "get k -> version 1 a: the key is at version 2 = b'b'" in text
 
 
-def test_keys_are_judged_apart():
+def test_keys_are_checked_independently():
     bad = [attrs.evolve(one, key="other") for one in BAD["a lost write"]]
     verdicts = {one.key: one.verdict for one in judge([*GOOD["one after the other"], *bad])}
     assert verdicts == {"k": Verdict.LINEARIZABLE, "other": Verdict.VIOLATED}
@@ -189,7 +189,7 @@ def test_versions_of_different_keys_follow_real_time():
     assert judge_key([second]).verdict is Verdict.LINEARIZABLE  # each key alone is linearizable
 
 
-def test_gives_up_within_its_limit_and_says_so():
+def test_the_verdict_is_undecided_at_the_step_limit():
     rng = random.Random(1)
     history = [put(rng.uniform(0, 1), 10, f"{n}") for n in range(40)] + [get(11, 12, "nobody", 3)]
     judgement = judge_key(history, steps_max=2000)

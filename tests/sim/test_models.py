@@ -24,7 +24,7 @@ def test_a_later_leaders_older_snapshot_is_kept_beside_a_newer_one():
     assert disk.newest == newer
 
 
-def test_what_removed_members_say_to_one_another_is_no_noise_of_the_cluster():
+def test_messages_between_removed_members_are_not_counted():
     """Removed members request each other's votes forever, which does not affect the cluster."""
     cluster = SimulatedCluster(1, Parameters(nodes=3))
     cluster.observer.removed = {"n1", "n2"}

@@ -39,7 +39,7 @@ OVERLOADED = attrs.evolve(
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_services_come_to_run_through_everything(seed):
+def test_services_converge_despite_faults(seed):
     cluster = SimulatedCluster(seed, WILD)
     cluster.run()
     assert cluster.counts["leaderships"] > 1
@@ -77,7 +77,7 @@ def test_a_transition_that_is_not_in_the_table_is_noticed(monkeypatch: pytest.Mo
         list(map(SimulatedCluster.run, clusters))  # not every run scales a service down
 
 
-def test_in_a_calm_cluster_one_leadership_schedules():
+def test_a_cluster_without_faults_schedules_under_one_leader():
     cluster = SimulatedCluster(1, CALM)
     cluster.run()
     assert cluster.counts["leaderships"] == 1
@@ -85,7 +85,7 @@ def test_in_a_calm_cluster_one_leadership_schedules():
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_what_an_overloaded_leader_refused_is_looked_at_again(seed):
+def test_proposals_refused_by_an_overloaded_leader_are_retried(seed):
     """A refused proposal must be retried, because the loops are only woken by applied entries."""
     cluster = SimulatedCluster(seed, OVERLOADED)
     cluster.run()
@@ -94,14 +94,14 @@ def test_what_an_overloaded_leader_refused_is_looked_at_again(seed):
 
 
 @pytest.mark.parametrize("seed", range(1, 4))
-def test_managers_come_and_go_through_everything(seed):
+def test_promotions_and_demotions_complete_despite_faults(seed):
     cluster = SimulatedCluster(seed, attrs.evolve(WILD, roles_rate=1.5))
     cluster.run()
     assert cluster.counts["memberships changed"] > 2
     assert cluster.counts["promoted again"] > 0
 
 
-def test_a_member_that_is_forgotten_before_it_left_is_noticed(monkeypatch: pytest.MonkeyPatch):
+def test_deleting_a_members_log_before_its_removal_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """The planted bug records the worker role at once, so the host deletes a log that still counts for the quorum."""
 
     def too_early(roles: RoleManager, node: Node, moment: Moment) -> Decision | None:

@@ -43,7 +43,7 @@ KNOWN = [
     ],
     ids=str,
 )
-def test_no_seed_breaks_a_rule(offsets):
+def test_no_fixed_seed_violates_an_invariant(offsets):
     for offset in offsets:
         SimulatedCluster(ATTESTED_FROM + offset).run()  # a failure names its seed
 
@@ -73,7 +73,7 @@ def test_no_worker_outlives_a_soak_that_is_killed():
 
 @pytest.mark.parametrize("seed", KNOWN)
 @pytest.mark.slow
-def test_seed_that_failed_once(seed):
+def test_a_regression_seed_passes(seed):
     SimulatedCluster(seed).run()
 
 
@@ -97,7 +97,7 @@ def test_S60_same_seed_gives_the_same_trace(seed):
 
 
 @pytest.mark.slow
-def test_same_seed_is_the_same_in_processes_that_hash_differently():
+def test_a_run_does_not_depend_on_the_hash_seed():
     """Sets are ordered differently in each process, which must not affect what the manager's loops propose."""
     command = [sys.executable, "-m", "swarmtui.sim", "--seed", "14", "--brief"]
     outcomes = {
@@ -107,12 +107,12 @@ def test_same_seed_is_the_same_in_processes_that_hash_differently():
     assert len(outcomes) == 1
 
 
-def test_seeds_from_before_there_were_themes_are_drawn_as_they_were():
+def test_seeds_below_the_scenario_range_get_unbiased_parameters():
     assert all(parameters_of(seed) == draw_parameters(seed) for seed in KNOWN if seed < THEMED_FROM)
     assert any(parameters_of(THEMED_FROM + n) != draw_parameters(THEMED_FROM + n) for n in range(3))
 
 
-def drawn_figures(seed: int) -> list[str]:
+def drawn_parameters(seed: int) -> list[str]:
     """Return the parameters that differ from their defaults, so that adding an undrawn one does not change the
     result.
     """
@@ -128,13 +128,13 @@ def drawn_figures(seed: int) -> list[str]:
 
 
 @pytest.mark.parametrize(("seed", "digest"), [(17, "30517a8f22b76604"), (482070582, "e077844a7f6653a0")])
-def test_a_seed_that_was_kept_draws_what_it_always_drew(seed, digest):
+def test_a_regression_seed_keeps_its_parameters(seed, digest):
     """Otherwise the seeds in seeds.txt would test something else. The second seed has services, the last draw."""
-    figures = drawn_figures(seed)
+    figures = drawn_parameters(seed)
     assert hashlib.sha256("\n".join(figures).encode()).hexdigest()[:16] == digest, figures
 
 
-def test_watching_a_run_changes_nothing():
+def test_tracing_does_not_change_a_run():
     seed = 16
     assert SimulatedCluster(seed).run() == SimulatedCluster(seed, say=lambda line: None).run()
 

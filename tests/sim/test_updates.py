@@ -32,7 +32,7 @@ def run(seeds: range) -> Counter[str]:
     return counts
 
 
-def test_verdicts_are_true():
+def test_update_verdicts_match_what_the_programs_did():
     assert run(range(1))["updates updating"]
 
 
@@ -40,7 +40,7 @@ def test_verdicts_are_true():
     "seeds", [pytest.param(range(1, 18), marks=pytest.mark.slow), pytest.param(range(18, 70), marks=pytest.mark.soak)]
 )
 @pytest.mark.timeout(600)
-def test_verdicts_of_every_kind_are_true(seeds):
+def test_every_kind_of_update_verdict_occurs_and_is_correct(seeds):
     counts = run(seeds)
     assert counts["leaderships"] > len(seeds)
     assert counts["downs"]

@@ -58,7 +58,7 @@ def test_a_service_with_an_image_is_a_container() -> None:
     assert again.services == file.services
 
 
-def test_the_host_listens_for_containers_on_this_machine_and_the_engine_elsewhere() -> None:
+def test_the_host_publishes_loopback_tcp_ports_and_the_engine_all_others() -> None:
     ports = project(DB, files={"db.env": ""}).services["db"].endpoint_spec.ports
     ingress, host = PublishMode.INGRESS, PublishMode.HOST
     assert ports == (
@@ -71,7 +71,7 @@ def test_the_host_listens_for_containers_on_this_machine_and_the_engine_elsewher
     )
 
 
-def test_many_containers_share_a_published_port_and_none_an_address_of_its_own() -> None:
+def test_replicas_can_share_a_published_port_unless_the_engine_publishes_it() -> None:
     one = "services: {web: {image: x, ports: ['%s'], deploy: {replicas: 3}}}"
     assert project(one % "8000:8000").notes == ()
     assert "the container engine publishes port 8000 directly" in refusal(one % "0.0.0.0:8000:8000")
@@ -79,7 +79,7 @@ def test_many_containers_share_a_published_port_and_none_an_address_of_its_own()
     assert set(project(two).services) == {"a", "b"}
 
 
-def test_an_image_that_is_built_has_a_name() -> None:
+def test_a_built_image_gets_a_default_name() -> None:
     file = project(
         """
 name: Shop
@@ -103,14 +103,14 @@ services:
     assert file.notes == ()
 
 
-def test_in_a_cluster_file_an_image_is_a_label_unless_it_says_container() -> None:
+def test_in_cluster_toml_an_image_is_only_a_label_without_runtime_container() -> None:
     text = '[services.a]\nimage = "x:1"\ncommand = "run"\n[services.b]\nimage = "x:1"\nruntime = "container"\n'
     services = parse_cluster_file(text, environment={}, name="x").services
     assert services["a"].task_template == TaskSpec(ContainerSpec(image="x:1", args=("run",)))
     assert services["b"].task_template == TaskSpec(ContainerSpec("x:1", stop_signal=""), runtime=Runtime.CONTAINER)
 
 
-def test_paths_are_seen_from_the_file_that_names_them() -> None:
+def test_mount_paths_are_relative_to_the_file_that_declares_them() -> None:
     other = "services: {db: {image: x, volumes: ['./data:/data', '../up:/up', /abs:/abs, {type: bind, source: y, target: /y}]}}"
     mounts = task("include: [sub/other.yaml]", files={"sub/other.yaml": other}).container_spec.mounts
     assert [mount.source for mount in mounts] == ["./sub/data", "./up", "/abs", "./sub/y"]
@@ -128,7 +128,7 @@ def test_paths_are_seen_from_the_file_that_names_them() -> None:
         ('{image: x, command: "\'"}', "cannot be split into arguments"),
     ],
 )
-def test_what_cannot_be_is_one_sentence(service: str, sentence: str) -> None:
+def test_an_invalid_container_key_is_reported_with_its_cause(service: str, sentence: str) -> None:
     assert sentence in refusal(f"services: {{db: {service}}}")
 
 
@@ -137,8 +137,10 @@ def test_a_container_needs_an_image() -> None:
         parse_cluster_file('[services.a]\nruntime = "container"\n', environment={}, name="x")
 
 
-def test_a_container_has_all_the_names_that_compose_gives_it() -> None:
-    said = "image: x, labels: [a=b], container_name: pg, hostname: one, networks: {back: {aliases: [pg, sql]}, front: }"
+def test_container_name_and_hostname_become_alias_labels() -> None:
+    message = (
+        "image: x, labels: [a=b], container_name: pg, hostname: one, networks: {back: {aliases: [pg, sql]}, front: }"
+    )
     labels = task(f"services: {{db: {{{said}}}}}").container_spec.labels
     assert labels == {
         "a": "b",
@@ -150,7 +152,7 @@ def test_a_container_has_all_the_names_that_compose_gives_it() -> None:
 
 
 @pytest.mark.parametrize(("written", "command"), [("[]", ("",)), ('""', ("",)), ("null", ())])
-def test_an_empty_entrypoint_is_none_and_null_is_the_images(written: str, command: tuple[str, ...]) -> None:
+def test_an_empty_entrypoint_clears_the_images_and_null_keeps_it(written: str, command: tuple[str, ...]) -> None:
     assert task(f"services: {{db: {{image: db, entrypoint: {written}}}}}").container_spec.command == command
 
 
@@ -167,7 +169,7 @@ def test_options_of_a_tmpfs_are_kept() -> None:
         ("'0.0.0.0:70-71:80-81/udp'", "'0.0.0.0:70:80/udp', '0.0.0.0:71:81/udp'"),
     ],
 )
-def test_other_spellings_of_ports(written: str, meant: str) -> None:
+def test_equivalent_port_notations_give_the_same_spec(written: str, meant: str) -> None:
     text = "services: {web: {image: x, ports: [%s]}}"
     assert project(text % written).services == project(text % meant).services
 
@@ -181,19 +183,19 @@ def test_tcp_and_udp_may_have_the_same_number() -> None:
 
 @pytest.mark.parametrize("kind", ["image", "command"])
 @pytest.mark.parametrize("key", ["ports", "env_file", "volumes", "depends_on", "restart", "build", "healthcheck"])
-def test_a_key_whose_lines_are_commented_out_is_not_there(kind: str, key: str) -> None:
+def test_a_key_with_only_commented_out_lines_is_ignored(kind: str, key: str) -> None:
     text = f"services:\n  web:\n    {kind}: x\n"
     assert project(f"{text}    {key}:\n    # - a\n").services == project(text).services
 
 
-def test_a_health_check_without_a_test_tunes_that_of_the_image() -> None:
+def test_a_health_check_without_a_test_adjusts_the_images_check() -> None:
     own = task("services: {db: {image: x, healthcheck: {retries: 9}}}").container_spec.healthcheck
     assert laid_over(own, HealthConfig(("CMD", "ping"), 5, retries=2)) == HealthConfig(("CMD", "ping"), 5, retries=9)
     assert laid_over(own, None) is None
     assert "has no test" in refusal("services: {db: {command: x, healthcheck: {retries: 9}}}")
 
 
-def test_a_build_gets_its_arguments_as_written_and_a_tag_that_docker_takes() -> None:
+def test_a_build_keeps_its_arguments_as_written_and_gets_a_valid_tag() -> None:
     text = "services: {_Base: {build: {target: , args: {PYTHON: 3.10, DEV: true, TOKEN: }}}}"
     build = project(text, TOKEN="secret", OTHER="1").builds["_Base"]
     assert " ".join(build.options) == "--tag shop--base --build-arg PYTHON=3.10 --build-arg DEV=true --build-arg TOKEN"

@@ -83,7 +83,7 @@ def test_ports_that_the_engine_cannot_publish_are_reported(keys: str) -> None:
         ("ports: ['80:80', '0.0.0.0:80:81']", "published twice"),
     ],
 )
-def test_errors(keys: str, message: str) -> None:
+def test_an_invalid_network_setting_is_reported_with_its_line(keys: str, message: str) -> None:
     error = refusal(f"services: {{a: {{image: x, {keys}}}}}{NETWORKS}")
     assert message in error
     assert "line 1" in error

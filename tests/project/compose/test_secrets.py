@@ -22,7 +22,7 @@ def places(spec) -> list[tuple[str, str]]:
     return [(file.name, file.target) for file in task_files(spec.task_template.container_spec)]
 
 
-def test_the_manuals_example_is_read_and_written_again_without_a_value() -> None:
+def test_the_manuals_example_round_trips_without_revealing_a_value() -> None:
     page = (Path(__file__).parents[3] / "docs/guides/secrets.md").read_text()
     file = project(re.findall(r"```yaml\n(.*?)```", page, flags=re.DOTALL)[0], API_TOKEN="hunter2")
     assert [one.mode for one in file.services["db"].task_template.container_spec.secrets] == [None, 0o440]
@@ -31,7 +31,7 @@ def test_the_manuals_example_is_read_and_written_again_without_a_value() -> None
     assert (again.services, again.sources) == (file.services, file.sources)
 
 
-def test_every_file_lies_inside_the_directory_under_a_name_of_its_own() -> None:
+def test_every_secret_file_gets_a_unique_name_inside_the_task_directory() -> None:
     service = "secrets: [a, {source: a, target: tls/key}, {source: a, target: ../../../x}], configs: [a]"
     file = project(text(service, "secrets: {a: {file: a}}\nconfigs: {a: {content: b}}"))
     assert places(file.services["web"]) == [
@@ -42,17 +42,17 @@ def test_every_file_lies_inside_the_directory_under_a_name_of_its_own() -> None:
     ]
 
 
-def test_an_included_file_brings_its_secrets_with_their_paths() -> None:
+def test_an_included_files_secret_paths_are_relative_to_that_file() -> None:
     file = project("include: [sub/other.yaml]", files={"sub/other.yaml": text()})
     assert [source.file for source in file.sources] == ["sub/a.txt"]
 
 
-def test_an_env_file_does_not_bring_a_secret_into_a_spec() -> None:
+def test_a_secret_variable_in_an_env_file_stays_out_of_the_spec() -> None:
     file = project(text("env_file: .env", "secrets: {a: {environment: A}}"), files={".env": "A=1\nB=2"})
     assert env(file) == {"B": "2"}
 
 
-def test_a_stack_renames_its_own_and_tasks_find_them_as_before() -> None:
+def test_a_stack_prefixes_its_own_secrets_but_keeps_their_paths_in_tasks() -> None:
     top = "secrets: {a: {file: a}, b: {external: true}, c: {file: c, name: d}}\nconfigs: {e: {file: e}}"
     file = project(text("secrets: [a, b, c], configs: [{source: e, target: /etc/x}]", top))
     services, sources = in_namespace(file.services, file.sources, "shop_", {})
@@ -61,7 +61,7 @@ def test_a_stack_renames_its_own_and_tasks_find_them_as_before() -> None:
 
 
 @pytest.mark.parametrize(
-    ("written", "said"),
+    ("written", "message"),
     [
         (text("secrets: [aa]"), "undefined secret 'aa'; did you mean a?"),
         (text("configs: [a]"), "declare it under the top-level configs key"),
@@ -76,6 +76,6 @@ def test_a_stack_renames_its_own_and_tasks_find_them_as_before() -> None:
         (text(top="secrets: {a: {file: a, name: x/y}}"), "invalid name"),
     ],
 )
-def test_mistakes_are_named_and_no_value_is(written: str, said: str) -> None:
-    assert said in refusal(written)
+def test_errors_name_the_mistake_but_never_the_secret_value(written: str, message: str) -> None:
+    assert message in refusal(written)
     assert "hunter2" not in refusal(written)

@@ -50,7 +50,7 @@ def test_only_paths_inside_the_project_become_relative() -> None:
         assert relative_if_inside(path, Path("/shop")) == path
 
 
-def test_what_a_move_left_behind_is_found_where_it_is(tmp_path: Path) -> None:
+def test_paths_are_resolved_after_the_project_directory_has_moved(tmp_path: Path) -> None:
     now = tmp_path / "shop"
     (now / "app").mkdir(parents=True)
     (tmp_path / "photos").mkdir()

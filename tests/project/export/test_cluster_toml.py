@@ -43,7 +43,7 @@ def compared(file: ClusterFile) -> ClusterFile:
 
 
 @pytest.mark.parametrize("name", PROJECTS)
-def test_a_project_and_its_cluster_toml_are_the_same(name: str) -> None:
+def test_the_exported_cluster_toml_parses_to_the_same_project(name: str) -> None:
     file = project(PROJECTS[name], names=(name,), B="from here")
     again = parse_cluster_file(as_toml(file), environment={"B": "from here"}, name="other")
     assert compared(again) == compared(file)
@@ -51,7 +51,7 @@ def test_a_project_and_its_cluster_toml_are_the_same(name: str) -> None:
     assert as_toml(again) == as_toml(file)
 
 
-def test_a_mount_names_its_volume_which_is_declared_at_the_top() -> None:
+def test_exported_volume_settings_move_to_the_top_level() -> None:
     file = project(
         "services: {db: {image: x, volumes: [a:/a, b:/b, c:/c, d:/d]}}\n"
         "volumes: {a: {driver: local}, b: {name: shared}, c: {external: true}, d: {driver_opts: {type: tmpfs}}}"

@@ -13,19 +13,19 @@ from swarmtui.project.export.earlier_readings import keep_earlier_readings
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, swarm_file
 from swarmtui.project.loader import FileText
 
-AROUND = Surroundings({"N": "3", "TOKEN": "hunter2"}, lambda name: "A='a b'\nTOKEN=hunter2\n")
+INPUTS = Surroundings({"N": "3", "TOKEN": "hunter2"}, lambda name: "A='a b'\nTOKEN=hunter2\n")
 
 
 def translated(text: str, name: str = "compose.yaml") -> SwarmFile:
-    return swarm_file([FileText(name, text)], AROUND, name="shop", directory="/project")
+    return swarm_file([FileText(name, text)], INPUTS, name="shop", directory="/project")
 
 
-def of_web(keys: str, more: str = "") -> SwarmFile:
+def translate_web(keys: str, more: str = "") -> SwarmFile:
     return translated(f"services:\n  web: {{image: box, {keys}}}\n{more}")
 
 
 @pytest.mark.parametrize(
-    ("keys", "there", "note"),
+    ("keys", "expected", "note"),
     [
         ("scale: $N", {"deploy": {"replicas": 3}}, ""),
         ("restart: 'on-failure:2'", {"deploy": {"restart_policy": {"condition": "on-failure", "max_attempts": 2}}}, ""),
@@ -57,17 +57,17 @@ def of_web(keys: str, more: str = "") -> SwarmFile:
         ),
     ],
 )
-def test_a_key_is_translated_or_named(keys, there, note):
-    made = of_web(keys)
-    assert made.tables == {"version": "3.9", "services": {"web": {"image": "box", **there}}}
-    assert note in made.notes[0] if note else made.notes == ()
+def test_a_key_is_translated_or_reported_in_a_note(keys, expected, note):
+    exported = translate_web(keys)
+    assert exported.tables == {"version": "3.9", "services": {"web": {"image": "box", **expected}}}
+    assert note in exported.notes[0] if note else exported.notes == ()
 
 
 @pytest.mark.parametrize(
     ("keys", "version"), [("healthcheck: {test: 'true', start_interval: 1s}", "3.12"), ("oom_score_adj: 1", "3.13")]
 )
 def test_the_version_is_the_oldest_that_has_every_key(keys, version):
-    assert of_web(keys).tables["version"] == version
+    assert translate_web(keys).tables["version"] == version
 
 
 @pytest.mark.parametrize(
@@ -84,9 +84,9 @@ def test_the_version_is_the_oldest_that_has_every_key(keys, version):
     ],
 )
 def test_braces_that_docker_would_reject_are_passed_as_text(value):
-    made = of_web(f"environment: {{A: '{value}'}}")
-    assert made.tables["services"]["web"]["environment"] == {"A": value.replace("{{", '{{"{{"}}')}
-    assert "passed as text" in made.notes[0]
+    exported = translate_web(f"environment: {{A: '{value}'}}")
+    assert exported.tables["services"]["web"]["environment"] == {"A": value.replace("{{", '{{"{{"}}')}
+    assert "passed as text" in exported.notes[0]
 
 
 @pytest.mark.parametrize(
@@ -105,30 +105,30 @@ def test_braces_that_docker_would_reject_are_passed_as_text(value):
 )
 def test_a_restriction_that_docker_rejects_is_refused(keys, more, path):
     with pytest.raises(InvalidClusterFile, match=rf"^line \d: .*{path}: .*would widen access"):
-        of_web(keys, more)
+        translate_web(keys, more)
 
 
 def to_deploy(keys: str) -> SwarmFile:
     files = [FileText("compose.yaml", f"services:\n  web: {{image: box, {keys}}}")]
-    return swarm_file(files, AROUND, name="shop", directory="/project", to_deploy=True)
+    return swarm_file(files, INPUTS, name="shop", directory="/project", to_deploy=True)
 
 
 @pytest.mark.parametrize(
     ("published", "ports"), [([80], ["80:80"]), ([8080], ["80"]), ([0], ["80"]), ([80, 0], ["80"]), ([], ["80"])]
 )
-def test_a_bare_port_keeps_its_own_number_only_if_the_service_has_just_that(published, ports):
-    made = to_deploy("ports: [80]")
+def test_a_bare_port_keeps_its_number_only_if_deployed_with_exactly_that_number(published, ports):
+    exported = to_deploy("ports: [80]")
     stored = [{"Protocol": "tcp", "TargetPort": 80} | ({"PublishedPort": one} if one else {}) for one in published]
     spec = {"TaskTemplate": {"ContainerSpec": {}}, "EndpointSpec": {"Ports": stored}}
-    keep_earlier_readings(made.tables, made.earlier_readings, {"web": spec})
-    assert made.tables["services"]["web"]["ports"] == ports
+    keep_earlier_readings(exported.tables, exported.earlier_readings, {"web": spec})
+    assert exported.tables["services"]["web"]["ports"] == ports
 
 
 def test_a_new_service_gets_the_password_that_the_stack_already_has():
-    made = to_deploy("environment: {PASSWORD: 0123, UNSET: }")
+    exported = to_deploy("environment: {PASSWORD: 0123, UNSET: }")
     database = {"TaskTemplate": {"ContainerSpec": {"Env": ["PASSWORD=0123"]}}}
-    keep_earlier_readings(made.tables, made.earlier_readings, {"db": database})
-    assert made.tables["services"]["web"]["environment"] == {"PASSWORD": "0123", "UNSET": None}
+    keep_earlier_readings(exported.tables, exported.earlier_readings, {"db": database})
+    assert exported.tables["services"]["web"]["environment"] == {"PASSWORD": "0123", "UNSET": None}
 
 
 @pytest.mark.parametrize(
@@ -145,11 +145,11 @@ def test_only_a_value_that_restricts_counts_as_a_restriction(keys, count):
     assert len(to_deploy(keys).ignored_restrictions) == count
 
 
-def test_a_deploy_warns_of_what_docker_rewrites_without_showing_it():
-    made = to_deploy("environment: {PIN: 0123}, command: 'serve #hunter2'")
-    assert made.tables["services"]["web"] == {"image": "box", "command": ["serve"], "environment": {"PIN": "83"}}
-    assert [note.partition(":")[0] for note in made.notes] == ["web.command", "web.environment.PIN"]
-    assert not any(value in repr((made.notes, made.earlier_readings)) for value in ("123", "83", "hunter2"))
+def test_a_deploy_warns_about_values_that_docker_rewrites_without_showing_them():
+    exported = to_deploy("environment: {PIN: 0123}, command: 'serve #hunter2'")
+    assert exported.tables["services"]["web"] == {"image": "box", "command": ["serve"], "environment": {"PIN": "83"}}
+    assert [note.partition(":")[0] for note in exported.notes] == ["web.command", "web.environment.PIN"]
+    assert not any(value in repr((exported.notes, exported.earlier_readings)) for value in ("123", "83", "hunter2"))
 
 
 def test_the_manual_lists_exactly_the_exceptions():
@@ -160,20 +160,20 @@ def test_the_manual_lists_exactly_the_exceptions():
 
 
 def test_no_secret_is_printed():
-    made = of_web("secrets: [a, b], env_file: .env", "secrets: {a: {environment: TOKEN}, b: {file: b.txt}}")
-    assert made.tables["secrets"] == {"a": {"external": True}, "b": {"file": "/project/b.txt"}}
-    assert made.tables["services"]["web"]["environment"] == {"A": "a b"}
-    assert 'printf %s "$TOKEN" | docker secret create a -' in made.notes[-1]
-    assert "hunter2" not in repr(made)
+    exported = translate_web("secrets: [a, b], env_file: .env", "secrets: {a: {environment: TOKEN}, b: {file: b.txt}}")
+    assert exported.tables["secrets"] == {"a": {"external": True}, "b": {"file": "/project/b.txt"}}
+    assert exported.tables["services"]["web"]["environment"] == {"A": "a b"}
+    assert 'printf %s "$TOKEN" | docker secret create a -' in exported.notes[-1]
+    assert "hunter2" not in repr(exported)
 
 
-def test_of_a_cluster_file_the_containers_go_and_their_volumes_are_declared():
+def test_a_cluster_toml_exports_only_its_containers_and_declares_their_volumes():
     text = (
         '[services]\na = {command = "x", image = "v1"}\nb = {runtime = "container", image = "box", volumes = ["d:/d"]}'
     )
-    made = translated(text, "cluster.toml")
-    assert (list(made.tables["services"]), made.tables["volumes"]) == (["b"], {"d": {}})
-    assert made.notes == ("a is left out: it is a process, and Docker needs an image",)
+    exported = translated(text, "cluster.toml")
+    assert (list(exported.tables["services"]), exported.tables["volumes"]) == (["b"], {"d": {}})
+    assert exported.notes == ("a is left out: it is a process, and Docker needs an image",)
     with pytest.raises(InvalidClusterFile, match="none of its services is a container"):
         translated("web: serve", "Procfile")
 
@@ -190,10 +190,10 @@ def test_of_a_cluster_file_the_containers_go_and_their_volumes_are_declared():
         r'volumes: ["~\0:/a"]',
     ],
 )
-def test_what_is_wrong_is_refused_with_its_line(keys):
+def test_an_invalid_value_is_refused_with_its_line(keys):
     with pytest.raises(InvalidClusterFile, match=r"^line \d: "):
-        of_web(keys)
+        translate_web(keys)
 
 
-def test_texts_stay_texts_in_the_older_yaml():
+def test_strings_that_yaml_1_1_would_misread_are_quoted():
     assert as_yaml({"on": ["no", "22:22", "box:1", 1]}) == '"on":\n  - "no"\n  - "22:22"\n  - box:1\n  - 1\n'
