@@ -1,8 +1,7 @@
-"""A container engine of the tests' own: never one that runs on this machine already.
+"""A private Docker engine for tests, isolated from any engine that already runs on the machine.
 
-`dockerd` with its socket and all its data in a new directory and a bridge of its own (without one it would take away another engine's),
-no rule of the firewall touched. It can pull from this machine alone: all
-else it asks a proxy that refuses. Its one image is made of busybox, or of whatever shell of Python's there is: nothing is fetched.
+It has its own directory, socket and bridge (otherwise it would take over another engine's), and changes no firewall
+rule. A proxy that refuses everything restricts pulls to this machine. Its only image is built from the local busybox.
 """
 
 from __future__ import annotations
@@ -47,7 +46,7 @@ STOP_LIMIT_S = 30.0
 
 
 def why_none() -> str:
-    """Why no engine can be started here; "" if it can be tried."""
+    """Return why no engine can be started here, or "" if one can."""
     if shutil.which("dockerd") is None:
         return "dockerd is not installed (Debian: docker.io)"
     if os.geteuid() != 0:
@@ -57,7 +56,7 @@ def why_none() -> str:
 
 
 def busybox_archive() -> bytes:
-    """The files of `IMAGE`, for `docker import`."""
+    """Return the files of `IMAGE` as an archive for `docker import`."""
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w") as tar:
         for name, mode in (("bin", 0o755), ("tmp", 0o1777)):
@@ -73,7 +72,7 @@ def busybox_archive() -> bytes:
 
 
 class OwnEngine:
-    """`address` is its DOCKER_HOST."""
+    """A private `dockerd`. `address` is its DOCKER_HOST."""
 
     def __init__(self, directory: Path, proxy: str) -> None:
         self.directory, self._proxy = directory, proxy
@@ -85,7 +84,7 @@ class OwnEngine:
 
     @property
     def automatic_subnets(self) -> list[str]:
-        """The subnets that it gives to networks that specify none."""
+        """The subnets that the engine assigns to networks that specify none."""
         return [f"{self._addresses}.{first}/28" for first in range(128, 256, 16)]
 
     def make_bridge(self) -> None:
@@ -120,14 +119,14 @@ class OwnEngine:
             time.sleep(0.05)
 
     def stop(self) -> None:
-        """In good order: its containers end with it."""
+        """Stop the engine gracefully, which also stops its containers."""
         if self._process is not None:
             self._process.terminate()
             self._process.wait(STOP_LIMIT_S)
             self._process = None
 
     def kill(self) -> None:
-        """With SIGKILL: its containers run on."""
+        """Kill the engine with SIGKILL, which leaves its containers running."""
         assert self._process is not None
         own = [child for child in psutil.Process(self._process.pid).children() if child.name() == "containerd"]
         self._process.kill()
@@ -135,7 +134,8 @@ class OwnEngine:
         self._process = None
         for (
             child
-        ) in own:  # it dies too; where the tests adopted it, the next engine would take its pid for a living one
+            # Reap containerd if the test process adopted it, or the next engine would take the zombie for a live one.
+        ) in own:
             with suppress(ChildProcessError):
                 os.waitpid(child.pid, 0)
 
@@ -146,7 +146,7 @@ class OwnEngine:
         return done
 
     def names(self, *filters: str) -> list[str]:
-        """Of all its containers, running or not."""
+        """Return the names of all containers, running or not."""
         words = [word for one in filters for word in ("--filter", one)]
         return self.docker("ps", "--all", "--format", "{{.Names}}", *words).stdout.decode().split()
 
@@ -154,7 +154,7 @@ class OwnEngine:
         self.docker("import", "-", IMAGE, stdin=busybox_archive())
 
     def end(self) -> None:
-        """Nothing of it is left: no container, no bridge, no process."""
+        """Remove the engine with all its containers, processes, mounts and its bridge."""
         if self._process is None:
             self.start()
         if ids := self.docker("ps", "--all", "--quiet").stdout.decode().split():
@@ -166,13 +166,13 @@ class OwnEngine:
             if process.is_running():
                 process.kill()
         subprocess.run(["ip", "link", "delete", self._bridge], check=True)
-        for line in reversed(Path("/proc/mounts").read_text().splitlines()):  # an engine that was killed leaves its own
+        for line in reversed(Path("/proc/mounts").read_text().splitlines()):  # a killed engine leaves its mounts behind
             if (place := line.split()[1]).startswith(f"{self.directory}/"):
                 subprocess.run(["umount", place], check=True)
 
 
 class _Refuser(http.server.BaseHTTPRequestHandler):
-    def do_CONNECT(self) -> None:  # what is pulled comes by HTTPS
+    def do_CONNECT(self) -> None:  # pulls use HTTPS
         self.send_error(403, "no test pulls anything from elsewhere")
 
     def do_GET(self) -> None:
@@ -184,7 +184,7 @@ class _Refuser(http.server.BaseHTTPRequestHandler):
 
 @contextmanager
 def own_engine() -> Iterator[OwnEngine]:
-    """With its one image. Its directory is short, for sockets have short names."""
+    """Run an engine that has `IMAGE`. Its directory has a short path, because socket paths are limited in length."""
     refuser = WebServer(("127.0.0.1", 0), _Refuser)
     threading.Thread(target=refuser.serve_forever, daemon=True).start()
     directory = Path(tempfile.mkdtemp(prefix="engine-", dir="/var/tmp"))

@@ -1,4 +1,4 @@
-"""A registry of images on this machine, with one image of one file: what an engine asks for when it pulls."""
+"""A minimal local image registry that serves one image with one file."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def _digest(data: bytes) -> str:
 
 
 def _image() -> tuple[bytes, dict[str, bytes]]:
-    """Its manifest, and what that names."""
+    """Return the image's manifest, and its blobs by digest."""
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w") as tar:
         file = tarfile.TarInfo("word")
@@ -44,7 +44,7 @@ def _image() -> tuple[bytes, dict[str, bytes]]:
 
 @contextmanager
 def own_registry() -> Iterator[str]:
-    """The name of its image."""
+    """Run the registry and yield the name of its image."""
     manifest, blobs = _image()
 
     class Registry(http.server.BaseHTTPRequestHandler):

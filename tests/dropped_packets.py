@@ -1,4 +1,4 @@
-"""A real network outage, made with nftables in a network namespace of the caller's own."""
+"""A real network outage, made with nftables in a private network namespace."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from pathlib import Path
 from tests.cluster.conftest import RealCluster, ended
 
 CLONE_NEWNET = 0x40000000
-# Dropped on input: on output the sender would be told.
+# Packets are dropped on input, because a drop on output would give the sender an error.
 RULES = "table inet outage {\n chain input {\n type filter hook input priority 0\n meta l4proto tcp drop\n }\n}\n"
 
 
 def why_none() -> str:
-    """Why packets cannot be dropped here; "" if they can."""
+    """Return why packets cannot be dropped here, or "" if they can."""
     if not (shutil.which("nft") and shutil.which("ip")):
         return "not installed: nftables or iproute2"
     return "a network namespace needs root" if os.geteuid() else ""
@@ -36,13 +36,14 @@ class IsolatedCluster(RealCluster):
 
 @contextmanager
 def isolated_cluster(directory: Path) -> Iterator[IsolatedCluster]:
-    """Three managers and a worker in a new network namespace, which this thread is in too."""
+    """Move this thread into a new network namespace, and run three managers and a worker in it."""
     libc = ctypes.CDLL(None, use_errno=True)  # os.unshare needs Python 3.12
     with open("/proc/thread-self/ns/net") as before:
         if libc.unshare(CLONE_NEWNET):
             raise OSError(ctypes.get_errno(), "cannot create a network namespace")
         real = IsolatedCluster(directory)
-        real.command.insert(1, "-u")  # any change gives fresh interpreters: the shared fork server is outside
+        # A changed command bypasses the shared fork server, which is outside the namespace.
+        real.command.insert(1, "-u")
         try:
             subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
             real.up(managers=3, workers=1)

@@ -1,7 +1,7 @@
-"""Commands and hosts as copies of one process that has imported them: importing is most of what their start takes.
+"""Runs commands and hosts as forks of a server that has already imported them, which saves most of their startup.
 
-Each is a process of its own with its own directory, environment and streams, and enters where `python -m` does. What an
-interpreter takes at its very start (path, locale, signals, limits) is the server's: a test of that needs a fresh one.
+Each fork has its own directory, environment and streams, and starts as `python -m` does. It inherits the server's
+import path, locale, signals and limits, so a test of those needs a fresh interpreter.
 """
 
 from __future__ import annotations
@@ -35,11 +35,11 @@ LAZY = (
     "host.main",
     "host.provision.create",
 )
-FORKS_HOSTS = sys.platform == "linux"  # a host is known by its command line, which a copy must write over
+FORKS_HOSTS = sys.platform == "linux"  # a host is identified by its command line, which a fork must overwrite
 
 
 class Forked:
-    """One copy. It writes two lines to its channel: its pid, and its exit code unless it is killed."""
+    """A forked process. It writes two lines to its channel: its pid, and its exit code unless it is killed."""
 
     def __init__(self, channel: socket.socket) -> None:
         self._channel = channel
@@ -50,7 +50,7 @@ class Forked:
         self._channel.close()
 
     def poll(self, timeout_s: float = 0.0) -> int | None:
-        """The exit code; None if it still runs after this time."""
+        """Return the exit code, or None if the process is still running after `timeout_s`."""
         waiting = select.poll()
         waiting.register(self._channel, select.POLLIN)
         if self.returncode is None and waiting.poll(timeout_s * 1000):
@@ -63,7 +63,7 @@ class Forked:
 
 
 class Forks:
-    """The way to a server, which ends when nobody has one any more."""
+    """A connection to the fork server, which exits when its last connection is closed."""
 
     def __init__(self, requests: socket.socket, server: subprocess.Popen[bytes] | None = None) -> None:
         self._requests = requests
@@ -72,7 +72,7 @@ class Forks:
     def run(
         self, words: Sequence[str], directory: Path, environment: Mapping[str, str], timeout_s: float
     ) -> subprocess.CompletedProcess[str]:
-        """As `subprocess.run` of `swarmtui WORDS` without input."""
+        """Run `swarmtui WORDS` without input, like `subprocess.run`."""
         with tempfile.TemporaryFile("w+") as out, tempfile.TemporaryFile("w+") as err:
             process = self._fork(["swarmtui", *words], directory, environment, out.fileno(), err.fileno())
             try:
@@ -86,7 +86,7 @@ class Forks:
             return subprocess.CompletedProcess(words, code, out.read(), err.read())
 
     def spawn_host(self, layout: Layout, host_command: Callable[[Path], Sequence[str]]) -> Forked:
-        """In place of `host.start._spawn`."""
+        """Fork a host process. This replaces the function with which `start_host` spawns one."""
         argv = host_command(layout.directory)[command("").index("") :]
         log = os.open(layout.host_log, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
         try:
@@ -104,7 +104,7 @@ class Forks:
 
 @cache
 def forks(**variables: str) -> Forks:
-    """The server whose interpreter has begun with these further variables. It ends with this process."""
+    """Return the fork server that was started with these extra variables. It exits with this process."""
     ours, theirs = socket.socketpair()
     with theirs:
         argv = command(__name__, *TITLE_ROOM)

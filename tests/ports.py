@@ -1,7 +1,6 @@
-"""Ports for tests that close one and open it again: never from the range that the system hands to outgoing connections.
+"""Ports for tests that close and reopen one, outside the range that the OS assigns to outgoing connections.
 
-Each process that runs tests has a block of them to itself, held by a lock for as long as it lives, so that two suites (or
-two workers of one) never take each other's.
+Each test process locks its own block of ports, so that parallel workers and suites never collide.
 """
 
 from __future__ import annotations
@@ -15,12 +14,12 @@ from pathlib import Path
 
 import pytest
 
-FIRST_PORT, LAST_PORT = 30_000, 32_700  # above those of tasks; those of nodes are below
+FIRST_PORT, LAST_PORT = 30_000, 32_700  # above the ranges of nodes and tasks
 BLOCK = 100
 
 
 def free_port() -> int:
-    """A port of 127.0.0.1 that nobody listens on now, and that was not given out lately."""
+    """Return a free port on 127.0.0.1 that was not returned recently."""
     block = _block()
     for _ in block:
         _given.append(block[len(_given) % len(block)])
@@ -30,7 +29,7 @@ def free_port() -> int:
 
 
 def free_ports(count: int) -> int:
-    """The first of `count` such ports in a row."""
+    """Return the first of `count` consecutive free ports."""
     while True:
         ports = [free_port() for _ in range(count)]
         if ports[-1] - ports[0] == count - 1:
@@ -39,7 +38,7 @@ def free_ports(count: int) -> int:
 
 @cache
 def _block() -> range:
-    """This process's ports. The lock ends with the process, however it ends."""
+    """Lock and return this process's block of ports. The lock is released when the process exits."""
     directory = Path(tempfile.gettempdir()) / "swarmtui-test-ports"
     directory.mkdir(exist_ok=True)
     starts = list(range(FIRST_PORT, LAST_PORT, BLOCK))
@@ -55,8 +54,8 @@ def _block() -> range:
     raise RuntimeError(f"{len(starts)} processes hold all blocks of test ports in {directory}")
 
 
-_held: list[object] = []  # open files; a lock is let go of when its file is closed
-_given: list[int] = []  # in their order: the same one does not come again before all others have
+_held: list[object] = []  # keeps the lock files open
+_given: list[int] = []  # ports tried so far; the block is used in rotation
 
 
 def _is_free(port: int) -> bool:

@@ -7,7 +7,7 @@ from collections.abc import Generator
 
 import pytest
 
-MISSING = ("not installed", "needs root")  # what the reason for such a skip says
+MISSING = ("not installed", "needs root")  # phrases in the reason for such a skip
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)

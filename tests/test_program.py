@@ -1,4 +1,4 @@
-"""What swarmtui starts as a program of its own sees the standard library, whatever is installed beside it."""
+"""The processes that swarmtui starts import the standard library, whatever is installed beside the package."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarmtui import program
 
 
 def test_an_old_backport_beside_the_package_is_not_taken_for_the_standard_library(tmp_path: Path) -> None:
-    """With `pip install pathlib` in the same environment no host could start."""
+    """For example, `pip install pathlib` in the same environment must not keep the host from starting."""
     package = tmp_path / "package"
     package.mkdir()
     (tmp_path / "pathlib.py").write_text("raise ImportError('this is for Python 2')")

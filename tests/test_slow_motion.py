@@ -1,4 +1,4 @@
-"""The stretched clock, the order in which the pace changes, and how long it is held."""
+"""Slow motion: the stretched clock, the order in which the pace changes, and its expiry."""
 
 from __future__ import annotations
 

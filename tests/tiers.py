@@ -9,7 +9,7 @@ import pytest
 
 
 def slow(*values: Any) -> list[Any]:
-    """These values of a parameter, run by `-m slow`."""
+    """Mark these parameter values as `slow`."""
     return [pytest.param(value, marks=pytest.mark.slow) for value in values]
 
 

@@ -45,7 +45,7 @@ async def play(console: Console, real: RealCluster) -> None:
 
 
 async def record(real: RealCluster) -> list[Frame]:
-    """Return each frame with its time. They are drawn later, so that drawing does not slow the cluster."""
+    """Return each frame with its time. Frames are rendered later, so that rendering does not slow the cluster."""
     async with console_of(real, SIZE) as console:
         await asyncio.sleep(HISTORY_S)
         await console.whole()
@@ -58,7 +58,7 @@ async def record(real: RealCluster) -> list[Frame]:
 
 
 def as_gif(frames: list[Frame]) -> bytes:
-    """All frames share one palette, so that each stores only the pixels that changed."""
+    """Encode the frames with one shared palette, so that each stores only the pixels that changed."""
     images = [image_of(strips) for _, strips in frames[:-1]]
     width, height = images[0].size
     samples = Image.new("RGB", (width, height * PALETTE_SAMPLES))

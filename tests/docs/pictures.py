@@ -36,7 +36,7 @@ PROJECT = {
 
 @contextmanager
 def running(name: str, files: dict[str, str]) -> Iterator[RealCluster]:
-    """Run a project with these files, apart from the user's own settings."""
+    """Run a project with these files, isolated from the user's own settings."""
     with tempfile.TemporaryDirectory() as home:
         os.environ.update(XDG_CONFIG_HOME=home, XDG_STATE_HOME=home, TEXTUAL_ANIMATIONS="none")
         os.environ.pop("NO_COLOR", None)
@@ -66,7 +66,7 @@ async def console_of(real: RealCluster, size: tuple[int, int]) -> AsyncIterator[
 
 
 async def draw_partition(real: RealCluster) -> None:
-    """The leader and one follower are cut off, and the majority has elected another leader."""
+    """Draw the console after the leader and a follower were cut off and the majority elected a new leader."""
     async with console_of(real, (160, 48)) as console:
         await asyncio.sleep(HISTORY_S)
         leader = console.picture.leadership.name
@@ -78,7 +78,7 @@ async def draw_partition(real: RealCluster) -> None:
 
 
 async def draw_crash(real: RealCluster) -> None:
-    """One program of a Procfile has exited."""
+    """Draw the console after one program of a Procfile has crashed."""
     async with console_of(real, (112, 24)) as console:
         await console.until("the crash", lambda picture: any(service.is_short for service in picture.services))
         await console.pilot.pause(2.5)

@@ -23,7 +23,7 @@ SIGNATURE = re.compile(r"(?<=^- `)(?:await )?([\w.]+)\([^`]*", re.MULTILINE)
 
 
 def signature(name: str, function: Callable[..., Any]) -> str:
-    """The signature as written in the source, with numeric constants replaced by their values."""
+    """Return the signature as written in the source, with numeric constants replaced by their values."""
     (definition,) = ast.parse(textwrap.dedent(inspect.getsource(function))).body
     parameters = re.sub(r"^self(, )?", "", ast.unparse(definition.args))
     numbers = {key: value for key, value in function.__globals__.items() if isinstance(value, int | float)}

@@ -13,7 +13,7 @@ from textual.strip import Strip
 
 from swarmtui.console.terminal.textual_internals import strips_of
 
-WIDTH, HEIGHT, BASELINE, FONT_SIZE = 10, 20, 15, 16  # in pixels, of one cell
+WIDTH, HEIGHT, BASELINE, FONT_SIZE = 10, 20, 15, 16  # pixel sizes for one cell
 MARGIN = 12
 BOX_FONT_SIZE, BOX_CELL, BOX_BASELINE = 100, (60, 116), 93  # at this size, box-drawing characters fill the cell
 
@@ -52,7 +52,7 @@ def _colours(style: Style) -> tuple[tuple[int, ...], tuple[int, ...]]:
 
 @cache
 def _glyph(character: str, bold: bool) -> Image.Image:
-    """Lines and blocks are stretched to the cell, so that they meet their neighbours without a seam."""
+    """Render a character. Lines and blocks are stretched to the cell, so that they join without a seam."""
     if "─" <= character <= "▟":
         large = Image.new("L", BOX_CELL)
         font = ImageFont.truetype("DejaVuSansMono.ttf", BOX_FONT_SIZE)

@@ -1,4 +1,7 @@
-"""Regenerate the picture of the console on a real Docker swarm: `python -m tests.docs.swarm_picture`. Needs root and dockerd."""
+"""Regenerate the picture of the console on a real Docker swarm: `python -m tests.docs.swarm_picture`.
+
+It needs root and dockerd.
+"""
 
 from __future__ import annotations
 

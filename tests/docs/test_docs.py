@@ -1,4 +1,4 @@
-"""The manual is true: every command with all its words, every key of the cluster file, every example and every link."""
+"""The manual matches the code: its commands, cluster file keys, examples and links."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def test_every_cluster_file_of_the_manual_is_valid() -> None:
     examples = [text for path in PAGES for text in re.findall(r"```toml\n(.*?)```", path.read_text(), flags=re.DOTALL)]
     assert examples
     for text in examples:
-        if "[[step]]" not in text:  # a lesson: tests/lessons reads it
+        if "[[step]]" not in text:  # lessons are checked in tests/lessons
             assert parse_cluster_file(text, environment={}, name="manual").services
 
 

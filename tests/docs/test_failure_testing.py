@@ -24,7 +24,7 @@ NEEDS = {
 
 
 def projects(page: Path) -> dict[str, dict[str, str]]:
-    """The files of each section that has some: the code blocks that begin with a file's name."""
+    """Return each section's files, which are the code blocks that begin with a file name."""
     sections = re.split(r"^## ", page.read_text(), flags=re.MULTILINE)
     return {text.partition("\n")[0]: files for text in sections if (files := dict(FILE.findall(text)))}
 

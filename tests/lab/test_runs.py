@@ -38,7 +38,7 @@ def drawn(run: Run, width: int = 160, height: int = 48, **selections) -> list[st
 
 
 def caption(run: Run, **selections) -> str:
-    """The text in the first frame of a screen of 80x24."""
+    """Return the text in the caption frame of an 80x24 screen."""
     rows = takewhile(lambda line: line.startswith("│"), drawn(run, 80, 24, **selections)[2:])
     return " ".join(" ".join(rows).replace("│", "").split())
 
@@ -209,7 +209,7 @@ def test_the_next_page_returns_to_the_scene_after_other_moves():
 
 
 def without_later_moves(run: Run) -> list[str]:
-    """The screen without the count of moves and the keys, which also tell of moves that were undone."""
+    """Return the screen without the move count and the keys, which depend on moves that were undone."""
     return [line for line in drawn(run)[:-1] if "─ move " not in line]
 
 

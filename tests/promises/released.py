@@ -1,17 +1,17 @@
-"""Clusters as released versions stored them, each made by that version's commands alone.
+"""Archived clusters from released versions, each created only with that version's commands.
 
-Every archive holds a project with its `.swarmtui/`, a `backup.swarm`, and in `expected/` what that version printed last.
+Every archive holds a project with its `.swarmtui/`, a `backup.swarm`, and that version's last output in `expected/`.
 
-FORMAT_1 (commit c1c5c96): three managers and a promoted worker, a node that joined and is drained, one that left again; two
-services, one with every kind of setting; keys that were written, overwritten and deleted; on each manager a snapshot and a
-log after it, each at another index.
+FORMAT_1 (commit c1c5c96): three managers and a promoted worker, a node that joined and is drained, and one that left;
+two services, one with every kind of setting; keys that were written, overwritten and deleted; on each manager a
+snapshot at a different index, and a log after it.
 
-FORMAT_2 (commit 8717235): three managers; secrets and configs from the file and made by hand, one secret updated; a finished
-job, a job at 2 of 3 slots and a schedule; a stack from a subdirectory; keys. Its backup has the secrets' key.
+FORMAT_2 (commit 8717235): three managers; secrets and configs from the file and from commands, one secret updated; a
+finished job, a job at 2 of 3 slots and a schedule; a stack from a subdirectory; keys. Its backup has the secrets' key.
 
-VERSION_0_6 (commit 36d8ad85, still format 2): a Compose file of processes on three managers; one service rolled back, one with a
-paused update, one updated and then restarted; a volume; a finished job with a secret; task output; keys. Its backup has no key for
-the secrets, and `recording.rec` has a failover and a rollback.
+VERSION_0_6 (commit 36d8ad85, still format 2): a Compose file of processes on three managers; one service rolled back,
+one with a paused update, one updated and then restarted; a volume; a finished job with a secret; task output; keys. Its
+backup lacks the secrets' key, and `recording.rec` has a failover and a rollback.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class StoredCluster:
     name: str
 
     def unpack(self, into: Path, *only: str) -> Path:
-        """Unpack the project, or `only` these prefixes of its `.swarmtui/`. Returns the path of `.swarmtui/`."""
+        """Unpack the project, or `only` these prefixes of its `.swarmtui/`, and return the path of `.swarmtui/`."""
         prefixes = tuple(f"{self.name}/.swarmtui/{name}" for name in only) or ""
         with tarfile.open(DATA / f"{self.archive}.tar.xz") as archive:
             members = [member for member in archive.getmembers() if member.name.startswith(prefixes)]
@@ -47,7 +47,7 @@ class StoredCluster:
 
     @contextmanager
     def running(self, directory: Path) -> Iterator[RealCluster]:
-        """Start it with today's version; one at a time on this machine, because its addresses are stored too."""
+        """Start the cluster with the current version. A lock allows one per machine, because its ports are fixed."""
         with (Path(tempfile.gettempdir()) / f"swarmtui-test-{self.archive}").open("a") as alone:
             fcntl.flock(alone, fcntl.LOCK_EX)
             real = RealCluster(self.unpack(directory).parent)
@@ -64,6 +64,6 @@ VERSION_0_6 = StoredCluster("version-0.6.0", "depot")
 
 
 def expected(real: RealCluster, name: str) -> Any:
-    """What the released version printed."""
+    """Return the parsed output that the released version printed."""
     text = (real.directory / "expected" / name).read_text()
     return [json.loads(line) for line in text.splitlines()] if name.endswith("l") else json.loads(text)

@@ -15,7 +15,7 @@ from swarmtui.wire.calls import Call
 
 
 def current_schema() -> dict[str, set[str]]:
-    """The fields or members of every class that a request can contain."""
+    """Return the fields or enum values of every class that a request can contain."""
     schema: dict[str, set[str]] = {}
     pending: list[Any] = [Call, Transaction]
     while pending:

@@ -1,8 +1,7 @@
-"""What users' scripts, files and programs hold on to: commands and flags, fields of JSON, exit codes, Python names.
+"""The public interface that users depend on: commands and flags, JSON fields, exit codes and Python names.
 
-    python -m tests.promises.surface --write     adds what is new to `tests/data/surface.json`, once that is to be released
-
-The file is only ever added to; `test_promises_surface` and `test_promises_data` compare.
+Before a release, `python -m tests.promises.surface --write` adds what is new to `tests/data/surface.json`. Nothing is
+ever removed from that file. `test_surface` and `test_data` compare the current version with it.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ INSIDE = (
     "nobody",
     "read_one",
     "status_with_sources",
-)  # of `Cluster`: they give or take what only this package has
+)  # methods of `Cluster` that use internal types
 FACADE = (
     "kv",
     "services",
@@ -40,7 +39,7 @@ FACADE = (
     "host",
     "secrets",
     "configs",
-)  # what one asks of a `Cluster`, by its attribute
+)  # attributes of `Cluster` whose members are public too
 
 JSON_COMMANDS = (
     "status",
@@ -62,7 +61,7 @@ JSON_COMMANDS = (
 
 
 def commands() -> Iterator[str]:
-    """`service scale <targets>`, `service ps --no-trunc`."""
+    """Yield each command, argument and flag, such as `service scale <targets>` or `service ps --no-trunc`."""
     for name, command in REGISTRY.items():
         words = " ".join(name)
         yield words
@@ -74,7 +73,7 @@ def commands() -> Iterator[str]:
 
 
 def exit_codes() -> Iterator[str]:
-    """`NoQuorum exits with 4`."""
+    """Yield each error's exit code, such as `NoQuorum exits with 4`."""
     client = import_module("swarmtui.client")
     raised = [getattr(client, name) for name in client.__all__]
     for error in [*raised, *vars(command_errors).values()]:
@@ -83,7 +82,7 @@ def exit_codes() -> Iterator[str]:
 
 
 def python_names() -> Iterator[str]:
-    """`swarmtui.connect(directory)`, `Cluster.kv.put(key)`."""
+    """Yield each public name and parameter, such as `swarmtui.connect(directory)` or `Cluster.kv.put(key)`."""
     for module in map(import_module, MODULES):
         for name in module.__all__:
             yield from _described(f"{module.__name__}.{name}", getattr(module, name))
@@ -94,7 +93,7 @@ def python_names() -> Iterator[str]:
 
 
 async def _connected() -> dict[str, Any]:
-    """What a connected `Cluster` has on itself; it needs files and nobody who runs."""
+    """Return the public attributes of a connected `Cluster`. This needs a cluster's files, but no running node."""
     with tempfile.TemporaryDirectory() as directory:
         swarm = FORMAT_1.unpack(Path(directory), "ca/", "cluster.json", "admin.pem")
         async with import_module("swarmtui").connect(swarm) as cluster:
@@ -124,7 +123,7 @@ def _signature(path: str, function: Any) -> Iterator[str]:
 
 
 def json_fields(real: RealCluster) -> set[str]:
-    """Every field that these commands print, with its kind: `node ls ID: text`."""
+    """Return every field that `JSON_COMMANDS` print, with its type, such as `node ls ID: text`."""
     found: set[str] = set()
     for words in JSON_COMMANDS:
         printed = real.run(*words.split(), "--format", "json").stdout
@@ -134,10 +133,10 @@ def json_fields(real: RealCluster) -> set[str]:
 
 
 def _fields(value: Any, path: str) -> Iterator[str]:
-    """Each field of a JSON value with the kind of what it holds: `nodes[].name: text`."""
+    """Yield each field of a JSON value with its type, such as `nodes[].name: text`."""
     match value:
         case _ if path == "data":
-            yield "data"  # of an event: what it holds goes with its kind
+            yield "data"  # an event's data depends on its kind
         case dict():
             for key, item in value.items():
                 yield from _fields(item, f"{path}.{key}" if path else key)
@@ -153,7 +152,7 @@ def _fields(value: Any, path: str) -> Iterator[str]:
 
 
 def released(part: str) -> set[str]:
-    """What was released of this part: "commands", "exit codes", "python" or "json"."""
+    """Return one part of the released interface: "commands", "exit codes", "python" or "json"."""
     return set(json.loads(SURFACE.read_text())[part])
 
 

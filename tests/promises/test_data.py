@@ -1,4 +1,4 @@
-"""What the first release stored opens whole, is served whole, and goes on."""
+"""The data directory and the backup of the first release open without loss, and the cluster keeps working."""
 
 from __future__ import annotations
 

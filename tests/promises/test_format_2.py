@@ -1,4 +1,4 @@
-"""The data directory and the backup of version 0.5.0 open whole: keys, secrets, configs, jobs and stacks."""
+"""The data directory and the backup of version 0.5.0 open without loss: keys, secrets, configs, jobs and stacks."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_objects_are_what_they_were(store: RealCluster, kind: str) -> None:
     for before in expected(store, f"{kind}s.json"):
         (now,) = json.loads(store.run(kind, "inspect", before["Spec"]["Name"]).stdout)
         assert now["ID"] == before["ID"]
-        if before["Spec"]["Name"] != "shop_api":  # its directory follows the project
+        if before["Spec"]["Name"] != "shop_api":  # its working directory moves with the project
             assert now["Spec"] == before["Spec"]
 
 

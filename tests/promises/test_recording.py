@@ -1,4 +1,4 @@
-"""A recording of format 1 opens in every later version. It was made with ctrl+r on five real managers, and is never made anew."""
+"""A format 1 recording opens in every later version. It was made on five real managers; never regenerate it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What was released goes on working: commands, flags, exit codes, Python names, and every key of a cluster file."""
+"""Everything released keeps working: commands, flags, exit codes, Python names, and every key of a cluster file."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The data directory, the backup and a recording of version 0.6.0 open whole."""
+"""The data directory, the backup and a recording of version 0.6.0 open without loss."""
 
 from __future__ import annotations
 
