@@ -41,8 +41,8 @@ PROGRAMS = (
     "test",
     "touch",
 )
-START_LIMIT_S = 60.0
-STOP_LIMIT_S = 30.0
+START_TIMEOUT_S = 60.0
+STOP_TIMEOUT_S = 30.0
 
 
 def why_none() -> str:
@@ -112,7 +112,7 @@ class OwnEngine:
         ]
         with open(self.directory / "log", "ab") as log:
             self._process = subprocess.Popen(command, stdout=log, stderr=log, env={**os.environ, **own})
-        deadline = time.monotonic() + START_LIMIT_S
+        deadline = time.monotonic() + START_TIMEOUT_S
         while self.docker("version", check=False).returncode:
             assert self._process.poll() is None, (self.directory / "log").read_text()[-3000:]
             assert time.monotonic() < deadline, "the engine does not answer"
@@ -122,7 +122,7 @@ class OwnEngine:
         """Stop the engine gracefully, which also stops its containers."""
         if self._process is not None:
             self._process.terminate()
-            self._process.wait(STOP_LIMIT_S)
+            self._process.wait(STOP_TIMEOUT_S)
             self._process = None
 
     def kill(self) -> None:
@@ -130,7 +130,7 @@ class OwnEngine:
         assert self._process is not None
         own = [child for child in psutil.Process(self._process.pid).children() if child.name() == "containerd"]
         self._process.kill()
-        self._process.wait(STOP_LIMIT_S)
+        self._process.wait(STOP_TIMEOUT_S)
         self._process = None
         for (
             child
@@ -141,7 +141,7 @@ class OwnEngine:
 
     def docker(self, *words: str, check: bool = True, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
         command = ["docker", "--host", self.address, *words]
-        done = subprocess.run(command, input=stdin, capture_output=True, timeout=START_LIMIT_S, check=False)
+        done = subprocess.run(command, input=stdin, capture_output=True, timeout=START_TIMEOUT_S, check=False)
         assert not check or done.returncode == 0, done.stderr.decode()
         return done
 
@@ -171,7 +171,7 @@ class OwnEngine:
                 subprocess.run(["umount", place], check=True)
 
 
-class _Refuser(http.server.BaseHTTPRequestHandler):
+class _RefusingProxy(http.server.BaseHTTPRequestHandler):
     def do_CONNECT(self) -> None:  # pulls use HTTPS
         self.send_error(403, "no test pulls anything from elsewhere")
 
@@ -185,7 +185,7 @@ class _Refuser(http.server.BaseHTTPRequestHandler):
 @contextmanager
 def own_engine() -> Iterator[OwnEngine]:
     """Run an engine that has `IMAGE`. Its directory has a short path, because socket paths are limited in length."""
-    refuser = WebServer(("127.0.0.1", 0), _Refuser)
+    refuser = WebServer(("127.0.0.1", 0), _RefusingProxy)
     threading.Thread(target=refuser.serve_forever, daemon=True).start()
     directory = Path(tempfile.mkdtemp(prefix="engine-", dir="/var/tmp"))
     engine = OwnEngine(directory, f"http://127.0.0.1:{refuser.server_address[1]}")

@@ -21,7 +21,7 @@ def _digest(data: bytes) -> str:
     return f"sha256:{hashlib.sha256(data).hexdigest()}"
 
 
-def _image() -> tuple[bytes, dict[str, bytes]]:
+def _build_image() -> tuple[bytes, dict[str, bytes]]:
     """Return the image's manifest, and its blobs by digest."""
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w") as tar:
@@ -45,7 +45,7 @@ def _image() -> tuple[bytes, dict[str, bytes]]:
 @contextmanager
 def own_registry() -> Iterator[str]:
     """Run the registry and yield the name of its image."""
-    manifest, blobs = _image()
+    manifest, blobs = _build_image()
 
     class Registry(http.server.BaseHTTPRequestHandler):
         def do_GET(self) -> None:

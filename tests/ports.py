@@ -22,9 +22,9 @@ def free_port() -> int:
     """Return a free port on 127.0.0.1 that was not returned recently."""
     block = _block()
     for _ in block:
-        _given.append(block[len(_given) % len(block)])
-        if _is_free(_given[-1]):
-            return _given[-1]
+        _tried.append(block[len(_tried) % len(block)])
+        if _is_free(_tried[-1]):
+            return _tried[-1]
     raise RuntimeError(f"no port of {block} is free")
 
 
@@ -49,13 +49,13 @@ def _block() -> range:
         except BlockingIOError:
             lock.close()
             continue
-        _held.append(lock)
+        _lock_files.append(lock)
         return range(start, start + BLOCK)
     raise RuntimeError(f"{len(starts)} processes hold all blocks of test ports in {directory}")
 
 
-_held: list[object] = []  # keeps the lock files open
-_given: list[int] = []  # ports tried so far; the block is used in rotation
+_lock_files: list[object] = []  # keeps the lock files open
+_tried: list[int] = []  # ports tried so far; the block is used in rotation
 
 
 def _is_free(port: int) -> bool:

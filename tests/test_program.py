@@ -10,7 +10,7 @@ from pathlib import Path
 from swarmtui import program
 
 
-def test_an_old_backport_beside_the_package_is_not_taken_for_the_standard_library(tmp_path: Path) -> None:
+def test_an_installed_backport_does_not_shadow_the_standard_library(tmp_path: Path) -> None:
     """For example, `pip install pathlib` in the same environment must not keep the host from starting."""
     package = tmp_path / "package"
     package.mkdir()

@@ -19,7 +19,7 @@ from swarmtui.stretched_clock import NodeClock, StretchedClock
 
 
 @given(st.lists(st.sampled_from(PACE_STEPS)))
-def test_no_heartbeat_is_slower_than_a_timer_of_the_step_before_or_after(paces):
+def test_heartbeats_never_become_slower_than_timers_while_the_pace_changes(paces):
     before = Stretch()
     for pace in paces:
         after = before.towards(pace)
@@ -54,7 +54,7 @@ async def test_a_stopped_clock_lets_no_wait_end_but_messages_still_travel(autoju
 @pytest.mark.parametrize(
     ("pace", "steps", "then"), [(1, 1, 2), (1, -1, 1), (7, -1, 5), (7, 2, 20), (100, 1, 100), (7, 0, 7)]
 )
-def test_steps(pace, steps, then):
+def test_stepped_moves_along_the_pace_steps_within_their_bounds(pace, steps, then):
     assert stepped(pace, steps) == then
 
 
@@ -68,7 +68,7 @@ def test_shell_host_and_node_each_refuse_a_pace_out_of_bounds(pace):
         Stretch(pace, pace)
 
 
-def test_slow_motion_is_one_fault_that_no_restart_keeps():
+def test_slow_motion_is_a_single_fault_that_does_not_survive_a_restart():
     table = FaultTable(("n1",)).paced(5, 0).power(FaultKind.KILL, "n1", 0).paced(20, 0, 600)
     assert [fault.text for fault in table.faults] == ["kill n1", "pace 20"]
     assert table.heal(["n1"]).pace == table.expire(599).pace == 20
@@ -86,7 +86,7 @@ async def test_a_wait_follows_the_pace_and_is_never_shorter_than_real_time(autoj
     assert (trio.current_time(), clock.now()) == (real_s, 4)
 
 
-async def test_it_ends_a_second_after_the_last_sign_though_a_node_is_mute(autojump_clock, nursery):
+async def test_slow_motion_ends_a_second_after_the_last_renewal_even_if_a_node_is_silent(autojump_clock, nursery):
     told = []
 
     async def tell():
@@ -108,7 +108,7 @@ async def test_it_ends_a_second_after_the_last_sign_though_a_node_is_mute(autoju
 
 
 @pytest.mark.parametrize(("age_ms", "real_s"), [(0, 0), (10, 1), (320, 2.3), (1520, 5.3)])
-async def test_a_time_in_a_reason_counts_each_part_at_the_pace_it_had(autojump_clock, monkeypatch, age_ms, real_s):
+async def test_a_duration_in_a_reason_accounts_for_each_pace_that_applied(autojump_clock, monkeypatch, age_ms, real_s):
     monkeypatch.setattr(refusals, "NODE_CLOCK", clock := StretchedClock())
     for pace, seconds in ((10, 2), (1, 1), (100, 2)):
         clock.set(pace)

@@ -82,7 +82,7 @@ def be_host(directory: Path, address: str) -> None:
 class FakeNode:
     """A node whose attributes determine its answers."""
 
-    def __init__(self, world: World, entry: NodeEntry, pem: Path) -> None:
+    def __init__(self, world: FakeSwarm, entry: NodeEntry, pem: Path) -> None:
         self.world = world
         self.entry = entry
         self.credentials = load_credentials(pem, world.ca)
@@ -286,7 +286,7 @@ class FakeNode:
             yield answer
 
 
-class World:
+class FakeSwarm:
     """The fake cluster: nodes, host, store, and the directory that `connect` reads."""
 
     def __init__(self, base: Path, authority: Authority, nursery: trio.Nursery, workers: int = 1) -> None:
@@ -435,13 +435,13 @@ def patient(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def world(tmp_path: Path, authority: Authority, nursery: trio.Nursery) -> World:
+def world(tmp_path: Path, authority: Authority, nursery: trio.Nursery) -> FakeSwarm:
     """A fake cluster that is not started yet."""
-    return World(tmp_path, authority, nursery)
+    return FakeSwarm(tmp_path, authority, nursery)
 
 
 @asynccontextmanager
-async def connected(world: World, role: str = "admin"):
+async def connected(world: FakeSwarm, role: str = "admin"):
     """Yield a client that is already connected to every node, so that slow handshakes do not look like failures."""
     cluster: Cluster
     async with connect(world.directory, role=role) as cluster:
@@ -452,7 +452,7 @@ async def connected(world: World, role: str = "admin"):
 
 
 @pytest.fixture
-async def cluster(world: World):
+async def cluster(world: FakeSwarm):
     """A client of a fake cluster whose leader is n1."""
     await world.start()
     async with connected(world) as cluster:

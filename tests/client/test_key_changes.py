@@ -11,7 +11,7 @@ import trio.testing
 from swarmtui.client import Cluster, NoCluster
 from swarmtui.client.key_changes import KeyChange
 from swarmtui.wire.node_calls import WatchRecords
-from tests.client.conftest import World
+from tests.client.conftest import FakeSwarm
 
 Told = list[KeyChange]
 
@@ -24,7 +24,7 @@ def quickly(monkeypatch):
 
 
 @pytest.fixture
-async def told(world: World, cluster: Cluster, nursery: trio.Nursery) -> Told:
+async def told(world: FakeSwarm, cluster: Cluster, nursery: trio.Nursery) -> Told:
     """The changes that a watcher of q/ receives from now on."""
     changes: Told = []
 
@@ -46,7 +46,7 @@ async def until(what) -> None:
             await trio.testing.wait_all_tasks_blocked(0.01)
 
 
-def watched(world: World) -> list[str]:
+def watched(world: FakeSwarm) -> list[str]:
     return [name for name, node in world.nodes.items() if node.calls["WatchRecords"]]
 
 
@@ -122,7 +122,7 @@ async def test_all_streams_raise_no_cluster_when_the_cluster_is_deleted(world, c
             shutil.rmtree(world.directory)
 
 
-async def test_a_listing_has_the_version_to_watch_from_even_if_it_is_empty(world: World, cluster: Cluster):
+async def test_a_listing_has_the_version_to_watch_from_even_if_it_is_empty(world: FakeSwarm, cluster: Cluster):
     await cluster.kv.put("other", "")
     keys = await cluster.kv.list("q/")
     assert (keys, keys.version) == ([], world.store.index)

@@ -22,7 +22,7 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import Done, LogLines, LogRange
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
-from tests.client.conftest import World, connected, node_id
+from tests.client.conftest import FakeSwarm, connected, node_id
 from tests.silence.orders import Names, asked_of_nodes, calls, obey
 
 LIMIT_S = 6.0  # generous, for a machine that is busy with other tests
@@ -30,7 +30,7 @@ AT_ONCE = 6  # commands
 
 
 @pytest.fixture
-async def names(world: World, monkeypatch: pytest.MonkeyPatch) -> Names:
+async def names(world: FakeSwarm, monkeypatch: pytest.MonkeyPatch) -> Names:
     """A cluster with one service, whose leader is n2."""
 
     async def answer(node, call):

@@ -23,7 +23,7 @@ from typing import Any
 import httpcore
 import pytest
 
-from tests.container_engine import IMAGE, START_LIMIT_S, STOP_LIMIT_S, busybox_archive, why_none
+from tests.container_engine import IMAGE, START_TIMEOUT_S, STOP_TIMEOUT_S, busybox_archive, why_none
 
 SUBNET = "10.77.0"
 BRIDGE_ADDRESS = f"{SUBNET}.254"
@@ -52,7 +52,7 @@ exec unshare --pid --fork --kill-child --mount-proc sh -c '"$@" & head -n 1; exi
 """
 
 
-def wait_until(what: str, condition: Callable[[], object], limit_s: float = START_LIMIT_S) -> None:
+def wait_until(what: str, condition: Callable[[], object], limit_s: float = START_TIMEOUT_S) -> None:
     deadline = time.monotonic() + limit_s
     while not condition():
         assert time.monotonic() < deadline, f"timed out waiting for {what}"
@@ -94,13 +94,13 @@ class SwarmNode:
     def kill(self) -> None:
         """Kills the engine and its containers at once, like a power failure."""
         if self._process is not None:
-            self._process.communicate(b"\n", STOP_LIMIT_S)
+            self._process.communicate(b"\n", STOP_TIMEOUT_S)
             self._process = None
 
     def run(self, *words: str, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
         """Runs a docker command that may fail."""
         command = ["docker", "--config", str(self._swarm.config), "--host", self.address, *words]
-        return subprocess.run(command, input=stdin, capture_output=True, timeout=START_LIMIT_S, check=False)
+        return subprocess.run(command, input=stdin, capture_output=True, timeout=START_TIMEOUT_S, check=False)
 
     def docker(self, *words: str, stdin: bytes = b"") -> str:
         """Runs a docker command that must succeed, and returns its output."""
@@ -183,7 +183,7 @@ def real_swarm(managers: int = 1, workers: int = 0) -> Iterator[RealSwarm]:
     finally:
         for node in swarm.nodes:
             node.kill()
-        bridge.communicate(b"\n", STOP_LIMIT_S)
+        bridge.communicate(b"\n", STOP_TIMEOUT_S)
 
 
 @pytest.fixture(scope="session")

@@ -30,17 +30,17 @@ KEYS = {
 }
 
 
-def test_the_page_of_commands_is_that_of_the_registry() -> None:
+def test_the_commands_page_is_up_to_date() -> None:
     assert PAGE.read_text() == page(), "write it anew: python -m tests.docs.commands_page"
 
 
-def test_the_index_of_commands_is_that_of_the_registry() -> None:
+def test_the_commands_index_is_up_to_date() -> None:
     written = Path(index.FILE).read_text()
     assert written == index.text_of(REGISTRY, GROUPS), "write it anew: python -m tests.docs.commands_page"
 
 
 @pytest.mark.parametrize("table", KEYS)
-def test_every_key_of_the_cluster_file_is_explained_and_no_other(table: str) -> None:
+def test_the_manual_lists_exactly_the_cluster_file_keys(table: str) -> None:
     sections = re.split(r"^## ", (ROOT / "docs/reference/cluster-file.md").read_text(), flags=re.MULTILINE)
     (section,) = [text for text in sections if text.startswith(f"`{table}`\n")]
     assert set(re.findall(r"^\| `(\w+)` \|", section, flags=re.MULTILINE)) == set(KEYS[table])
@@ -54,18 +54,18 @@ def test_every_key_of_the_cluster_file_is_explained_and_no_other(table: str) -> 
         ("develop.watch", watching._KEYS),
     ],
 )
-def test_so_is_every_key_of_a_table_within_a_service(table: str, keys: tuple[str, ...]) -> None:
+def test_the_manual_lists_exactly_the_keys_of_each_nested_service_table(table: str, keys: tuple[str, ...]) -> None:
     text = (ROOT / "docs/reference/cluster-file.md").read_text()
     rows = text.split(f"| key of `{table}` | default | type | example |\n")[1].split("\n\n")[0].splitlines()
     assert {key for row in rows for key in re.findall(r"`(\w+)`", row.split("|")[1])} == set(keys)
 
 
-def test_every_container_key_is_listed_and_no_other() -> None:
+def test_the_manual_lists_exactly_the_container_keys() -> None:
     rows = re.findall(r"^\|.*", (ROOT / "docs/reference/container-keys.md").read_text(), flags=re.MULTILINE)
     assert set(re.findall(r"`(\w+)`", "".join(rows))) == set(CONTAINER_KEYS)
 
 
-def test_every_module_that_the_head_of_a_package_names_is_there() -> None:
+def test_every_module_listed_in_a_package_docstring_exists() -> None:
     missing = []
     for head in sorted((ROOT / "swarmtui").glob("*/__init__.py")):
         rows = re.findall(
@@ -96,10 +96,10 @@ def test_every_compose_file_and_procfile_of_the_manual_is_valid() -> None:
 
 
 @pytest.mark.parametrize("path", PAGES, ids=lambda path: path.name)
-def test_every_link_leads_somewhere(path: Path) -> None:
+def test_every_relative_link_has_a_target(path: Path) -> None:
     links = re.findall(r"\]\((?!https?://|#)([^)#]+)", path.read_text())
     assert [link for link in links if not (path.parent / link).exists()] == []
 
 
-def test_the_readme_is_a_page_and_a_half() -> None:
+def test_the_readme_has_at_most_100_lines() -> None:
     assert len((ROOT / "README.md").read_text().splitlines()) <= 100

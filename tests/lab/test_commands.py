@@ -36,7 +36,7 @@ def lab(capsys, tmp_path, monkeypatch):
     return lambda *words: (main(["lab", *words]), "".join(capsys.readouterr()))
 
 
-def test_each_scene_is_safe_with_its_rule_and_not_without(lab):
+def test_each_scene_is_safe_with_its_rule_and_violated_without_it(lab):
     scenes = [json.loads(line) for line in lab("ls", "--format", "json")[1].splitlines()]
     assert [scene["name"] for scene in scenes] == list(VIOLATIONS)
     for scene in scenes:

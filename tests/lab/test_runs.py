@@ -26,7 +26,7 @@ def scene(name: str, without: str = "") -> Run:
     return Run(attrs.evolve(find_script(name, Path()), without=without))
 
 
-def drawn(run: Run, width: int = 160, height: int = 48, **selections) -> list[str]:
+def screen_lines(run: Run, width: int = 160, height: int = 48, **selections) -> list[str]:
     view = View(run, **{"is_stepping": True, **selections})
     keys = draw_keys(view, width)
     assert sum(ink == "key" for _, ink in keys) <= 8
@@ -39,7 +39,7 @@ def drawn(run: Run, width: int = 160, height: int = 48, **selections) -> list[st
 
 def caption(run: Run, **selections) -> str:
     """Return the text in the caption frame of an 80x24 screen."""
-    rows = takewhile(lambda line: line.startswith("│"), drawn(run, 80, 24, **selections)[2:])
+    rows = takewhile(lambda line: line.startswith("│"), screen_lines(run, 80, 24, **selections)[2:])
     return " ".join(" ".join(rows).replace("│", "").split())
 
 
@@ -73,7 +73,7 @@ def test_the_longest_log_overwrites_the_acknowledged_write():
 
 @pytest.mark.parametrize("is_off", [False, True])
 @pytest.mark.parametrize("rule", RULES)
-def test_a_page_shows_its_whole_caption_first_and_nothing_about_its_last_move(rule, is_off):
+def test_a_page_shows_its_whole_caption_and_not_the_last_moves_sentence(rule, is_off):
     run = scene(RULES[rule].scene, rule * is_off)
     assert caption(run, is_stepping=False) == " ".join(run.script.introduction.split())
     while not run.is_at_end:
@@ -102,7 +102,7 @@ def test_each_scene_has_a_question_that_ends_its_page(rule):
         if "?" in run.caption:
             questions += 1
             assert run.caption.endswith("?")
-            assert "PgDn shows the answer" in "".join(drawn(run, 80, 24, is_stepping=False))
+            assert "PgDn shows the answer" in "".join(screen_lines(run, 80, 24, is_stepping=False))
     assert questions
 
 
@@ -131,11 +131,11 @@ def test_switching_a_rule_rewinds_to_the_first_move_with_another_result(rule, mo
     assert (run.switch_off(rule), run.position) == (None, position - 1)
 
 
-def test_what_a_page_changed_is_marked():
+def test_changes_since_the_start_of_a_page_are_marked():
     run = scene("figure-8")
     for _ in range(2):
         run.next_page()
-    screen = "\n".join(drawn(run, 80, 24, is_stepping=False))
+    screen = "\n".join(screen_lines(run, 80, 24, is_stepping=False))
     assert re.findall(r"\* (\w+)", screen) == ["crashed", "new", "new", "new", "elected", "changed"]
     assert re.findall(r"(n\d) .*\*(\(\d\))", screen) == [("n5", "(3)")]
 
@@ -144,14 +144,14 @@ def test_a_scene_shows_the_newest_leaders_view_and_marks_the_replaced_one():
     run = scene("stale-read")
     for _ in range(3):
         run.next_page()
-    screen = "\n".join(drawn(run, 80, 24, is_stepping=False))
+    screen = "\n".join(screen_lines(run, 80, 24, is_stepping=False))
     assert re.findall(r"LEADER\??", screen) == ["LEADER", "LEADER?"]
     assert re.search("n3 .* match 5", screen)
 
 
 def test_candidates_stay_candidates_after_a_split_vote():
     run = played("timeout n1; timeout n2; timeout n3; settle")
-    assert "".join(drawn(run, 80, 24)).count("▲ candidate") == 3
+    assert "".join(screen_lines(run, 80, 24)).count("▲ candidate") == 3
     for move in ("timeout n2", "settle"):
         run.make(move)
     assert [node.running.role.leader for node in run.cluster.nodes.values()] == ["n2"] * 3
@@ -162,7 +162,7 @@ def test_an_acknowledged_write_is_lost_with_its_last_copy():
     run = played(moves, "sync-before-reply")
     assert not run.violations
     run.make("crash n3")
-    screen = drawn(run, 80, 24)
+    screen = screen_lines(run, 80, 24)
     assert "VIOLATION: acknowledged write lost" in screen[0]
     assert "acknowledged, but lost" in screen[-2]
     assert not played(f"{moves}; crash n3").violations
@@ -175,7 +175,7 @@ def test_a_rejection_shows_the_hint_by_which_the_leader_skips_back():
     )
     for move in ("timeout n2", "drop n2>n1", "deliver n2>n3"):
         run.make(move)
-    assert "success=false hint=2/t2" in "".join(drawn(run))
+    assert "success=false hint=2/t2" in "".join(screen_lines(run))
     run.make("deliver n3>n2")
     assert "from 6 to 3 and retries: the hint says that their logs cannot match after index 2" in caption(run)
 
@@ -205,12 +205,12 @@ def test_the_next_page_returns_to_the_scene_after_other_moves():
     run.next_page()
     undisturbed.next_page()
     undisturbed.next_page()
-    assert drawn(run, is_stepping=False) == drawn(undisturbed, is_stepping=False)
+    assert screen_lines(run, is_stepping=False) == screen_lines(undisturbed, is_stepping=False)
 
 
 def without_later_moves(run: Run) -> list[str]:
     """Return the screen without the move count and the keys, which depend on moves that were undone."""
-    return [line for line in drawn(run)[:-1] if "─ move " not in line]
+    return [line for line in screen_lines(run)[:-1] if "─ move " not in line]
 
 
 def test_stepping_back_and_reopening_give_the_same_screens():
@@ -232,7 +232,7 @@ def play_randomly(seed: int, without: str) -> Run:
             for write in run.cluster.client.with_outcome(Outcome.ACKNOWLEDGED):
                 assert any(node.holds(write.index, write.term) for node in run.cluster.nodes.values())
         if rng.random() < 0.1:
-            drawn(run, *rng.choice(SIZES))
+            screen_lines(run, *rng.choice(SIZES))
         if rng.random() < 0.02:
             run.go_to(run.position - rng.randint(1, 5))
     return run
@@ -266,12 +266,12 @@ def test_random_moves_without_a_rule_replay_to_the_same_verdict(rule):
         assert again.played == run.played
 
 
-def test_the_sentences_say_where_commit_index_differs_from_figure_2():
+def test_sentences_explain_where_commit_index_differs_from_figure_2():
     votes = "timeout n1, deliver n1>n2, deliver n1>n3, deliver n2>n1, deliver n3>n1"
     run = Run(parse_script("test", ""))
     for move in f"{votes}, read n1, deliver n1>n2, deliver n1>n3, deliver n2>n1".split(", "):
         run.make(move)
-    while "n3 accepts the heartbeat" not in " ".join(drawn(run)):
+    while "n3 accepts the heartbeat" not in " ".join(screen_lines(run)):
         run.make(natural_move(run.cluster))
     assert "an earlier AppendEntries showed" in caption(run)
     run.make("crash n3")
@@ -283,10 +283,10 @@ def page_of_figure_8(number: int) -> str:
     run = scene("figure-8")
     for _ in range(number):
         run.next_page()
-    return "\n".join(drawn(run, 80, 24, is_stepping=False))
+    return "\n".join(screen_lines(run, 80, 24, is_stepping=False))
 
 
-def test_what_a_rewind_takes_back_is_not_marked_as_a_change():
+def test_a_rewind_is_not_marked_as_a_change():
     page = page_of_figure_8(8)
     assert "Back to (c)" in page
     assert not re.search(r"\* (elected|crashed|new term)", page)

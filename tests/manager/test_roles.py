@@ -62,7 +62,7 @@ class Table:
                 self.current[membership.id] = membership
 
 
-class World:
+class RoleManagerHarness:
     """The real store, the role manager, three managers and a worker w."""
 
     def __init__(self) -> None:
@@ -126,17 +126,17 @@ class World:
 
 
 @pytest.fixture
-def world() -> World:
-    return World()
+def world() -> RoleManagerHarness:
+    return RoleManagerHarness()
 
 
-def test_when_all_agrees_nothing_is_wished(world: World):
+def test_when_all_agrees_nothing_is_wished(world: RoleManagerHarness):
     index = world.store.index
     assert world.settle() == []
     assert world.store.index == index
 
 
-def test_a_promoted_worker_becomes_a_new_member_when_it_speaks_as_a_manager(world: World):
+def test_a_promoted_worker_becomes_a_new_member_when_it_speaks_as_a_manager(world: RoleManagerHarness):
     world.want("w", NodeRole.MANAGER)
     assert world.settle() == []
     assert (world.node("w").role, world.node("w").member_id) == (NodeRole.MANAGER, "w.1")
@@ -146,7 +146,7 @@ def test_a_promoted_worker_becomes_a_new_member_when_it_speaks_as_a_manager(worl
     assert world.settle() == [AddMember(Membership("w.1", "w", "h:w", votes=False))]
 
 
-def test_a_demoted_manager_keeps_its_role_until_its_seat_is_gone_for_good(world: World):
+def test_a_demoted_manager_keeps_its_role_until_its_seat_is_gone_for_good(world: RoleManagerHarness):
     """Told earlier that it is a worker, it would forget a log and a vote that still count."""
     world.want("n3", NodeRole.WORKER)
     (request,) = world.step()
@@ -163,7 +163,7 @@ def test_a_demoted_manager_keeps_its_role_until_its_seat_is_gone_for_good(world:
     assert world.node("n3").role is NodeRole.WORKER
 
 
-def test_promoted_again_it_is_another_member(world: World):
+def test_promoted_again_it_is_another_member(world: RoleManagerHarness):
     for number in (1, 2):
         world.want("n3", NodeRole.WORKER)
         world.settle()
@@ -174,7 +174,7 @@ def test_promoted_again_it_is_another_member(world: World):
         assert [one.id for one in world.table.memberships().of_node("n3")] == [f"n3.{number}"]
 
 
-def test_what_raft_refuses_is_told_once_and_tried_again_later_and_later(world: World):
+def test_what_raft_refuses_is_told_once_and_tried_again_later_and_later(world: RoleManagerHarness):
     world.want("n3", NodeRole.WORKER)
     asked = []
     for _ in range(200):
@@ -210,7 +210,7 @@ class HandsOverInVain:
         return LEAVES
 
 
-def test_an_heir_that_never_takes_over_is_asked_later_and_later(world: World):
+def test_an_heir_that_never_takes_over_is_asked_later_and_later(world: RoleManagerHarness):
     """Writes wait while leadership is being handed over: asked again at once, they would wait for ever."""
     world.want("n1", NodeRole.WORKER)
     consensus = HandsOverInVain()
@@ -230,7 +230,9 @@ def test_an_heir_that_never_takes_over_is_asked_later_and_later(world: World):
     assert len(said) == len(consensus.begun)
 
 
-def test_a_leader_that_may_stay_after_all_and_is_to_leave_again_is_not_held_up_by_what_failed_before(world: World):
+def test_a_leader_that_may_stay_after_all_and_is_to_leave_again_is_not_held_up_by_what_failed_before(
+    world: RoleManagerHarness,
+):
     world.want("n1", NodeRole.WORKER)
     consensus = HandsOverInVain()
     for _ in range(100):
@@ -243,7 +245,7 @@ def test_a_leader_that_may_stay_after_all_and_is_to_leave_again_is_not_held_up_b
     assert len(world.step()) == 1
 
 
-def test_a_wish_that_is_taken_back_is_forgotten(world: World):
+def test_a_wish_that_is_taken_back_is_forgotten(world: RoleManagerHarness):
     world.want("n3", NodeRole.WORKER)
     assert world.step()
     world.roles.on_membership_result(QUORUM, world.moment)
@@ -253,7 +255,7 @@ def test_a_wish_that_is_taken_back_is_forgotten(world: World):
     assert "n3" in world.table.current
 
 
-def test_one_wish_is_under_way_at_a_time(world: World):
+def test_one_wish_is_under_way_at_a_time(world: RoleManagerHarness):
     world.want("n3", NodeRole.WORKER)
     world.want("n2", NodeRole.WORKER)
     first = world.step()
@@ -265,12 +267,12 @@ def test_one_wish_is_under_way_at_a_time(world: World):
     assert set(world.table.current) == {"n1"}
 
 
-def test_a_seat_without_a_node_is_given_up(world: World):
+def test_a_seat_without_a_node_is_given_up(world: RoleManagerHarness):
     world.write(Remove(Node.TABLE, "n3"))
     assert world.settle() == [RemoveMember(Membership("n3", "n3", "h:n3"))]
 
 
-def test_a_node_that_moved_or_was_renamed_moves_its_seat(world: World):
+def test_a_node_that_moved_or_was_renamed_moves_its_seat(world: RoleManagerHarness):
     node = world.node("n2")
     moved = attrs.evolve(node, status=attrs.evolve(node.status, address="h:elsewhere"))
     world.write(Update(moved, version=node.version))
@@ -278,7 +280,7 @@ def test_a_node_that_moved_or_was_renamed_moves_its_seat(world: World):
     assert world.settle() == []
 
 
-def test_who_was_put_out_is_not_taken_back_by_itself_but_by_demoting_and_promoting(world: World):
+def test_who_was_put_out_is_not_taken_back_by_itself_but_by_demoting_and_promoting(world: RoleManagerHarness):
     """After a new epoch: its log holds what the others gave up, and only a person may throw that away."""
     world.table.grant(RemoveMember(world.table.current["n3"]))
     world.table.ready.add("n3")
@@ -294,7 +296,7 @@ def test_who_was_put_out_is_not_taken_back_by_itself_but_by_demoting_and_promoti
     assert world.settle() == [AddMember(Membership("n3.1", "n3", "h:n3", votes=False))]
 
 
-def test_while_the_cluster_is_shutting_down_nobody_changes(world: World):
+def test_while_the_cluster_is_shutting_down_nobody_changes(world: RoleManagerHarness):
     cluster = world.store.all(Cluster)[0]
     world.write(Update(attrs.evolve(cluster, shutting_down=True), version=cluster.version))
     world.want("n3", NodeRole.WORKER)

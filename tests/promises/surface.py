@@ -24,7 +24,7 @@ from tests.promises.released import FORMAT_1
 
 SURFACE = Path(__file__).parents[1] / "data" / "surface.json"
 MODULES = ("swarmtui", "swarmtui.client")
-INSIDE = (
+INTERNAL_METHODS = (
     "find_link",
     "link",
     "nobody",
@@ -85,14 +85,14 @@ def python_names() -> Iterator[str]:
     """Yield each public name and parameter, such as `swarmtui.connect(directory)` or `Cluster.kv.put(key)`."""
     for module in map(import_module, MODULES):
         for name in module.__all__:
-            yield from _described(f"{module.__name__}.{name}", getattr(module, name))
-    for attribute, thing in trio.run(_connected).items():
+            yield from _names_of_object(f"{module.__name__}.{name}", getattr(module, name))
+    for attribute, thing in trio.run(_cluster_attributes).items():
         yield f"Cluster.{attribute}"
         if attribute in FACADE:
             yield from _members(f"Cluster.{attribute}", thing)
 
 
-async def _connected() -> dict[str, Any]:
+async def _cluster_attributes() -> dict[str, Any]:
     """Return the public attributes of a connected `Cluster`. This needs a cluster's files, but no running node."""
     with tempfile.TemporaryDirectory() as directory:
         swarm = FORMAT_1.unpack(Path(directory), "ca/", "cluster.json", "admin.pem")
@@ -101,7 +101,7 @@ async def _connected() -> dict[str, Any]:
             return {name: value for name, value in attributes if not name.startswith("_")}
 
 
-def _described(path: str, thing: Any) -> Iterator[str]:
+def _names_of_object(path: str, thing: Any) -> Iterator[str]:
     yield path
     if inspect.isclass(thing):
         yield from _members(path, thing)
@@ -112,7 +112,11 @@ def _described(path: str, thing: Any) -> Iterator[str]:
 def _members(path: str, owner: Any) -> Iterator[str]:
     is_error = inspect.isclass(owner) and issubclass(owner, BaseException)
     for name, member in inspect.getmembers(owner):
-        if not name.startswith("_") and name not in INSIDE and not (is_error and hasattr(BaseException, name)):
+        if (
+            not name.startswith("_")
+            and name not in INTERNAL_METHODS
+            and not (is_error and hasattr(BaseException, name))
+        ):
             yield f"{path}.{name}"
             if inspect.isfunction(member) or inspect.ismethod(member):
                 yield from _signature(f"{path}.{name}", member)
@@ -156,7 +160,7 @@ def released(part: str) -> set[str]:
     return set(json.loads(SURFACE.read_text())[part])
 
 
-def today() -> dict[str, set[str]]:
+def current_surface() -> dict[str, set[str]]:
     return {"commands": set(commands()), "exit codes": set(exit_codes()), "python": set(python_names())}
 
 
@@ -171,4 +175,4 @@ if __name__ == "__main__":
     if sys.argv[1:] != ["--write"]:
         sys.exit(__doc__)
     with tempfile.TemporaryDirectory() as directory, FORMAT_1.running(Path(directory)) as real:
-        add({**today(), "json": json_fields(real)})
+        add({**current_surface(), "json": json_fields(real)})

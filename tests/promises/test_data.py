@@ -25,7 +25,7 @@ def test_every_key_has_its_value_and_version(shop: RealCluster) -> None:
     assert shop.run("kv", "ls", "--format", "json").json == expected(shop, "keys.jsonl")
 
 
-def test_services_and_nodes_are_what_they_were(shop: RealCluster) -> None:
+def test_services_and_nodes_are_unchanged(shop: RealCluster) -> None:
     for service in expected(shop, "services.json"):
         (now,) = json.loads(shop.run("service", "inspect", service["Spec"]["Name"]).stdout)
         assert (now["ID"], now["Spec"]) == (service["ID"], service["Spec"])
@@ -34,7 +34,7 @@ def test_services_and_nodes_are_what_they_were(shop: RealCluster) -> None:
         assert (now["ID"], now["Spec"]) == (node["ID"], node["Spec"])
 
 
-def test_it_runs_and_goes_on(shop: RealCluster) -> None:
+def test_the_cluster_runs_its_services_and_survives_a_failover(shop: RealCluster) -> None:
     shop.wait_running("web", 2)
     shop.wait_running("everywhere", 4)  # one node is drained
     before = max(key["version"] for key in expected(shop, "keys.jsonl"))
@@ -44,7 +44,7 @@ def test_it_runs_and_goes_on(shop: RealCluster) -> None:
     shop.run("heal")
 
 
-def test_its_backup_becomes_a_cluster(shop: RealCluster, tmp_path: Path) -> None:
+def test_the_backup_can_be_restored(shop: RealCluster, tmp_path: Path) -> None:
     new = RealCluster(tmp_path)
     try:
         new.run("up", "-d", "--restore", str(shop.directory / "backup.swarm"), "--managers", "1", expect=None)

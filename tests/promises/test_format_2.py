@@ -40,7 +40,7 @@ def test_every_key_has_its_value_and_version(store: RealCluster) -> None:
 
 
 @pytest.mark.parametrize("kind", ["service", "secret", "config"])
-def test_objects_are_what_they_were(store: RealCluster, kind: str) -> None:
+def test_services_secrets_and_configs_are_unchanged(store: RealCluster, kind: str) -> None:
     for before in expected(store, f"{kind}s.json"):
         (now,) = json.loads(store.run(kind, "inspect", before["Spec"]["Name"]).stdout)
         assert now["ID"] == before["ID"]

@@ -15,7 +15,7 @@ from swarmtui.console.model.node_condition import NodeCondition
 KEPT = Path(__file__).parents[1] / "data" / "recording-1.rec"
 
 
-def test_the_kept_recording_tells_its_story() -> None:
+def test_the_recording_replays_its_partition_and_failover() -> None:
     replay = Replay(RecordingReader(KEPT), lambda: 0.0)
     replay.read_on(math.inf)
     assert not replay.reader.damage
@@ -35,7 +35,7 @@ def test_the_kept_recording_tells_its_story() -> None:
     assert replay.show(replay.ends).picture.quorum.health is Health.HEALTHY
 
 
-def test_its_frames_and_events_are_exported(tmp_path: Path, capfd, monkeypatch) -> None:
+def test_the_recordings_frames_and_events_can_be_exported(tmp_path: Path, capfd, monkeypatch) -> None:
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     assert main(["replay", str(KEPT), "--events", "--format", "json"]) == 0

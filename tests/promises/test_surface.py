@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.project.cluster_file import parse_cluster_file
-from tests.promises.surface import SURFACE, released, today
+from tests.promises.surface import SURFACE, current_surface, released
 
 
 @pytest.mark.parametrize("part", ["commands", "exit codes", "python"])
 def test_nothing_released_is_missing(part: str) -> None:
-    assert not released(part) - today()[part]
+    assert not released(part) - current_surface()[part]
 
 
 def test_every_released_key_of_a_cluster_file_is_read() -> None:
