@@ -138,10 +138,10 @@ def test_a_container_needs_an_image() -> None:
 
 
 def test_container_name_and_hostname_become_alias_labels() -> None:
-    message = (
+    keys = (
         "image: x, labels: [a=b], container_name: pg, hostname: one, networks: {back: {aliases: [pg, sql]}, front: }"
     )
-    labels = task(f"services: {{db: {{{said}}}}}").container_spec.labels
+    labels = task(f"services: {{db: {{{keys}}}}}").container_spec.labels
     assert labels == {
         "a": "b",
         "swarmtui.aliases": "pg one",
