@@ -1,7 +1,7 @@
-"""Figures of a real cluster on this machine: `python -m tests.bench.bench_cluster`. Nothing here is asserted.
+"""Benchmarks a real cluster on this machine: `python -m tests.bench.bench_cluster`.
 
-Five managers and two workers, TLS and fsync on, defaults: how long `up -d` takes, how long writes stop when the leader is
-killed with SIGKILL, how soon its tasks run elsewhere, how many writes a second, and what an idle node costs.
+With five managers, two workers and default settings (TLS and fsync on), it measures the time of `up -d`, the write
+outage and the task failover after the leader is killed, the write throughput, and the cost of an idle node.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ FILE = '[cluster]\nname = "bench"\nmanagers = 5\nworkers = 2\n'
 
 
 def command(directory: Path, *words: str) -> float:
-    """Run a command of swarmtui; returns the seconds it took."""
+    """Run a swarmtui command and return the seconds it took."""
     began = time.perf_counter()
     environment = {**os.environ, "PYTHONPATH": str(Path(swarmtui.__file__).parents[1])}
     words = (sys.executable, "-m", "swarmtui", *words)
@@ -50,7 +50,7 @@ def spec(name: str, replicas: int) -> ServiceSpec:
 
 
 async def until(look: Callable[[], Awaitable[bool]]) -> float:
-    """Seconds until `look` is true."""
+    """Poll until `look` is true, and return the seconds it took."""
     began = time.perf_counter()
     with trio.fail_after(LIMIT_S):
         while not await look():
@@ -84,7 +84,7 @@ async def failovers(cluster: swarmtui.Cluster) -> None:
         assert victim.pid is not None
         other = next(node.name for node in cluster.manifest.managers if node.name != victim.name)
         async with swarmtui.connect(cluster.directory) as survivor:
-            survivor.leader = other  # through another manager, as the figure says
+            survivor.leader = other  # measure through a manager that survives
             await survivor.report(other, 2.0)
             os.kill(victim.pid, signal.SIGKILL)
             began = time.perf_counter()
@@ -190,7 +190,7 @@ async def measure(directory: Path) -> None:
 
 def main() -> None:
     argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter).parse_args()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))  # or seven nodes would be left behind
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))  # so that `finally` stops the nodes
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
         (directory / "cluster.toml").write_text(FILE)

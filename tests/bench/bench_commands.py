@@ -1,8 +1,8 @@
-"""How long a command takes, from start to end: `python -m tests.bench.bench_commands`. Nothing here is asserted.
+"""Measures the wall time of commands: `python -m tests.bench.bench_commands`.
 
-Three runs of nine whole processes each, and the median of the three medians; with five managers, two workers and two services: run by
-the cluster's warm process, and as ordinary processes (`SWARMTUI_WARM=0`, one run). Help and completion come first, without a cluster. In
-each run an interpreter that does nothing stands beside them, and `docker node ls` where root can start an engine.
+Commands run against five managers, two workers and two services. With the warm process, the result is the median of
+three rounds of nine runs; without it (`SWARMTUI_WARM=0`), of one round. Help and completion need no cluster. The
+baselines are an empty Python program and, where root can start an engine, `docker node ls`.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ command = ["sh", "-c", "seq 20; exec sleep 1000000"]
 
 
 def run_ms(words: Sequence[str], directory: Path, **environment: str) -> float:
-    """A whole process; raises CalledProcessError if it fails."""
+    """Run a process and return the milliseconds it took. Raises CalledProcessError if it fails."""
     began = time.perf_counter()
     subprocess.run(words, cwd=directory, env={**os.environ, **environment}, check=True, capture_output=True)
     return (time.perf_counter() - began) * 1000
@@ -48,7 +48,7 @@ def median_ms(words: Sequence[str], directory: Path, **environment: str) -> floa
 
 @contextlib.contextmanager
 def docker_swarm() -> Iterator[str]:
-    """The address of an engine of our own with a swarm of one; "" if there can be none."""
+    """Yield the address of a private one-node Docker swarm, or "" if none can be started."""
     if os.geteuid() or not shutil.which("dockerd"):
         yield ""
         return
@@ -57,7 +57,7 @@ def docker_swarm() -> Iterator[str]:
 
 
 def main() -> None:
-    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # whoever compiles the program each time measures that
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # or every run would include compiling
     program = shutil.which("swarmtui", path=os.path.dirname(sys.executable)) or "swarmtui"
     with tempfile.TemporaryDirectory(prefix="swarmtui-bench-") as name:
         directory = Path(name)

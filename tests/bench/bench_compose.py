@@ -39,7 +39,7 @@ def compose_file(containers: int, interval: str) -> str:
 
 
 def measure(program: list[str], engine: OwnEngine, containers: int, interval: str) -> dict[str, float]:
-    """Returns the seconds of each step, in a new project."""
+    """Return the seconds that each step takes in a new project."""
     with tempfile.TemporaryDirectory() as directory:
         project = Project(Path(directory), engine)
         (project.directory / "compose.yaml").write_text(compose_file(containers, interval))

@@ -1,9 +1,9 @@
-"""What a small project costs on a laptop: `python -m tests.bench.bench_development`. Nothing here is asserted.
+"""Measures the startup time and memory of a small project: `python -m tests.bench.bench_development`.
 
-One web program in a Compose file, and the same in a Procfile for honcho: how long from the command to the first answer,
-in turn, and the memory of all processes that run beside the program's own. Memory is PSS: what processes share is counted
-once. honcho is no dependency: `pip install honcho`, or name the one to use with `--honcho PATH`; without it swarmtui stands
-alone. `--compose PATH` adds one container (busybox's httpd) beside that docker-compose, in an engine of the tests' own.
+One web program runs from a Compose file, and in turn from a Procfile under honcho. The results are the time from the
+command to the first response, and the memory (PSS) of all processes other than the program itself. honcho is optional:
+`pip install honcho`, or pass `--honcho PATH`. `--compose PATH` also compares one container with that docker-compose, in
+a private engine.
 """
 
 from __future__ import annotations
@@ -54,12 +54,12 @@ COMPOSE = """services:
 """
 
 Memory = dict[str, Counter[str]]
-"""MB by process, at each moment that is looked at."""
+"""Megabytes by process role, for each moment of measurement."""
 
 
 def first_answer_s(port: int, began: float) -> float:
     while time.perf_counter() - began < LIMIT_S:
-        with contextlib.suppress(OSError), socket.socket() as asker:  # urllib would take a tenth of a core
+        with contextlib.suppress(OSError), socket.socket() as asker:  # urllib would use a tenth of a core
             asker.connect(("127.0.0.1", port))
             asker.settimeout(LIMIT_S)
             asker.sendall(b"GET / HTTP/1.0\r\n\r\n")
@@ -71,7 +71,7 @@ def first_answer_s(port: int, began: float) -> float:
 
 @contextlib.contextmanager
 def project() -> Iterator[tuple[Path, int]]:
-    """A directory with the web program, its Compose file and its Procfile, and the port that it listens on."""
+    """Yield a directory with the web program, its Compose file and its Procfile, and the program's port."""
     with tempfile.TemporaryDirectory(prefix="swarmtui-bench-") as name:
         directory, port = Path(name), free_port()
         (directory / "web.py").write_text(WEB)
@@ -81,7 +81,7 @@ def project() -> Iterator[tuple[Path, int]]:
 
 
 def swarmtui_s(program: str) -> tuple[float, Memory]:
-    """Seconds to the first answer; afterwards MB by process."""
+    """Return the seconds to the first response under swarmtui, and the memory use afterwards."""
     with project() as (directory, port):
         began = time.perf_counter()
         with subprocess.Popen(
@@ -103,14 +103,14 @@ def honcho_s(program: str) -> tuple[float, Memory]:
         words = (program, "start", "--port", str(port))
         with subprocess.Popen(words, cwd=directory, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as running:
             took_s = first_answer_s(port, began)
-            first = psutil.Process(running.pid)  # with a copy of itself for each program
+            first = psutil.Process(running.pid)  # honcho forks once for each program
             memory = {"at rest": Counter({"honcho": sum(map(pss_mb, (first, *first.children())))})}
             running.send_signal(signal.SIGINT)
         return took_s, memory
 
 
 def container_s(program: str, engine: str) -> float:
-    """Both programs take the same words and the same file."""
+    """Return the seconds to a container's first response under `program`, which is swarmtui or docker-compose."""
     with project() as (directory, port):
         web = {"image": IMAGE, "command": "httpd -f -h /here", "volumes": [".:/here"], "stop_signal": "SIGKILL"}
         file = {"name": "bench", "services": {"web": {**web, "ports": [f"127.0.0.1:{port}:80"]}}}
@@ -127,7 +127,7 @@ def container_s(program: str, engine: str) -> float:
 
 
 def settled_memory(host: int) -> Counter[str]:
-    """By what the process is, once it has not changed for a while."""
+    """Return the memory by process role, once it has been stable for `SETTLED_S`."""
     memory, since = memory_of(host), time.monotonic()
     while time.monotonic() - since < SETTLED_S:
         time.sleep(0.5)
@@ -142,13 +142,13 @@ def memory_of(host: int) -> Counter[str]:
     parent = psutil.Process(host)
     for process in (parent, *parent.children(recursive=True)):
         with contextlib.suppress(psutil.NoSuchProcess):
-            if MARK not in process.environ():  # else it is a task's
+            if MARK not in process.environ():  # skip the processes of tasks
                 found[role_of(process.cmdline())] += pss_mb(process)
     return found
 
 
 def role_of(words: Sequence[str]) -> str:
-    """`python -m swarmtui.node DIRECTORY` is a node; what has no module's name is a launcher."""
+    """Return a process's role: the swarmtui module that it runs, or "launcher" if there is none."""
     return next((word.rpartition(".")[2] for word in words if word.startswith("swarmtui.")), "launcher")
 
 
@@ -162,7 +162,7 @@ def main() -> None:
     parser.add_argument("--compose", help="the docker-compose to compare with")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
     options = parser.parse_args()
-    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # whoever compiles the program each time measures that
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # or every run would include compiling
     program = shutil.which("swarmtui", path=os.path.dirname(sys.executable)) or "swarmtui"
     runs: dict[str, Callable[[], tuple[float, Memory]]] = {"swarmtui": partial(swarmtui_s, program)}
     if options.honcho:

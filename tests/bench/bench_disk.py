@@ -1,8 +1,7 @@
-"""`python tests/bench/bench_disk.py [DIRECTORY]`: what the log costs on this disk, beside a bare write and fdatasync.
+"""Measures the Raft log against a bare write and fdatasync: `python tests/bench/bench_disk.py [DIRECTORY]`.
 
-Prints the median and the 99th percentile of durable batches of 1, 10 and 100 entries of 256 bytes, the same without the
-sync (Python's own part), and how long a log of 100,000 entries takes to recover, written a hundred at a time and one by
-one (a frame and a checksum for each: the worst case).
+It prints the median and the 99th percentile for batches of 1, 10 and 100 entries of 256 bytes, with and without the
+sync. Then it times the recovery of 100,000 entries, written in batches of 100 and singly (the worst case).
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ CONFIGURATION = Configuration((Member("n1", "n1", "127.0.0.1:1"),))
 
 class UnsyncedFile(RealFile):
     def sync(self) -> None:
-        """Left out."""
+        """Skip the sync, to measure the cost of the Python code alone."""
 
     def write_durably_at(self, data: bytes, offset: int) -> None:
         self.write_at(data, offset)

@@ -1,6 +1,6 @@
-"""`python -m tests.bench.bench_docker_swarm`: the console on a real Docker swarm with 500 services and 5,000 tasks.
+"""Measures the console on a real Docker swarm with 5,000 tasks: `python -m tests.bench.bench_docker_swarm`.
 
-The tasks stay pending, because one machine cannot run them. The baseline is the docker command listing the same objects.
+The tasks stay pending, because one machine cannot run them. The baseline is `docker` listing the same objects.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from tests.docker_swarm.real_swarm import RealSwarm, real_swarm
 
 SERVICES, REPLICAS, RUNS = 500, 10, 3
 IDLE_S = 30
-KEYS = {  # the key, what it puts on the screen, and the keys that undo it
+KEYS = {  # (key, text that it shows, keys that undo it)
     "help": ("?", "Keys and symbols", "\r"),
     "last service": ("G", "app499", "g"),
     "details": ("\r", "spec, without defaults", "\r"),

@@ -1,11 +1,12 @@
-"""What a large store costs: `python -m tests.bench.bench_million [--keys 1000000]`. Nothing here is asserted.
+"""Measures the cost of a large store: `python -m tests.bench.bench_million [--keys 1000000]`.
 
-Three managers, TLS and fdatasync on, defaults. Writes of 256 bytes with a thousand in flight, over keys that are there:
-first while every manager writes the snapshot that the filling made due; then in turn, second by second, with a second cluster
-that is almost empty, so that a drift of the machine meets both; then memory, the pauses while the leader takes a
-snapshot, the restart of a follower from its disk, and one that was away for so long that it needs the leader's snapshot. A
-pause is the longest time without any acknowledgement, with a hundred writes in flight, until AFTER_S beyond the end of the
-work, for what it makes superfluous is deleted then.
+Three managers with default settings (TLS and fdatasync on) overwrite existing keys with 256-byte values. It reports:
+- the rate with 1,000 writes in flight, right after filling, while every manager writes a snapshot;
+- that rate relative to an almost empty cluster, alternating every second so that machine noise affects both;
+- the memory use, and the time for a follower to restart from its disk;
+- the longest write pause while the leader takes a snapshot, and while a follower catches up by snapshot.
+
+Pauses are measured with 100 writes in flight, until AFTER_S after the work ends, to include the deletion of old files.
 """
 
 from __future__ import annotations
@@ -35,11 +36,11 @@ TRANSACTIONS_IN_FLIGHT = 20
 IN_FLIGHT = 1000
 WARM_UP_S = 0.2
 WRITE_S = 1.0
-TURNS = 20  # of each: a full store writes a snapshot of its own accord about every twenty seconds under this load
+TURNS = 20  # per cluster; long enough to include one of the large store's periodic snapshots
 PAUSE_IN_FLIGHT = 100
 AFTER_S = 2.0
 FEW_KEYS = 10_000
-AWAY_ENTRIES = 700  # more than the entries that are kept for followers behind a snapshot
+AWAY_ENTRIES = 700  # more than the log keeps for followers behind a snapshot
 LIMIT_S = 120.0
 
 
@@ -66,8 +67,11 @@ async def fill(cluster: swarmtui.Cluster, keys: int) -> None:
 
 
 async def writer(cluster: swarmtui.Cluster, own: range, acknowledged: list[float]) -> None:
-    """Writes keys of its own only: two writes of one key cannot share an entry, which among few keys would cost more than
-    many keys do."""
+    """Write random keys from `own` forever.
+
+    Writers use separate keys, because two writes of one key cannot share an entry, which would penalize the small
+    store.
+    """
     while True:
         with suppress(ClientError):
             await cluster.kv.put(key(random.choice(own)), b"y" * 256)
@@ -75,7 +79,7 @@ async def writer(cluster: swarmtui.Cluster, own: range, acknowledged: list[float
 
 
 async def rate(cluster: swarmtui.Cluster, keys: int) -> float:
-    """Acknowledged writes a second."""
+    """Return the acknowledged writes per second."""
     acknowledged: list[float] = []
     async with trio.open_nursery() as nursery:
         for number in range(IN_FLIGHT):
@@ -90,7 +94,7 @@ async def rate(cluster: swarmtui.Cluster, keys: int) -> float:
 
 
 async def in_turn(small: swarmtui.Cluster, large: swarmtui.Cluster, keys: int) -> None:
-    """What a million keys cost."""
+    """Compare the write rates of the two clusters, measuring them alternately."""
     turns = [(await rate(small, FEW_KEYS), await rate(large, keys)) for _ in range(TURNS)]
     few, many = (statistics.mean(rates) for rates in zip(*turns, strict=True))
     ratios = [one / other for other, one in turns]
@@ -100,7 +104,7 @@ async def in_turn(small: swarmtui.Cluster, large: swarmtui.Cluster, keys: int) -
 
 
 async def beside(cluster: swarmtui.Cluster, keys: int, what: str, work: Callable[[], Awaitable[None]]) -> None:
-    """How long `work` takes under writes, and their longest pause."""
+    """Print how long `work` takes under a write load, and the longest pause of the writes."""
     acknowledged: list[float] = []
     async with trio.open_nursery() as nursery:
         for number in range(PAUSE_IN_FLIGHT):
@@ -143,7 +147,7 @@ async def caught_up(cluster: swarmtui.Cluster, name: str, leader: str) -> NodeRe
 
 
 async def snapshot(cluster: swarmtui.Cluster, name: str) -> None:
-    """A manager's, of all that is applied there now."""
+    """Make a manager take a snapshot of everything it has applied, and wait for it."""
     applied = (await cluster.report(name)).applied
     answer = await cluster.ask(name, TakeSnapshot())
     assert not answer.refused, answer
@@ -166,7 +170,7 @@ async def measure(directory: Path, beside_it: Path, keys: int) -> None:
     async with swarmtui.connect(directory) as cluster, swarmtui.connect(beside_it) as small:
         for one in (small, cluster):
             await fill(one, FEW_KEYS)
-            await rate(one, FEW_KEYS)  # warms up
+            await rate(one, FEW_KEYS)  # warm-up
         empty = await memory(cluster, keys, {})
         await fill(cluster, keys)
         await memory(cluster, keys, empty)
@@ -185,7 +189,7 @@ async def measure(directory: Path, beside_it: Path, keys: int) -> None:
         print(f"follower restarted until it has caught up, idle: {time.perf_counter() - began:.1f} s", flush=True)
 
         await cluster.host.power(follower, "kill")
-        for number in range(AWAY_ENTRIES):  # one at a time: each an entry of its own
+        for number in range(AWAY_ENTRIES):  # sequential, so that each write is its own entry
             await cluster.propose(Transaction((Put(key(number), b"z" * 256),)))
         await snapshot(cluster, leader)
         mark = (await cluster.report(leader)).snapshot

@@ -1,8 +1,8 @@
 """Measures what a published port costs: `python -m tests.bench.bench_proxy [--baseline PATH]`. Needs `redis-server`.
 
-It times Redis directly, through this version's port, and through the port of the `swarmtui` at PATH. The routes take turns in
-every round, so that other load affects them alike. Then it measures the host's memory while a fault holds a task that never
-stops sending, and what looking up a caller adds to a connection.
+It times Redis directly, through this version's port, and through the port of the `swarmtui` at PATH. The routes take
+turns in every round, so that other load affects them alike. Then it measures the host's memory while a fault holds a
+task that never stops sending, and what looking up a caller adds to a connection.
 """
 
 from __future__ import annotations
@@ -104,7 +104,7 @@ def bulk_megabytes(port: int) -> float:
 
 
 def cost_ms(work: Callable[[int], float], port: int, host: psutil.Process) -> tuple[float, float]:
-    """The time, and the host's CPU time, for one unit of the work."""
+    """Return the wall time and the host's CPU time for one unit of the work."""
     began, cpu_s = time.perf_counter(), sum(host.cpu_times()[:2])
     units = work(port)
     return (time.perf_counter() - began) * 1000 / units, (sum(host.cpu_times()[:2]) - cpu_s) * 1000 / units

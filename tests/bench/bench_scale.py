@@ -1,7 +1,7 @@
-"""Scheduling at scale: `python -m tests.bench.bench_scale [--services N]`. No figure is asserted.
+"""Measures scheduling at scale: `python -m tests.bench.bench_scale [--services N]`.
 
-Three real managers, TLS and fsync on, 100 workers of `light_agents`, 10,000 tasks. Each time runs from the order until a client that
-watches the store has seen the outcome.
+It uses three real managers (TLS and fsync on), 100 workers from `light_agents` and 10,000 tasks. Each time is measured
+from the request until a client that watches the store sees the result.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ LIMIT_S = 150.0
 
 
 class Running:
-    """The tasks that run, as the store tells them."""
+    """Tracks the running tasks by watching the store."""
 
     def __init__(self) -> None:
-        self.nodes: dict[str, str] = {}  # by task
+        self.nodes: dict[str, str] = {}  # node ID by task ID
         self.ever: set[str] = set()
         self._changed = trio.lowlevel.ParkingLot()
 
@@ -62,7 +62,7 @@ class Running:
 
 @contextmanager
 def figure(name: str, cpu_s: Callable[[], list[float]]) -> Iterator[list[float]]:
-    """Prints the median of the times that are put into the list, and the processor time for each."""
+    """Yield a list to fill with times, then print their median and the CPU time per measurement."""
     times: list[float] = []
     before = cpu_s()
     yield times
@@ -72,7 +72,7 @@ def figure(name: str, cpu_s: Callable[[], list[float]]) -> Iterator[list[float]]
 
 
 async def scale_up(cluster: swarmtui.Cluster, running: Running, name: str, times: list[float]) -> None:
-    """By one task, again and again, and back."""
+    """Time repeated scale-ups by one task, then scale back down."""
     replicas, count = (await cluster.services.inspect(name)).mode.replicas, len(running.nodes)
     for more in range(1, CHANGES + 1):
         began = time.perf_counter()
@@ -92,7 +92,7 @@ async def measure(directory: Path, agents_pid: int, options: argparse.Namespace)
                 sum(node.status.state is NodeState.READY for node in await cluster.nodes.list()) == options.agents + 3
             )
 
-        for manager in cluster.manifest.managers:  # they would run real processes
+        for manager in cluster.manifest.managers:  # the managers would start real processes
             await cluster.nodes.update(manager.name, availability="drain")
         await until(all_ready)
         status = await cluster.status()
@@ -130,7 +130,7 @@ async def measure(directory: Path, agents_pid: int, options: argparse.Namespace)
                 await cluster.nodes.update(node_id, availability="drain")
                 await running.until(total, none_on=node_id)
                 times.append(time.perf_counter() - began)
-        fewer = min(each, CHANGES)  # a service may have no more than 10,000
+        fewer = min(each, CHANGES)  # stay within the limit of 10,000 replicas
         await cluster.services.scale("s0", each - fewer)
         await running.until(total - fewer)
         with figure(f"one more task of a service of {each}", cpu_s) as times:
@@ -152,7 +152,7 @@ def main() -> None:
     for name, default in (("--agents", 100), ("--tasks", 10_000), ("--services", 100)):
         parser.add_argument(name, type=int, default=default)
     options = parser.parse_args()
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # the cluster is taken down all the same
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that `finally` stops the cluster
     with tempfile.TemporaryDirectory() as name:
         project, directory = Path(name), Path(name) / ".swarmtui"
         (project / "cluster.toml").write_text(FILE)

@@ -1,7 +1,8 @@
 """Counts the HTTP requests lost during start-first updates and drains: `python -m tests.bench.bench_start_first`.
 
-Each request takes 20 ms and has its own connection. The server does not stop gracefully: any request that it holds when it is
-signalled is lost. `--containers` needs what `tests.container_engine` needs; `--swarmtui PATH` measures another version.
+Each request takes 20 ms and has its own connection. The server does not stop gracefully: any request that it holds when
+it is signalled is lost. `--containers` needs what `tests.container_engine` needs; `--swarmtui PATH` measures another
+version.
 """
 
 from __future__ import annotations
@@ -62,7 +63,7 @@ def is_answered(port: int) -> bool:
 
 @contextmanager
 def load(port: int) -> Iterator[list[bool]]:
-    """Sends requests while the block runs, and records whether each was answered."""
+    """Send requests while the block runs, and record whether each was answered."""
     answers: list[bool] = []
     done = threading.Event()
 
@@ -83,7 +84,7 @@ def load(port: int) -> Iterator[list[bool]]:
 
 @contextmanager
 def serving(cluster: RealCluster, containers: bool) -> Iterator[int]:
-    """Runs the service `web` while the block runs, and yields its published port."""
+    """Run the service `web` while the block runs, and yield its published port."""
     port = free_port()
     (cluster.directory / "server.py").write_text(SERVER)
     script = cluster.directory / "cgi-bin" / "hello"
@@ -99,7 +100,7 @@ def serving(cluster: RealCluster, containers: bool) -> Iterator[int]:
 
 
 def update_and_drain(cluster: RealCluster) -> None:
-    """Replaces the task twice, and returns when both old tasks have stopped."""
+    """Replace the task twice, and return when both old tasks have stopped."""
     first = cluster.running("web")["web.1"]
     cluster.run("service", "update", "--force", "web")
     second = cluster.running("web")["web.1"]

@@ -1,7 +1,7 @@
-"""`python tests/bench/bench_store.py [KEYS]`: what the store costs, in microseconds, bytes and pauses.
+"""Measures the store's speed, memory and pauses: `python tests/bench/bench_store.py [KEYS]`.
 
-Prints one figure a line: reading, writing and applying transactions of one Put of 256 bytes; memory of a key; how long
-the event loop stands still when a snapshot of all keys is taken, and while it is encoded in another thread.
+It times encoding, decoding and applying transactions with one Put of 256 bytes, and measures the memory per key and how
+long the event loop is blocked while a snapshot is frozen and then encoded in another thread.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ from swarmtui.store.validation import check
 VALUE_BYTES = 256
 BATCH = 1000
 ROUNDS = 20
-IN_FLIGHT = 100  # of a session
+IN_FLIGHT = 100  # unacknowledged requests per session
 
 
 def best_us(what: str, work: Callable[[], object]) -> None:
-    """The best of some rounds, a transaction."""
+    """Print the time per transaction in the fastest round."""
     times = []
     for _ in range(ROUNDS):
         began = time.perf_counter()
@@ -97,7 +97,7 @@ def pauses(keys: int) -> None:
     worst = 0.0
     encoder.start()
     number = 0
-    while encoder.is_alive():  # an event loop that goes on applying
+    while encoder.is_alive():  # stands in for an event loop that keeps applying entries
         number += 1
         data = encode_transactions([codec.encode(each) for each in transactions(number, 1)], 1.0)
         store.apply(store.index + 1, 1, data)

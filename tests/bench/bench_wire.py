@@ -1,7 +1,6 @@
-"""`python tests/bench/bench_wire.py`: what the wire costs between two processes over TLS on loopback.
+"""Measures the wire protocol between two processes over TLS on loopback: `python tests/bench/bench_wire.py`.
 
-Prints one figure a line: a dial with its handshake, a message there and back, small messages a second over one connection
-(they share sends), and what the codec takes of that.
+It prints the time of a handshake and of a round trip, the rate of small batched messages, and the codec's cost.
 """
 
 from __future__ import annotations
@@ -33,7 +32,7 @@ from swarmtui.wire.node_calls import Fate, Outcome, Propose, Proposed
 ECHOES, FLOOD = "1" * 25, "2" * 25
 ROUNDS = 500
 MESSAGES = 50_000
-LAST = -1  # the ticket that is answered
+LAST = -1  # the only ticket that gets a reply
 CODEC_ROUNDS = 2_000
 
 

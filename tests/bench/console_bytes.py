@@ -1,4 +1,4 @@
-"""What the console sends to its terminal while a counter is written twice a second on five real managers.
+"""Measures the console's terminal output while a counter is written twice a second on five real managers.
 
 python -m tests.bench.console_bytes
 """

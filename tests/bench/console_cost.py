@@ -1,10 +1,9 @@
-"""What the console costs: first frame, processor time at 1,000 events a second while it records, and how soon a key is answered.
+"""Measures the console's time to the first frame, its CPU use while recording, and its response to a key.
 
     python -m tests.bench.console_cost [events a second] [seconds] [--beside CHECKOUT]
 
-Runs the real application in a terminal of its own (a pty of 160x48), on a scripted cluster that is fed from within the same
-process, so its own cost of making events is counted too. With `--beside`, another checkout of swarmtui takes turns with this one.
-Figures are medians of three rounds.
+The real application runs in a 160x48 pty on a scripted cluster in the same process, so the cost of generating the
+events is included. `--beside` alternates with another checkout of swarmtui. Results are medians of three rounds.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ ROUNDS = 3
 
 
 def child(rate: float, seconds: float, report: Path) -> None:
-    """The application, feeding itself."""
+    """Run the console with a scripted cluster that generates `rate` events per second."""
     import asyncio
 
     gc.disable()  # as `open_console` does
@@ -71,7 +70,7 @@ def child(rate: float, seconds: float, report: Path) -> None:
             self.made = made
 
     cluster = Fed()
-    hang_up_with_the_terminal()  # it ends with whoever started it
+    hang_up_with_the_terminal()  # exit together with the parent
     app = ConsoleApp(cluster.manifest, cluster, now=time.time, on_first_frame=first_frame_shown)
     app.run()
     used_kb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
@@ -79,7 +78,7 @@ def child(rate: float, seconds: float, report: Path) -> None:
 
 
 class Terminal:
-    """A pty with the application in it."""
+    """A pty that runs the console."""
 
     def __init__(self, checkout: Path, arguments: list[str]) -> None:
         self.began = time.monotonic()
@@ -105,7 +104,7 @@ class Terminal:
         self.main = main
 
     def until(self, text: bytes, limit_s: float) -> float:
-        """Seconds until the text has come out."""
+        """Wait for `text` in the output, and return the seconds it took."""
         began, seen = time.monotonic(), b""
         while time.monotonic() - began < limit_s:
             if select.select([self.main], [], [], 0.05)[0]:
@@ -121,7 +120,7 @@ class Terminal:
             if select.select([self.main], [], [], left)[0]:
                 try:
                     os.read(self.main, 65536)
-                except OSError:  # EIO: it has ended, as Linux says it
+                except OSError:  # Linux reports a closed pty as EIO
                     return
 
 

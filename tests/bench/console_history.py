@@ -1,4 +1,4 @@
-"""What going back costs: a jump and a step in a timeline of ten minutes, and the memory of a console that holds it.
+"""Measures a jump and a step in the console's ten-minute history, and the memory that the history takes.
 
 python -m tests.bench.console_history [events a second] [seconds]
 """

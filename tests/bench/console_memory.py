@@ -43,7 +43,7 @@ def main() -> None:
         cluster = RealCluster(Path(folder))
         try:
             (cluster.directory / "cluster.toml").write_text(FILE)
-            cluster.run("up", "-d", expect=1)  # it reports the crash loop
+            cluster.run("up", "-d", expect=1)  # `up` fails because of the crash loop
             with on_terminal(cluster, "console", 160, 48) as terminal:
                 terminal.type("", "chatty")
                 terminal.type("4", "GET /orders/")

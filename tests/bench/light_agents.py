@@ -1,6 +1,6 @@
-"""Many workers in one process: `python -m tests.bench.light_agents CLUSTER_DIRECTORY COUNT`, until its input ends.
+"""Runs many workers in one process until stdin closes: `python -m tests.bench.light_agents DIRECTORY COUNT`.
 
-Each is a real node with its own certificate, port, connections and agent. Only its tasks start no program and have no files.
+Each is a real node with its own certificate, port, connections and agent, but its tasks have no process or files.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ class LightWorkload:
         self._stopped.set()
 
     def release(self) -> None:
-        """It holds nothing."""
+        """There is nothing to release."""
 
 
 class LightExecutor:
@@ -55,12 +55,12 @@ class LightExecutor:
         return LightWorkload()
 
     async def remove(self, task_id: str) -> None:
-        """It left nothing."""
+        """There is nothing to remove."""
 
 
 class LightAgent(Agent):
     async def _save(self, *_: object) -> None:
-        """A hundred machines would have a hundred disks."""
+        """Skip saving, because all these nodes share one disk."""
 
 
 async def run_node(directory: Path) -> None:
@@ -96,5 +96,5 @@ async def main(directory: Path, count: int) -> None:
 
 if __name__ == "__main__":
     raise_limit()
-    gc.disable()  # one collection would silence all nodes at once
+    gc.disable()  # one collection would pause all nodes at once
     trio.run(main, Path(sys.argv[1]), int(sys.argv[2]))
