@@ -30,7 +30,7 @@ from swarmtui.wire.node_calls import Fate
 KILLS = 10
 WRITE_SECONDS = 4.0
 IDLE_SECONDS = 15.0
-LIMIT_S = 60.0
+TIMEOUT_S = 60.0
 SLEEP = ("sleep", "3600")
 FILE = '[cluster]\nname = "bench"\nmanagers = 5\nworkers = 2\n'
 
@@ -49,11 +49,11 @@ def spec(name: str, replicas: int) -> ServiceSpec:
     return ServiceSpec(name, task_template=template, mode=ReplicatedMode(replicas))
 
 
-async def until(look: Callable[[], Awaitable[bool]]) -> float:
-    """Poll until `look` is true, and return the seconds it took."""
+async def until(condition: Callable[[], Awaitable[bool]]) -> float:
+    """Poll until `condition` is true, and return the seconds it took."""
     began = time.perf_counter()
-    with trio.fail_after(LIMIT_S):
-        while not await look():
+    with trio.fail_after(TIMEOUT_S):
+        while not await condition():
             await trio.sleep(0.005)
     return time.perf_counter() - began
 
@@ -76,7 +76,7 @@ async def acknowledged(cluster: swarmtui.Cluster, key: str) -> bool:
 
 async def failovers(cluster: swarmtui.Cluster) -> None:
     await cluster.services.create("web", spec=spec("web", 7))
-    await until(lambda: is_count(cluster, "web", 7))
+    await until(lambda: has_running_count(cluster, "web", 7))
     gaps, moves = [], []
     for number in range(KILLS):
         status = await cluster.status()
@@ -91,7 +91,7 @@ async def failovers(cluster: swarmtui.Cluster) -> None:
             while not await acknowledged(survivor, f"gap-{number}"):
                 await trio.sleep(0.001)
             gaps.append(time.perf_counter() - began)
-            await until(lambda victim=victim: is_elsewhere(cluster, victim.id, 7))
+            await until(lambda victim=victim: has_moved_off(cluster, victim.id, 7))
             moves.append(time.perf_counter() - began)
         await cluster.host.power(victim.name, "start")
         await until(lambda victim=victim: is_ready(cluster, victim.id))
@@ -100,11 +100,11 @@ async def failovers(cluster: swarmtui.Cluster) -> None:
     await cluster.services.remove("web")
 
 
-async def is_count(cluster: swarmtui.Cluster, service: str, count: int) -> bool:
+async def has_running_count(cluster: swarmtui.Cluster, service: str, count: int) -> bool:
     return await running(cluster, service) == count
 
 
-async def is_elsewhere(cluster: swarmtui.Cluster, node_id: str, count: int) -> bool:
+async def has_moved_off(cluster: swarmtui.Cluster, node_id: str, count: int) -> bool:
     return await running(cluster, "web", node_id) == count
 
 
@@ -139,15 +139,15 @@ async def services(cluster: swarmtui.Cluster) -> None:
     for number in range(5):
         began = time.perf_counter()
         await cluster.services.create(f"one{number}", spec=spec(f"one{number}", 1))
-        await until(lambda number=number: is_count(cluster, f"one{number}", 1))
+        await until(lambda number=number: has_running_count(cluster, f"one{number}", 1))
         starts.append((time.perf_counter() - began) * 1000)
         await cluster.services.remove(f"one{number}")
     report("one replica from create to running, ms", starts)
     await cluster.services.create("many", spec=spec("many", 1))
-    await until(lambda: is_count(cluster, "many", 1))
+    await until(lambda: has_running_count(cluster, "many", 1))
     began = time.perf_counter()
     await cluster.services.scale("many", 50)
-    await until(lambda: is_count(cluster, "many", 50))
+    await until(lambda: has_running_count(cluster, "many", 50))
     print(f"1 to 50 replicas: {time.perf_counter() - began:.2f} s")
     drained = cluster.manifest.nodes[-1]
     began = time.perf_counter()

@@ -33,8 +33,8 @@ from tests.container_engine import IMAGE, own_engine
 from tests.ports import free_port
 
 ROUNDS = 5
-LIMIT_S = 60.0
-LOOK_S = 0.005
+TIMEOUT_S = 60.0
+POLL_INTERVAL_S = 0.005
 SETTLED_S = 3.0
 SETTLED_MB = 0.2
 WEB = """import http.server, os
@@ -58,15 +58,15 @@ Memory = dict[str, Counter[str]]
 
 
 def first_answer_s(port: int, began: float) -> float:
-    while time.perf_counter() - began < LIMIT_S:
+    while time.perf_counter() - began < TIMEOUT_S:
         with contextlib.suppress(OSError), socket.socket() as asker:  # urllib would use a tenth of a core
             asker.connect(("127.0.0.1", port))
-            asker.settimeout(LIMIT_S)
+            asker.settimeout(TIMEOUT_S)
             asker.sendall(b"GET / HTTP/1.0\r\n\r\n")
             if b"".join(iter(partial(asker.recv, 4096), b"")).endswith(b"hello"):
                 return time.perf_counter() - began
-        time.sleep(LOOK_S)
-    raise TimeoutError(f"no answer within {LIMIT_S:g} s")
+        time.sleep(POLL_INTERVAL_S)
+    raise TimeoutError(f"no answer within {TIMEOUT_S:g} s")
 
 
 @contextlib.contextmanager

@@ -41,7 +41,7 @@ PAUSE_IN_FLIGHT = 100
 AFTER_S = 2.0
 FEW_KEYS = 10_000
 AWAY_ENTRIES = 700  # more than the log keeps for followers behind a snapshot
-LIMIT_S = 120.0
+TIMEOUT_S = 120.0
 
 
 def key(number: int) -> str:
@@ -93,7 +93,7 @@ async def rate(cluster: swarmtui.Cluster, keys: int) -> float:
     return len(acknowledged) / seconds
 
 
-async def in_turn(small: swarmtui.Cluster, large: swarmtui.Cluster, keys: int) -> None:
+async def compare_rates(small: swarmtui.Cluster, large: swarmtui.Cluster, keys: int) -> None:
     """Compare the write rates of the two clusters, measuring them alternately."""
     turns = [(await rate(small, FEW_KEYS), await rate(large, keys)) for _ in range(TURNS)]
     few, many = (statistics.mean(rates) for rates in zip(*turns, strict=True))
@@ -103,7 +103,9 @@ async def in_turn(small: swarmtui.Cluster, large: swarmtui.Cluster, keys: int) -
     print(f"ratio {statistics.mean(ratios):.2f} +-{error:.2f}", flush=True)
 
 
-async def beside(cluster: swarmtui.Cluster, keys: int, what: str, work: Callable[[], Awaitable[None]]) -> None:
+async def measure_under_load(
+    cluster: swarmtui.Cluster, keys: int, what: str, work: Callable[[], Awaitable[None]]
+) -> None:
     """Print how long `work` takes under a write load, and the longest pause of the writes."""
     acknowledged: list[float] = []
     async with trio.open_nursery() as nursery:
@@ -130,7 +132,7 @@ async def beside(cluster: swarmtui.Cluster, keys: int, what: str, work: Callable
     )
 
 
-async def look(cluster: swarmtui.Cluster, name: str) -> NodeReport | None:
+async def try_report(cluster: swarmtui.Cluster, name: str) -> NodeReport | None:
     try:
         return await cluster.report(name, 2.0)
     except ClientError:
@@ -138,9 +140,9 @@ async def look(cluster: swarmtui.Cluster, name: str) -> NodeReport | None:
 
 
 async def caught_up(cluster: swarmtui.Cluster, name: str, leader: str) -> NodeReport:
-    with trio.fail_after(LIMIT_S):
+    with trio.fail_after(TIMEOUT_S):
         while True:
-            theirs, ours = await look(cluster, name), await look(cluster, leader)
+            theirs, ours = await try_report(cluster, name), await try_report(cluster, leader)
             if theirs is not None and ours is not None and theirs.applied >= ours.commit > 0:
                 return theirs
             await trio.sleep(0.05)
@@ -151,7 +153,7 @@ async def snapshot(cluster: swarmtui.Cluster, name: str) -> None:
     applied = (await cluster.report(name)).applied
     answer = await cluster.ask(name, TakeSnapshot())
     assert not answer.refused, answer
-    with trio.fail_after(LIMIT_S):
+    with trio.fail_after(TIMEOUT_S):
         while (await cluster.report(name)).snapshot < applied:
             await trio.sleep(0.01)
 
@@ -178,10 +180,10 @@ async def measure(directory: Path, beside_it: Path, keys: int) -> None:
         async with trio.open_nursery() as nursery:
             for node in cluster.manifest.managers:
                 nursery.start_soon(snapshot, cluster, node.name)
-        await in_turn(small, cluster, keys)
+        await compare_rates(small, cluster, keys)
         leader = (await cluster.status()).leader
         follower = next(node.name for node in cluster.manifest.managers if node.name != leader)
-        await beside(cluster, keys, "snapshot of the leader", lambda: snapshot(cluster, leader))
+        await measure_under_load(cluster, keys, "snapshot of the leader", lambda: snapshot(cluster, leader))
 
         began = time.perf_counter()
         await cluster.host.power(follower, "restart")
@@ -198,7 +200,7 @@ async def measure(directory: Path, beside_it: Path, keys: int) -> None:
             await cluster.host.power(follower, "start")
             await caught_up(cluster, follower, leader)
 
-        await beside(cluster, keys, "follower that was away catches up", comes_back)
+        await measure_under_load(cluster, keys, "follower that was away catches up", comes_back)
         theirs = await cluster.report(follower)
         print(f"by snapshot: {theirs.snapshot >= mark} (its {theirs.snapshot}, the leader's {mark})", flush=True)
         await memory(cluster, keys, empty)

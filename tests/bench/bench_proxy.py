@@ -64,7 +64,7 @@ def running(command: str = "") -> Iterator[Running]:
         try:
             real.up(FILE.format(published=published, own=own))
             with connect(own) as redis:
-                ask(redis, b"SETRANGE big %d x\r\n" % (VALUE_BYTES - 1), len(b":%d\r\n" % VALUE_BYTES))
+                send_request(redis, b"SETRANGE big %d x\r\n" % (VALUE_BYTES - 1), len(b":%d\r\n" % VALUE_BYTES))
             yield Running(real, psutil.Process(real.host_pid()), published, own)
         finally:
             ended(real)
@@ -74,7 +74,7 @@ def connect(port: int) -> socket.socket:
     return socket.create_connection(("127.0.0.1", port))
 
 
-def ask(redis: socket.socket, request: bytes, reply_bytes: int) -> None:
+def send_request(redis: socket.socket, request: bytes, reply_bytes: int) -> None:
     redis.sendall(request)
     while reply_bytes:
         data = redis.recv(min(reply_bytes, 1024 * 1024))
@@ -85,21 +85,21 @@ def ask(redis: socket.socket, request: bytes, reply_bytes: int) -> None:
 def round_trips(port: int) -> int:
     with connect(port) as redis:
         for _ in range(ROUND_TRIPS):
-            ask(redis, b"PING\r\n", len(b"+PONG\r\n"))
+            send_request(redis, b"PING\r\n", len(b"+PONG\r\n"))
     return ROUND_TRIPS
 
 
 def connections(port: int) -> int:
     for _ in range(CONNECTIONS):
         with connect(port) as redis:
-            ask(redis, b"PING\r\n", len(b"+PONG\r\n"))
+            send_request(redis, b"PING\r\n", len(b"+PONG\r\n"))
     return CONNECTIONS
 
 
 def bulk_megabytes(port: int) -> float:
     with connect(port) as redis:
         for _ in range(VALUES):
-            ask(redis, b"GET big\r\n", len(b"$%d\r\n\r\n" % VALUE_BYTES) + VALUE_BYTES)
+            send_request(redis, b"GET big\r\n", len(b"$%d\r\n\r\n" % VALUE_BYTES) + VALUE_BYTES)
     return VALUES * VALUE_BYTES / MEGABYTE
 
 

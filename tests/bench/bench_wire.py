@@ -36,7 +36,7 @@ LAST = -1  # the only ticket that gets a reply
 CODEC_ROUNDS = 2_000
 
 
-def say(what: str, figure: float, unit: str) -> None:
+def print_figure(what: str, figure: float, unit: str) -> None:
     print(f"{what:48} {figure:10.1f} {unit}", flush=True)
 
 
@@ -50,7 +50,7 @@ async def answer(connection: Connection) -> None:
     await connection.hear(take)
 
 
-async def hear_once(connection: Connection) -> None:
+async def receive_once(connection: Connection) -> None:
     with trio.CancelScope() as scope:
         await connection.hear(lambda _: scope.cancel())
 
@@ -76,21 +76,21 @@ async def measure(directory: Path, address: str) -> None:
         connection = await dial(address, credentials, ECHOES)
         dialled_s = time.perf_counter() - began
         await connection.aclose()
-    say("a dial with its handshake", dialled_s * 1000, "ms")
+    print_figure("a dial with its handshake", dialled_s * 1000, "ms")
     async with await dial(address, credentials, ECHOES) as connection:
         began = time.perf_counter()
         for _ in range(ROUNDS):
             connection.send_soon(Channel.RAFT, request(LAST))
-            await hear_once(connection)
-        say("a message there and back", (time.perf_counter() - began) / ROUNDS * 1e6, "us")
+            await receive_once(connection)
+        print_figure("a message there and back", (time.perf_counter() - began) / ROUNDS * 1e6, "us")
         before = connection.statistics().sends
         began = time.perf_counter()
         for ticket in range(MESSAGES):
             await connection.send(Channel.RAFT, request(ticket))
         await connection.send(Channel.RAFT, request(LAST))
-        await hear_once(connection)
-        say("small messages over one connection", MESSAGES / (time.perf_counter() - began), "a second")
-        say("of which shared one send", MESSAGES / (connection.statistics().sends - before), "messages")
+        await receive_once(connection)
+        print_figure("small messages over one connection", MESSAGES / (time.perf_counter() - began), "a second")
+        print_figure("of which shared one send", MESSAGES / (connection.statistics().sends - before), "messages")
 
 
 def codec() -> None:
@@ -108,8 +108,10 @@ def codec() -> None:
     }
     for what, message in messages.items():
         body = encode_message(message)
-        say(f"{what} ({len(body)} bytes), written", best_us(lambda message=message: encode_message(message)), "us")
-        say(f"{what}, read", best_us(lambda body=body: decode_message(body)), "us")
+        print_figure(
+            f"{what} ({len(body)} bytes), written", best_us(lambda message=message: encode_message(message)), "us"
+        )
+        print_figure(f"{what}, read", best_us(lambda body=body: decode_message(body)), "us")
 
 
 def best_us(work: Callable[[], object]) -> float:

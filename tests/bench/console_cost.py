@@ -45,7 +45,7 @@ def child(rate: float, seconds: float, report: Path) -> None:
     from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
     from tests.console.fake_cluster import ScriptedCluster
 
-    class Fed(ScriptedCluster):
+    class BusyCluster(ScriptedCluster):
         def start(self, sink) -> None:
             super().start(sink)
             self.open()
@@ -69,7 +69,7 @@ def child(rate: float, seconds: float, report: Path) -> None:
             self.cost = (time.process_time() - used) / (time.monotonic() - began)
             self.made = made
 
-    cluster = Fed()
+    cluster = BusyCluster()
     hang_up_with_the_terminal()  # exit together with the parent
     app = ConsoleApp(cluster.manifest, cluster, now=time.time, on_first_frame=first_frame_shown)
     app.run()
