@@ -120,7 +120,8 @@ async def measure(directory: Path, agents_pid: int, options: argparse.Namespace)
             times.append(time.perf_counter() - began)
         loads = Counter(running.nodes.values())
         print(
-            f"  {min(loads.values())} to {max(loads.values())} on a node, {len(running.ever) - total - CHANGES} replaced"
+            f"  {min(loads.values())} to {max(loads.values())} on a node, "
+            f"{len(running.ever) - total - CHANGES} replaced"
         )
         with figure(f"one more task, {total} others run", cpu_s) as times:
             await scale_up(cluster, running, "small", times)

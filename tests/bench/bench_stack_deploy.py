@@ -1,7 +1,8 @@
 """`python -m tests.bench.bench_stack_deploy`: `stack deploy --dry-run` of 50 services, beside `docker stack deploy -d`.
 
 Both use their default options, on a real one-node swarm. Each service runs one task of an image from a local registry.
-They are timed with a changed variable in every service, and with an unchanged file, for which Docker has the least to do.
+They are timed with a changed variable in every service, and with an unchanged file, for which Docker has the least to
+do.
 """
 
 from __future__ import annotations

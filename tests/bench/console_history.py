@@ -48,7 +48,8 @@ async def measure(rate: int, seconds: int) -> None:
                 app.paint()
                 took.append((time.process_time() - began) * 1000)
             print(
-                f"{name}   {statistics.median(took):4.0f} ms of processor in the median, {max(took):.0f} at worst (budget 100)"
+                f"{name}   {statistics.median(took):4.0f} ms of processor in the median, "
+                f"{max(took):.0f} at worst (budget 100)"
             )
     print(f"memory   {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024:4.0f} MiB at most (budget 150 MB)")
 

@@ -19,12 +19,14 @@ VIOLATIONS = {
 SOLUTIONS = {
     "break-vote-once": "timeout n1; timeout n2; settle",
     "break-persist-vote": "timeout n1; timeout n3; deliver n1>n2; crash n2; restart n2; settle",
-    "break-up-to-date-log": "timeout n1; settle; partition n1; write n1; write n1; timeout n2; settle; write n2; settle;"
+    "break-up-to-date-log": "timeout n1; settle; partition n1; write n1; write n1; timeout n2; settle; "
+    "write n2; settle;"
     "heal; timeout n1; settle; timeout n1; settle",
     "break-commit-own-term": "timeout n1; settle; partition n1; write n1; timeout n3; deliver n3>n2; deliver n2>n3;"
     "partition n3; timeout n1; settle; timeout n1;" + "deliver n1>n2; deliver n2>n1;" * 3 + "partition n1; timeout n3;"
     "settle; timeout n3; settle",
-    "break-sync-before-reply": "partition n3; timeout n1; settle; stall n2; write n1; settle; crash n2; restart n2; heal;"
+    "break-sync-before-reply": "partition n3; timeout n1; settle; stall n2; write n1; settle; crash n2; "
+    "restart n2; heal;"
     "timeout n2; settle",
     "break-read-quorum": "timeout n1; settle; partition n1; timeout n2; settle; write n2; settle; read n1",
 }

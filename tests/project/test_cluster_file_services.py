@@ -109,7 +109,10 @@ def test_the_short_restart_key_sets_the_restart_policy(written, policy):
 
 
 def test_keys_without_effect_on_a_process_are_reported_with_their_consequence():
-    body = "command = 'x'\nvolumes = ['./a:/b']\nprivileged = true\nx-mine = 3\ndeploy = { resources = { reservations = { pids = 5 } } }"
+    body = (
+        "command = 'x'\nvolumes = ['./a:/b']\nprivileged = true\nx-mine = 3\n"
+        "deploy = { resources = { reservations = { pids = 5 } } }"
+    )
     text = f"[services.a]\n{body}\n[services.b]\n{body}\n[volumes.a]\n"
     file = parse_cluster_file(text, environment={}, name="x")
     assert file.notes == tuple(

@@ -60,7 +60,10 @@ def test_fresh_seeds():
 @pytest.mark.slow
 def test_no_worker_outlives_a_soak_that_is_killed():
     """The workers keep the soak's standard output open for as long as they live."""
-    code = "from swarmtui.sim import soak; soak.REPORT_EVERY_S = 0; soak.soak(1, 60, lambda said: print(said, flush=True), 2)"
+    code = (
+        "from swarmtui.sim import soak; soak.REPORT_EVERY_S = 0; soak.soak(1, 60, lambda said: print(said, "
+        "flush=True), 2)"
+    )
     with subprocess.Popen([sys.executable, "-c", code], stdout=subprocess.PIPE) as soaking:
         assert soaking.stdout is not None
         assert soaking.stdout.readline(), "its workers run, and it reports"

@@ -111,7 +111,10 @@ def test_in_cluster_toml_an_image_is_only_a_label_without_runtime_container() ->
 
 
 def test_mount_paths_are_relative_to_the_file_that_declares_them() -> None:
-    other = "services: {db: {image: x, volumes: ['./data:/data', '../up:/up', /abs:/abs, {type: bind, source: y, target: /y}]}}"
+    other = (
+        "services: {db: {image: x, volumes: ['./data:/data', '../up:/up', /abs:/abs, {type: bind, source: y, "
+        "target: /y}]}}"
+    )
     mounts = task("include: [sub/other.yaml]", files={"sub/other.yaml": other}).container_spec.mounts
     assert [mount.source for mount in mounts] == ["./sub/data", "./up", "/abs", "./sub/y"]
 
@@ -138,9 +141,7 @@ def test_a_container_needs_an_image() -> None:
 
 
 def test_container_name_and_hostname_become_alias_labels() -> None:
-    keys = (
-        "image: x, labels: [a=b], container_name: pg, hostname: one, networks: {back: {aliases: [pg, sql]}, front: }"
-    )
+    keys = "image: x, labels: [a=b], container_name: pg, hostname: one, networks: {back: {aliases: [pg, sql]}, front: }"
     labels = task(f"services: {{db: {{{keys}}}}}").container_spec.labels
     assert labels == {
         "a": "b",
