@@ -12,7 +12,7 @@ from swarmtui.client.errors import ClientError, NoLeader, NoQuorum, NotReached, 
 from swarmtui.client.following import best_manager
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.routing.hedged_requests import HedgedRequest
-from swarmtui.client.secrets import key_of
+from swarmtui.client.secrets import read_secrets_key
 from swarmtui.storage.backup import BackupRefused, BackupWriter, Head, Saved
 from swarmtui.wire.node_calls import NodeReport, StatePiece, StreamState
 from swarmtui.wire.rules import NO_QUORUM
@@ -35,7 +35,7 @@ async def save_backup(
     `node` selects the manager; by default the leader is tried first. With `stale`, no quorum is needed and the most
     up-to-date manager is tried first. Raises NoQuorum, NoLeader, Refused, NotReached.
     """
-    key = key_of(state.connections).encode() if with_secrets else b""
+    key = read_secrets_key(state.connections).encode() if with_secrets else b""
     if node:
         names = [node]
     elif stale:

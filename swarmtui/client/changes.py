@@ -24,11 +24,11 @@ class ClusterCalls(Protocol):
 
 
 async def change_service(
-    cluster: ClusterCalls, found: Service, change: Callable[[Service], Service], *, of_this_spec: bool = False
+    cluster: ClusterCalls, found: Service, change: Callable[[Service], Service], *, require_same_spec: bool = False
 ) -> Service:
     """Apply `change` to a service's whole record and return the result, retrying on the new record after a conflict.
 
-    With `of_this_spec`, raise Conflict instead if the spec was changed concurrently.
+    With `require_same_spec`, raise Conflict instead if the spec was changed concurrently.
     """
     for _ in range(ATTEMPTS_MAX):
         record = change(found)
@@ -41,7 +41,7 @@ async def change_service(
             conflict = error
             records = (await cluster.records(found.TABLE, consistency=Consistency.LINEARIZABLE)).records
             now = next((one for one in records if isinstance(one, Service) and one.id == found.id), None)
-            if now is None or (of_this_spec and now.spec_version != found.spec_version):
+            if now is None or (require_same_spec and now.spec_version != found.spec_version):
                 raise
             found = now
     raise conflict
@@ -49,7 +49,9 @@ async def change_service(
 
 async def roll_back(cluster: ClusterCalls, found: Service) -> Service:
     """Swap the service's current and previous specs. Raises ValueError if there is no previous one."""
-    return await change_service(cluster, found, lambda service: rolled_back(service, time.time()), of_this_spec=True)
+    return await change_service(
+        cluster, found, lambda service: rolled_back(service, time.time()), require_same_spec=True
+    )
 
 
 async def resume(cluster: ClusterCalls, found: Service) -> None:

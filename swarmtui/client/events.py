@@ -55,9 +55,9 @@ async def merged_events(
     cluster.nursery.start_soon(_follow_all, cluster, last, since or began, send, scope)
     deadline = max(end, time.time()) + LATE_S  # fetching the past events may have lasted beyond `end`
     try:
-        while (event := await _next_before(receive, deadline)) is not None:
-            if event.time <= end and (event.node, event.seq, event.time) not in seen:
-                yield event
+        while (live := await _next_before(receive, deadline)) is not None:
+            if live.time <= end and (live.node, live.seq, live.time) not in seen:
+                yield live
     except trio.EndOfChannel:
         raise cluster.unreachable_error(0) from None
     finally:

@@ -15,7 +15,7 @@ import trio
 
 from swarmtui.client.errors import ClientError, NoCluster, NoHost, NotHealthy, Refused, TryAgain
 from swarmtui.client.replicated_state import ReplicatedState
-from swarmtui.client.silent_tasks import LISTEN_PATIENCE_S, accepts, silent_tasks
+from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, accepts, silent_tasks
 from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
@@ -104,7 +104,7 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     if found := {service.name: why for service in services if (why := why_unhealthy(service, snapshot))}:
         return found
     # A program need not use its port, so only new tasks are expected to begin listening.
-    new = [task for task in snapshot.tasks if _is_younger(task, LISTEN_PATIENCE_S, snapshot)]
+    new = [task for task in snapshot.tasks if _is_younger(task, LISTEN_TIMEOUT_S, snapshot)]
     silent = await silent_tasks([(one, [t for t in new if t.service_id == one.id]) for one in services], accepts)
     found = {one.task.service_name: f"{one.task.name} is not listening on port {one.port}" for one in silent}
     awaited = {service.name for service in services}

@@ -33,7 +33,7 @@ class Quorum:
 
 
 @attrs.frozen
-class Judgement:
+class QuorumAssessment:
     """The quorum and its leader.
 
     `leader` is a node ID, or "" if none is known. `term` is the leader's, or else the highest reported. `heard` has the
@@ -46,9 +46,9 @@ class Judgement:
     heard: frozenset[str]
 
 
-def judge(
+def assess_quorum(
     reports: Collection[NodeReport], managers: Collection[str], off: Collection[str], refusing: Collection[str] = ()
-) -> Judgement:
+) -> QuorumAssessment:
     """Determine the leader and the quorum from the managers' reports.
 
     `managers` has the IDs of the voters to assume if no report lists them. `off` has those of the nodes known not to be
@@ -70,15 +70,17 @@ def judge(
     if leading is None:
         reachable = max((len(reachable_from(one)) for one in by_id.values()), default=0)
         silent = voters - set(by_id) - set(off) - set(refusing)
-        return Judgement(Quorum(len(voters), needed, reachable, False, len(silent) < needed), "", term, frozenset())
+        return QuorumAssessment(
+            Quorum(len(voters), needed, reachable, False, len(silent) < needed), "", term, frozenset()
+        )
     if leading.holds_quorum:
         heard = reachable_from(leading)
-        return Judgement(Quorum(len(voters), needed, len(heard), True), leading.node_id, term, heard)
+        return QuorumAssessment(Quorum(len(voters), needed, len(heard), True), leading.node_id, term, heard)
     leader = leading.leader_id
     following = {id for id, one in by_id.items() if one.leader_id == leader and one.term == term}
     heard = frozenset(({leader} | following) & voters)
     reachable = max(needed, len(heard))  # the leader has a majority, even if some of it did not answer this client
-    return Judgement(Quorum(len(voters), needed, reachable, True), leader, term, heard)
+    return QuorumAssessment(Quorum(len(voters), needed, reachable, True), leader, term, heard)
 
 
 def _report_naming_leader(by_id: Mapping[str, NodeReport], off: Collection[str]) -> NodeReport | None:

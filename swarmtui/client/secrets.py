@@ -165,7 +165,7 @@ class Values(Generic[V]):
         return record
 
     def _with_data(self, secret: Secret, value: bytes | bytearray) -> Secret:
-        key = key_of(self._state.connections)
+        key = read_secrets_key(self._state.connections)
         return attrs.evolve(secret, data=key.encrypt(secret.id, value), fingerprint=key.fingerprint(secret.name, value))
 
 
@@ -173,7 +173,7 @@ def _encoded(data: Data) -> bytes | bytearray:
     return data.encode(errors="surrogateescape") if isinstance(data, str) else data
 
 
-def key_of(cluster: Connections) -> SecretsKey:
+def read_secrets_key(cluster: Connections) -> SecretsKey:
     """Return the cluster's key for secrets. Raises Refused."""
     from swarmtui.datadir.layout import Layout
     from swarmtui.datadir.secrets_keys import find_key
@@ -198,7 +198,7 @@ def find_value(kind: str, word: str, values: Sequence[V]) -> V:
     return found[0]
 
 
-async def binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], ServiceSpec]:
+async def reference_binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], ServiceSpec]:
     """Return a function that binds a spec's unbound references to the newest values, or raises Refused."""
     records = (await cluster.records(*KINDS)).records
     values = newest(one for one in records if isinstance(one, Secret | Config))

@@ -10,7 +10,7 @@ from swarmtui.client.arguments import as_names, as_text
 from swarmtui.client.changes import change_service, change_spec, resume, roll_back, spec_update
 from swarmtui.client.errors import Refused
 from swarmtui.client.replicated_state import ReplicatedState
-from swarmtui.client.secrets import binder
+from swarmtui.client.secrets import reference_binder
 from swarmtui.objects.addresses import published_address
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_label import with_image_label
@@ -59,7 +59,7 @@ class Services:
             template = with_image_label(TaskSpec(container))
             spec = ServiceSpec(name, task_template=template, mode=ReplicatedMode(replicas))
         if any(references_of(spec)):
-            spec = (await binder(self._state))(spec)
+            spec = (await reference_binder(self._state))(spec)
         id = new_id()
         await self._state.transact(Transaction((Create(Service(id=id, spec=spec)),)))
         return id
@@ -99,7 +99,7 @@ class Services:
         change. After a concurrent update, `change` is called again with the new spec; Conflict is raised if both set
         the same field. With `against`, a service read earlier, any concurrent change to the spec raises Conflict."""
         found = against or await self.inspect(service)
-        bind = await binder(self._state)
+        bind = await reference_binder(self._state)
         await self._change_spec(found, lambda spec: bind(change(spec)), exactly=against is not None)
         await resume(self._state, found)
 

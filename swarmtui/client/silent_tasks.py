@@ -17,14 +17,14 @@ from swarmtui.objects.states import TaskState
 from swarmtui.util import loopback
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
-LISTEN_PATIENCE_S = 10.0  # for a program to start listening
+LISTEN_TIMEOUT_S = 10.0  # for a program to start listening
 CONNECT_TIMEOUT_S = 1.0
 HANG_UP_S = 0.05
 PROBED_TASKS_MAX = 100  # tasks probed; more would add no information
 
 
 @attrs.frozen
-class Silent:
+class SilentTask:
     """A task that is listening on none of its ports. `port` is the first of them."""
 
     task: Task
@@ -43,7 +43,7 @@ class Silent:
 
 async def silent_tasks(
     services: Iterable[tuple[Service, Iterable[Task]]], accepts: Callable[[int], Awaitable[bool]]
-) -> list[Silent]:
+) -> list[SilentTask]:
     """Return the running tasks that accept no connection, among the services that publish ports."""
     probed = [one for service, tasks in services for task in tasks if (one := _ports_to_probe(service, task))][
         :PROBED_TASKS_MAX
@@ -73,7 +73,7 @@ async def accepts(port: int) -> bool:
     return False
 
 
-def _ports_to_probe(service: Service, task: Task) -> tuple[Silent, set[int]] | None:
+def _ports_to_probe(service: Service, task: Task) -> tuple[SilentTask, set[int]] | None:
     """Return the report for a silent task and the ports to probe, or None if the task need not listen.
 
     One open port is enough, since the others may be optional, such as a debugger's.
@@ -90,5 +90,5 @@ def _ports_to_probe(service: Service, task: Task) -> tuple[Silent, set[int]] | N
     own = {one.published_port for one in published if is_own(one)}
     if task.status.ports:  # a container, whose internal port differs from the published one
         ports = {one.published_port for one in task.status.ports}
-        return Silent(task, task.status.ports[0].target_port, is_given=False), ports
-    return Silent(task, port, is_given=any(not one.target_port for one in published)), {*process_ports(task), *own}
+        return SilentTask(task, task.status.ports[0].target_port, is_given=False), ports
+    return SilentTask(task, port, is_given=any(not one.target_port for one in published)), {*process_ports(task), *own}

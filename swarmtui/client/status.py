@@ -15,8 +15,8 @@ import attrs
 import trio
 
 from swarmtui.client.errors import ClientError, NoQuorum, NotReached
-from swarmtui.client.quorum import Judgement, judge
 from swarmtui.client.quorum import Quorum as Quorum  # re-exported for compatibility
+from swarmtui.client.quorum import QuorumAssessment, assess_quorum
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts, task_counts
 from swarmtui.objects.jobs import job_words, run_of
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -98,11 +98,11 @@ async def gather_status(cluster: Connections) -> tuple[ClusterStatus, Records | 
         error = cluster.unreachable_error(len(cluster.manifest.managers))
         if not isinstance(error, NoQuorum):
             raise error
-    judgement = responses.judgement
+    assessment = responses.assessment
     managers = [report for report in responses.reports.values() if report.raft_role]
-    best = max(managers, key=lambda one: (one.node_id == judgement.leader, one.applied, one.term), default=None)
-    objects = await _read_records(cluster, best, judgement) if best is not None else None
-    return _build_status(responses, objects, judgement), objects, responses.host
+    best = max(managers, key=lambda one: (one.node_id == assessment.leader, one.applied, one.term), default=None)
+    objects = await _read_records(cluster, best, assessment) if best is not None else None
+    return _build_status(responses, objects, assessment), objects, responses.host
 
 
 @attrs.define
@@ -119,11 +119,11 @@ class _Responses:
         return {power.node_id: power for power in self.host.nodes} if self.host is not None else {}
 
     @property
-    def judgement(self) -> Judgement:
+    def assessment(self) -> QuorumAssessment:
         """The leader and quorum. If the host answered, it decides which nodes are off: a starting node refuses too."""
         off = {id for id, power in self.powers.items() if power.power is not Power.RUNNING}
         managers = [node.id for node in self.manifest.managers]
-        return judge(self.reports.values(), managers, off if self.host else self.refused, self.refused)
+        return assess_quorum(self.reports.values(), managers, off if self.host else self.refused, self.refused)
 
 
 async def _ask_all_nodes(cluster: Connections) -> _Responses:
@@ -134,7 +134,7 @@ async def _ask_all_nodes(cluster: Connections) -> _Responses:
         nursery.cancel_scope.deadline = begun + NO_ANSWER_TIMEOUT_S
 
         def update_deadline() -> None:
-            if responses.judgement.quorum.known:
+            if responses.assessment.quorum.known:
                 timeout_s = STATUS_TIMEOUT_S
             else:
                 timeout_s = NO_LEADER_TIMEOUT_S if responses.reports or responses.host else NO_ANSWER_TIMEOUT_S
@@ -168,14 +168,14 @@ async def _ask_all_nodes(cluster: Connections) -> _Responses:
     return responses
 
 
-async def _read_records(cluster: Connections, manager: NodeReport, judgement: Judgement) -> Records | None:
+async def _read_records(cluster: Connections, manager: NodeReport, assessment: QuorumAssessment) -> Records | None:
     """Read the nodes, services and tasks from a manager.
 
     Only a follower's read needs confirming: a leader has just reported its quorum, and without a leader none is
     possible.
     """
-    leads = manager.node_id == judgement.leader
-    follows = judgement.quorum.held and not leads
+    leads = manager.node_id == assessment.leader
+    follows = assessment.quorum.held and not leads
     call = ListRecords((Node.TABLE, Service.TABLE, Task.TABLE), Consistency.VIEW if follows else Consistency.STALE)
     try:
         records = await cluster.ask(manager.name, call, OBJECTS_TIMEOUT_S)
@@ -186,7 +186,7 @@ async def _read_records(cluster: Connections, manager: NodeReport, judgement: Ju
     return records if follows else attrs.evolve(records, stale=not leads)
 
 
-def _build_status(responses: _Responses, objects: Records | None, judgement: Judgement) -> ClusterStatus:
+def _build_status(responses: _Responses, objects: Records | None, assessment: QuorumAssessment) -> ClusterStatus:
     manifest, host, powers = responses.manifest, responses.host, responses.powers
     records = objects.records if objects is not None else ()
     stored = {record.id: record for record in records if isinstance(record, Node)}
@@ -197,15 +197,15 @@ def _build_status(responses: _Responses, objects: Records | None, judgement: Jud
     def row(node: NodeEntry) -> NodeStatus:
         report, power = responses.reports.get(node.name), powers.get(node.id)
         return _node_status(
-            node, report, _node_state(node.id, report, power, responses, judgement), power, stored.get(node.id)
+            node, report, _node_state(node.id, report, power, responses, assessment), power, stored.get(node.id)
         )
 
     return ClusterStatus(
         cluster=manifest.id,
         name=manifest.name,
-        term=judgement.term,
-        leader=next((node.name for node in manifest.nodes if node.id == judgement.leader), None),
-        quorum=judgement.quorum,
+        term=assessment.term,
+        leader=next((node.name for node in manifest.nodes if node.id == assessment.leader), None),
+        quorum=assessment.quorum,
         stale=objects is None or objects.stale,
         nodes=tuple(row(node) for node in manifest.nodes),
         services=tuple(service_status(service, tasks, down) for service in sorted(services, key=lambda one: one.name)),
@@ -244,7 +244,11 @@ def _node_status(
 
 
 def _node_state(
-    node_id: str, report: NodeReport | None, power: NodePower | None, responses: _Responses, judgement: Judgement
+    node_id: str,
+    report: NodeReport | None,
+    power: NodePower | None,
+    responses: _Responses,
+    assessment: QuorumAssessment,
 ) -> str:
     if power is not None and power.power in _POWERED_OFF:
         return _POWERED_OFF[power.power]
@@ -253,8 +257,8 @@ def _node_state(
         return "candidate" if role == "pre-candidate" else role
     if node_id in responses.refused:
         return "down" if responses.host is None else "unknown"
-    if node_id in judgement.heard:
-        return "leader" if node_id == judgement.leader else "follower"
+    if node_id in assessment.heard:
+        return "leader" if node_id == assessment.leader else "follower"
     return "unknown"
 
 

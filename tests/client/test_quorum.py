@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from swarmtui.client.quorum import judge
+from swarmtui.client.quorum import assess_quorum
 from swarmtui.wire.node_calls import NodeReport
 
 VOTERS = ("a", "b", "c", "d", "e")
@@ -29,7 +29,7 @@ def test_any_report_from_a_healthy_cluster_identifies_the_leader():
     dice = random.Random(7)
     for _ in range(200):
         answered = dice.sample(everybody, dice.randint(0, 5))
-        found = judge(answered, VOTERS, ())
+        found = assess_quorum(answered, VOTERS, ())
         if answered:
             assert (found.leader, found.term, found.quorum.held) == ("a", 2, True)
             assert found.quorum.reachable >= found.quorum.needed
@@ -41,27 +41,27 @@ def test_any_report_from_a_healthy_cluster_identifies_the_leader():
     ("off", "known"), [("", False), ("e", False), ("de", True), ("cde", True)], ids=["none", "one", "two", "three"]
 )
 def test_no_leader_is_certain_only_if_the_silent_managers_are_a_minority(off, known):
-    found = judge([report("a"), report("b")] if off != "e" else [report("a")], VOTERS, off)
+    found = assess_quorum([report("a"), report("b")] if off != "e" else [report("a")], VOTERS, off)
     assert (found.leader, found.quorum.known) == ("", known)
 
 
 def test_a_leader_that_reports_a_lost_majority_is_not_the_leader():
-    found = judge([report("a", leader="a", heard="ab"), report("b", leader="a")], VOTERS, ())
+    found = assess_quorum([report("a", leader="a", heard="ab"), report("b", leader="a")], VOTERS, ())
     assert (found.leader, found.quorum.held, found.quorum.known) == ("", False, False)
 
 
 def test_a_followers_leader_is_ignored_if_it_or_a_majority_is_off():
     follower = report("b", leader="a")
-    assert judge([follower], VOTERS, "a").leader == ""
-    assert judge([follower], VOTERS, "cde").leader == ""
-    assert judge([follower], VOTERS, "de").leader == "a"
+    assert assess_quorum([follower], VOTERS, "a").leader == ""
+    assert assess_quorum([follower], VOTERS, "cde").leader == ""
+    assert assess_quorum([follower], VOTERS, "de").leader == "a"
 
 
 def test_the_leader_of_the_later_term_wins():
-    found = judge([report("b", leader="a"), report("c", leader="d", term=3)], VOTERS, ())
+    found = assess_quorum([report("b", leader="a"), report("c", leader="d", term=3)], VOTERS, ())
     assert (found.leader, found.term) == ("d", 3)
 
 
 def test_the_manifests_managers_are_the_voters_if_there_is_no_report():
-    assert judge([], VOTERS, "abc").quorum.known
-    assert not judge([], VOTERS, "ab").quorum.known
+    assert assess_quorum([], VOTERS, "abc").quorum.known
+    assert not assess_quorum([], VOTERS, "ab").quorum.known

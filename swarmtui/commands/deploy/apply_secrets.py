@@ -86,7 +86,7 @@ async def store_values(
     if not sources:
         yield BoundServices(dict(services), [])
         return
-    from swarmtui.client.secrets import binder
+    from swarmtui.client.secrets import reference_binder
 
     withhold_variables(context.cluster.directory, sources)
     stored, changed = BoundServices({}, []), []
@@ -99,7 +99,7 @@ async def store_values(
             if new is not None:
                 context.out.show(Line(f"{'created' if new.generation == 1 else 'updated'} {source.kind} {source.name}"))
                 changed += [source] if new.generation > 1 else []
-    bind = await binder(context.cluster)
+    bind = await reference_binder(context.cluster)
     for key, spec in services.items():
         with collect_rejection(stored.refused, f"{spec.name}: "):
             for kind, reference in references_of(spec):

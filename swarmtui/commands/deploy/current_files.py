@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.client.secrets import binder
+from swarmtui.client.secrets import reference_binder
 from swarmtui.commands.deploy.apply_secrets import value_from, values_of
 from swarmtui.commands.deploy.plan import plan_up
 from swarmtui.commands.framework.command import Context
@@ -35,7 +35,7 @@ async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec
     def unbind(kind: str, reference: FileReference) -> FileReference:
         return attrs.evolve(reference, id="") if (kind, reference.name) in sources else reference
 
-    return (await binder(context.cluster))(with_references(spec, unbind))
+    return (await reference_binder(context.cluster))(with_references(spec, unbind))
 
 
 def _sources(context: Context, spec: ServiceSpec) -> tuple[ValueSource, ...]:

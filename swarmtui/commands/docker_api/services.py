@@ -69,7 +69,7 @@ async def update(context: Context, request: Request) -> Response:
         and spec.task_template.force_update != service.spec.task_template.force_update
     ):
         request_recreate(context.cluster.directory, service.name)
-    service = await change_service(context.cluster, service, lambda now: _with_spec(now, spec), of_this_spec=True)
+    service = await change_service(context.cluster, service, lambda now: _with_spec(now, spec), require_same_spec=True)
     if reason := why_idle(service):
         warnings.append(reason)
     return Response({"Warnings": warnings or None})

@@ -52,9 +52,9 @@ async def binding(context: Context, arguments: Arguments) -> Callable[[ServiceSp
     """Return a function that fills in the IDs of the secrets and configs that these options add to a spec."""
     if not any(_added(kind, arguments) for kind in KINDS):
         return lambda spec: spec
-    from swarmtui.client.secrets import binder
+    from swarmtui.client.secrets import reference_binder
 
-    return await binder(context.cluster)
+    return await reference_binder(context.cluster)
 
 
 def _added(kind: str, arguments: Arguments) -> tuple[FileReference, ...]:

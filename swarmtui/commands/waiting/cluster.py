@@ -16,7 +16,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.client.silent_tasks import LISTEN_PATIENCE_S, silent_tasks
+from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, silent_tasks
 from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.command import Context
@@ -286,11 +286,11 @@ class HealthWait:
     async def _check_listening(self, states: Sequence[_ServiceState]) -> list[str]:
         """Return a reason to wait for each task that is not listening on its published port yet.
 
-        After LISTEN_PATIENCE_S, show a note and stop waiting, because a program need not use its port.
+        After LISTEN_TIMEOUT_S, show a note and stop waiting, because a program need not use its port.
         """
         silent = await silent_tasks([(one.service, one.tasks) for one in states], self._context.machine.accepts)
         self._silent_since = self._silent_since or trio.current_time()
-        keeps_waiting = trio.current_time() - self._silent_since < LISTEN_PATIENCE_S
+        keeps_waiting = trio.current_time() - self._silent_since < LISTEN_TIMEOUT_S
         self._silent_ports = {one.task.service_name: one.port for one in silent if keeps_waiting}
         if keeps_waiting:
             return [f"{one.task.name} is not listening on port {one.port} yet" for one in silent]
