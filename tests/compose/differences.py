@@ -23,7 +23,7 @@ INTENDED: dict[tuple[str, ...], str] = {
 
 
 def unintended(compose: Snapshot, swarmtui: Snapshot) -> list[str]:
-    """Returns one line for each field that differs and is not listed above."""
+    """Return one line for each field that differs and is not in INTENDED."""
     return [
         f"{name}: {field}: Compose {theirs!r}, swarmtui {ours!r}"
         for name, field in sorted(compose.keys() | swarmtui.keys())

@@ -13,12 +13,12 @@ COMMAND_LIMIT_S = 90.0
 
 
 def why_no_compose() -> str:
-    """Returns why the comparison cannot run here, or an empty string."""
+    """Return why the comparison cannot run here, or ""."""
     return why_none() or ("" if shutil.which("docker-compose") else "not installed: docker-compose")
 
 
 class Project(RealCluster):
-    """`run` calls swarmtui and `compose` calls Docker Compose, with the same environment."""
+    """A project in which `run` calls swarmtui and `compose` calls Docker Compose, with the same environment."""
 
     def __init__(self, directory: Path, engine: OwnEngine) -> None:
         super().__init__(directory)

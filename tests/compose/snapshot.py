@@ -102,12 +102,12 @@ def _volume(volume: Json) -> Json:
 
 
 def _volume_name(volume: Json) -> str:
-    """Returns an empty string for an anonymous volume."""
+    """Return the volume's name, or "" if it is anonymous."""
     return "" if _GENERATED_VOLUME.fullmatch(volume["Name"]) else volume["Name"]
 
 
 def _labels(owner: Json) -> Json:
-    """Includes the key in each value, so that an empty label differs from a missing one."""
+    """Return the labels with the key in each value, so that an empty label differs from a missing one."""
     return {key: f"{key}={value}" for key, value in (owner["Labels"] or {}).items()}
 
 

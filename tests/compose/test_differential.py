@@ -46,7 +46,7 @@ def project(tmp_path: Path, engine: OwnEngine) -> Iterator[Project]:
 
 
 def observe(project: Project, engine: OwnEngine) -> Snapshot:
-    """Adds which ports accept connections, because the engine does not know those that swarmtui publishes."""
+    """Take a snapshot and add which ports accept connections, because the engine does not know swarmtui's ports."""
     snapshot = take_snapshot(engine)
     for name in PORTS:
         with socket.socket() as probe:

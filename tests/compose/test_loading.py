@@ -1,7 +1,7 @@
 """Docker Compose and swarmtui must make the same project of several files.
 
-`docker-compose config` resolves each case in `loading.yaml` into one flat file. swarmtui must read the same services from that
-file as from the original ones. No container engine is needed.
+`docker-compose config` resolves each case in `loading.yaml` into one flat file. swarmtui must read the same services
+from that file as from the original ones. No container engine is needed.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ FLAT = "flat.yaml"
 
 
 def flatten(directory: Path, files: list[str], shell: dict[str, str]) -> str:
-    """Returns Compose's result, without the names that it generates."""
+    """Return the output of `docker-compose config`, without the names that it generates."""
     command = ["docker-compose", "--profile=*", *(f"--file={name}" for name in files), "config", "--format=json"]
     done = subprocess.run(command, cwd=directory, env=shell, capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == 0, done.stderr
@@ -41,7 +41,7 @@ def flatten(directory: Path, files: list[str], shell: dict[str, str]) -> str:
 
 
 def observe(directory: Path, files: list[str], shell: dict[str, str]) -> dict[str, Any]:
-    """Returns what swarmtui would run, with absolute paths and without the order of what has none."""
+    """Return what swarmtui would run, with absolute paths and with unordered lists sorted."""
     file = read_project_files([directory / name for name in files], Choice(profiles=("*",)), directory, shell, PROJECT)
 
     def absolute(path: str) -> str:

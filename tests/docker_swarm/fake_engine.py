@@ -1,4 +1,5 @@
-"""A fake swarm manager on a Unix socket, behind a Docker context of its own. Clients reach it with the real docker command.
+"""A fake swarm manager on a Unix socket, behind a Docker context of its own. Clients reach it with the real docker
+command.
 
 `test_real_engine.py` compares its responses with those of a real daemon.
 """
@@ -59,7 +60,7 @@ def write_context(config: Path, name: str, host: str) -> None:
 
 
 class FakeEngine(FakeState):
-    """`swarm_info` overrides fields of `Swarm` in /info. `intercept` sees each request, and may return a status and a body."""
+    """A fake Engine API. `swarm_info` overrides fields of `Swarm` in /info; `intercept` may answer a request first."""
 
     def __init__(self, directory: Path, context: str) -> None:
         super().__init__()
@@ -74,15 +75,15 @@ class FakeEngine(FakeState):
         write_context(self.config, context, self.address)
 
     def hang(self) -> None:
-        """Responds to nothing until `recover`."""
+        """Stop responding until `recover`."""
         self._set_fault("hang")
 
     def lose_leader(self, hang: bool = False) -> None:
-        """With `hang`, everything but a ping waits, as it does in Docker for the first 20 s."""
+        """Simulate a lost leader. With `hang`, every request but a ping blocks, as in Docker for the first 20 s."""
         self._set_fault("electing" if hang else "no leader")
 
     def disconnect(self) -> None:
-        """Closes all connections, and new ones until `recover`."""
+        """Close all connections, and new ones until `recover`."""
         with self.changed:
             while self.connections:
                 with suppress(OSError):
@@ -98,7 +99,9 @@ class FakeEngine(FakeState):
             self.changed.notify_all()
 
     def respond(self, request: Request) -> tuple[int, Any]:
-        """The body is JSON, bytes, or a function that returns the next bytes of a stream."""
+        """Return the status and the body, which is JSON, bytes, or a function that returns the next bytes of a
+        stream.
+        """
         match request.method, *request.path.split("/")[1:]:
             case _, "_ping":
                 return 200, b"OK"
@@ -215,7 +218,7 @@ def _json_lines(events: list[Json]) -> bytes:
 
 
 def _reader(items: list[Any]) -> Callable[[], list[Any]]:
-    """Returns a function that returns the items added since its last call."""
+    """Return a function that returns the items added since its last call."""
     position = len(items)
 
     def unread() -> list[Any]:

@@ -20,7 +20,7 @@ def now() -> str:
 
 
 class FakeState:
-    """Starts with the managers n1 (the leader), n2 and n3. Hold `changed` to make several changes at once."""
+    """A swarm that starts with the managers n1 (the leader), n2 and n3. Hold `changed` to batch several changes."""
 
     def __init__(self) -> None:
         self.changed = threading.Condition()
@@ -73,7 +73,7 @@ class FakeState:
             self._announce("node", "update", node)
 
     def kill_node(self, name: str) -> None:
-        """As in Docker, its tasks are replaced but keep the state `running`."""
+        """Mark the node as down. As in Docker, its tasks are replaced but keep the state `running`."""
         with self.changed:
             node = self.find("nodes", name)
             node["Status"] |= {"State": "down", "Message": "heartbeat failure"}
@@ -87,7 +87,7 @@ class FakeState:
     def add_service(
         self, name: str, replicas: int = 1, env: Any = (), stack: str = "", mode: str = "replicated"
     ) -> Json:
-        """`name` is the full name, even in a stack. `env` is a list of `KEY=value` or a mapping."""
+        """Add a service. `name` is the full name, even in a stack. `env` is a list of `KEY=value` or a mapping."""
         modes = {
             "replicated": {"Replicated": {"Replicas": replicas}},
             "global": {"Global": {}},
@@ -147,7 +147,7 @@ class FakeState:
             self._announce("service", "remove", self.services.pop(self.find("services", name)["ID"]))
 
     def set_task(self, task: Json | str, state: str, error: str = "") -> None:
-        """Sends no event and starts no replacement."""
+        """Set the task's state, without sending an event or starting a replacement."""
         with self.changed:
             task = self.tasks[task] if isinstance(task, str) else task
             container = {"ContainerID": task["ID"] * 2, "PID": 4321, "ExitCode": int(state == "failed")}

@@ -24,7 +24,7 @@ class Reports(list):
         self.append(report)
 
     async def next(self, condition: Callable[[Any], object] = lambda _: True) -> Any:
-        """Returns the first report that meets the condition, after the one returned last."""
+        """Wait for the next unread report that meets the condition, and return it."""
         with trio.move_on_after(WAIT_LIMIT_S):
             while True:
                 for report in self[self._read :]:
@@ -54,7 +54,7 @@ class Observer(Reports):
 
 @asynccontextmanager
 async def observing(context: str, timing: PollTiming = QUICK) -> AsyncIterator[Observer]:
-    """Starts after the first update."""
+    """Run a poller, and yield its observer after the first update."""
     async with connect(context, allow_no_leader=True) as swarm, trio.open_nursery() as nursery:
         observer = Observer(swarm, nursery, timing)
         await observer.next()

@@ -1,10 +1,11 @@
 """Real Docker swarms for tests. `python -m tests.docker_swarm.real_swarm --help` keeps one open for trying by hand.
 
-Each node is the `dockerd` on PATH in its own network, PID, UTS and mount namespaces. A bridge in one more network namespace
-connects them. Nothing has a default route, so a pull fails at once and Docker uses the node's own copy of `IMAGE`.
+Each node is the `dockerd` on PATH in its own network, PID, UTS and mount namespaces. A bridge in one more network
+namespace connects them. Nothing has a default route, so a pull fails at once and Docker uses the node's own copy of
+`IMAGE`.
 
-Every namespace is held by a shell that reads its standard input. If the test is killed, the pipes close, the kernel ends all
-processes of the nodes, and the bridge's shell removes the files and control groups.
+Every namespace is held by a shell that reads its standard input. If the test is killed, the pipes close, the kernel
+ends all processes of the nodes, and the bridge's shell removes the files and control groups.
 """
 
 from __future__ import annotations
@@ -70,7 +71,7 @@ class SwarmNode:
         self._process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
-        """Boots the machine with the data it had, and waits until its engine answers."""
+        """Boot the machine with its previous data, and wait until its engine responds."""
         directory = self._swarm.directory
         self._starts += 1  # the kernel removes the previous link in the background
         command = [
@@ -92,18 +93,18 @@ class SwarmNode:
             raise AssertionError(f"{self.name} did not start:\n{self.log.read_text()[-3000:]}") from None
 
     def kill(self) -> None:
-        """Kills the engine and its containers at once, like a power failure."""
+        """Kill the engine and its containers at once, like a power failure."""
         if self._process is not None:
             self._process.communicate(b"\n", STOP_TIMEOUT_S)
             self._process = None
 
     def run(self, *words: str, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
-        """Runs a docker command that may fail."""
+        """Run a docker command that may fail."""
         command = ["docker", "--config", str(self._swarm.config), "--host", self.address, *words]
         return subprocess.run(command, input=stdin, capture_output=True, timeout=START_TIMEOUT_S, check=False)
 
     def docker(self, *words: str, stdin: bytes = b"") -> str:
-        """Runs a docker command that must succeed, and returns its output."""
+        """Run a docker command that must succeed, and return its output."""
         done = self.run(*words, stdin=stdin)
         assert done.returncode == 0, done.stderr.decode()
         return done.stdout.decode().strip()
@@ -113,9 +114,9 @@ class SwarmNode:
 
 
 class RealSwarm:
-    """`nodes` are n1, n2 and so on, managers first. `context`, `docker` and `inspect` are those of n1, the first leader.
+    """A swarm of the nodes n1, n2 and so on, managers first. `context`, `docker` and `inspect` refer to n1.
 
-    A process with the variables of `environment` knows the contexts. `bridge_pid` is in the nodes' network, at `BRIDGE_ADDRESS`.
+    `environment` makes the contexts available to a process. `bridge_pid` is in the nodes' network, at `BRIDGE_ADDRESS`.
     """
 
     def __init__(self, directory: Path, bridge_pid: int, size: int) -> None:
@@ -137,12 +138,12 @@ class RealSwarm:
                 node.docker("swarm", "join", "--token", token, self.nodes[0].ip)
 
     def create_service(self, name: str, *options: str, command: str = "exec sleep 100000") -> str:
-        """Creates a service of `IMAGE` that runs a shell command, and returns its ID without waiting for tasks."""
+        """Create a service of `IMAGE` that runs a shell command, and return its ID without waiting for tasks."""
         quick = ("--detach", "--no-resolve-image", "--stop-grace-period", "0s", "--network", "host")
         return self.docker("service", "create", "--name", name, *quick, *options, IMAGE, "sh", "-c", command)
 
     def get(self, path: str) -> Any:
-        """Returns what the Engine API answers, without the defaults that the docker command asks for."""
+        """Return the Engine API's response, without the defaults that the docker command asks for."""
         return self._request("GET", path, b"")
 
     def post(self, path: str, body: Any) -> Any:
@@ -162,7 +163,7 @@ class RealSwarm:
         return {line.split()[0] for line in lines if " Running Running " in line}
 
     def clear(self) -> None:
-        """Removes all services, secrets and configs."""
+        """Remove all services, secrets and configs."""
         for kind in ("service", "secret", "config"):
             if ids := self.docker(kind, "ls", "--quiet").split():
                 self.docker(kind, "rm", *ids)
@@ -170,7 +171,7 @@ class RealSwarm:
 
 @contextmanager
 def real_swarm(managers: int = 1, workers: int = 0) -> Iterator[RealSwarm]:
-    """With no managers, the nodes are engines that have not joined a swarm."""
+    """Start a swarm. With no managers, the nodes are engines that have not joined one."""
     directory = Path(tempfile.mkdtemp(prefix="swarm-", dir="/var/tmp"))  # short, because socket paths are limited
     command = ["unshare", "--net", "sh", "-c", _BRIDGE, "sh", str(directory), directory.name]
     bridge = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)

@@ -1,4 +1,4 @@
-"""The diff of a deploy is a promise. It is compared with what a real Docker stores, and with the tasks that it replaces."""
+"""Compares the diff of a deploy with what a real Docker then stores, and with the tasks that it replaces."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ class Stack:
         }
 
     def deploy(self, *words):
-        """Checks the promise of a dry run against the deploy, and returns what it said of each service's tasks."""
+        """Assert that a deploy does what its dry run predicted. Return which tasks of each service it replaced."""
         line, before, tasks = " ".join(("stack deploy", *words, "app")), self.services(), self.running()
         (diff,) = self.shell(f"{line} --dry-run --format json").json
         assert {name: one["Spec"] for name, one in self.services().items()} == {
@@ -104,7 +104,7 @@ class Stack:
         return {service["Name"].removeprefix("app_"): service["Replaces"] for service in diff["Services"]}
 
     def named(self, spec):
-        """The diff shows names where Docker stores IDs, and leaves out what every service has."""
+        """Normalize a stored spec as the diff does: names instead of IDs, and no fields that every service has."""
         template = (spec := json.loads(json.dumps(spec)))["TaskTemplate"]
         for network in template.get("Networks", ()):
             network["Target"] = self.swarm.get(f"/networks/{network['Target']}")["Name"]
@@ -118,7 +118,9 @@ class Stack:
 
 
 def significant(fields, is_update):
-    """Docker writes some absent fields as 0 or null, and the diff of a new service leaves out empty objects."""
+    """Drop empty values: Docker stores some absent fields as 0 or null, and a new service's diff omits empty
+    objects.
+    """
 
     def plain(value):
         if isinstance(value, dict):

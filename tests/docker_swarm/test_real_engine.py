@@ -21,7 +21,7 @@ MODES = ("replicated", "global", "replicated-job", "global-job")
 
 
 def shape(value, path=""):
-    """Returns the path and type of every field."""
+    """Return the path and type of every field."""
     items = (
         value.items() if isinstance(value, dict) else [("*", one) for one in value] if isinstance(value, list) else ()
     )

@@ -46,7 +46,7 @@ def have_ended(processes):
 
 @pytest.fixture
 def sshd(fake_swarm, tmp_path, monkeypatch):
-    """Serves the context `remote`. A wrapper on PATH gives ssh its own configuration."""
+    """An ssh server for the context `remote`. A wrapper on PATH gives ssh its own configuration."""
     server, client = shutil.which("sshd"), shutil.which("ssh")
     if not server or not client or os.geteuid():
         pytest.skip("sshd is not installed, or needs root")

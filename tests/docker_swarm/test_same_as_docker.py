@@ -53,7 +53,7 @@ EXCEPTIONS = {
     Reason.BOUND_PORT: {"bound_port: ports": "service app_bound_port EndpointSpec.Ports"},
     Reason.UNUSED: {": configs.unused": "config app_unused"},
 }
-"""For `stacks/exceptions`: each value that a deploy must name, as `SERVICE: KEY`, and the stored field that differs for it."""
+"""For `stacks/exceptions`: each value that a deploy must report, as `SERVICE: KEY`, and the stored field it affects."""
 
 
 WITH_OWN_TEST = {Reason.LINKED_FILE, Reason.KEPT, Reason.DIGEST, Reason.WIDER_ACCESS}
@@ -94,7 +94,7 @@ class Stack:
         return [one for one in listing if (one.get("Spec", one)["Labels"] or {}).get(STACK_LABEL) == "app"]
 
     def stored(self):
-        """Returns each spec by `KIND NAME`, with names in place of IDs and without the digest of a value."""
+        """Return each spec by `KIND NAME`, with names in place of IDs and without the digest of a value."""
         specs, names = {}, {}
         for kind in KINDS:
             for one in self.objects(kind):
@@ -109,7 +109,7 @@ class Stack:
 
 
 def _network_spec(network):
-    """Docker does not return a network's spec, so the numbers that it allocates are removed."""
+    """Reconstruct a network's spec, which Docker does not return, by removing the numbers that Docker allocates."""
     spec = {field: network[field] for field in NETWORK_FIELDS}
     spec["Options"] = {key: value for key, value in (spec["Options"] or {}).items() if "vxlanid" not in key}
     spec["IPAM"]["Config"] = [pool for pool in spec["IPAM"]["Config"] or () if not pool["Subnet"].startswith("10.0.")]
@@ -135,7 +135,7 @@ def external(one_node_swarm):
 
 
 def differences(docker, ours, path=""):
-    """Returns both values by the path of each field that differs."""
+    """Return both values by the path of each field that differs."""
     if path.endswith(".Env"):
         docker, ours = ({entry.partition("=")[0]: entry for entry in env or ()} for env in (docker, ours))
     if not (isinstance(docker, dict) and isinstance(ours, dict)):
@@ -191,7 +191,7 @@ def test_each_exception_changes_only_the_values_that_the_diff_names(stack):
 def test_keys_that_the_tests_engine_cannot_store_are_read_as_docker_reads_them(stack):
     def read_by_docker(file):
         config = YAML(typ="safe").load(stack.swarm.docker("stack", "config", "--compose-file=-", stdin=file))
-        config["volumes"]["disk"].pop("x-cluster-spec", None)  # Docker parses it and sends nothing of it
+        config["volumes"]["disk"].pop("x-cluster-spec", None)  # Docker parses it but does not send it
         return config
 
     path = STACKS / "newer_keys.yml"
@@ -209,7 +209,7 @@ def test_the_diff_says_where_the_paths_of_a_linked_file_start(stack):
 
 
 def newest_schema():
-    """The docker command contains its schemas as JSON."""
+    """Extract the newest Compose schema, which the docker executable embeds as JSON."""
     program = Path(shutil.which("docker")).read_bytes()
     found = max(re.finditer(rb'"id": "config_schema_v3\.(\d+)\.json"', program), key=lambda one: int(one[1]))
     start = program.rindex(b"{", 0, found.start())
@@ -217,7 +217,7 @@ def newest_schema():
 
 
 def schema_keys(node, schema, path=()):
-    """Yields the path of each key. `*` stands for any name, and a list for its items."""
+    """Yield the path of each key. `*` stands for any name, and a list for its items."""
     if "$ref" in node:
         node = schema["definitions"][node["$ref"].rpartition("/")[2]]
     for inner in (*node.get("oneOf", ()), *filter(None, [node.get("items")])):
@@ -262,7 +262,7 @@ def test_a_stack_of_0_6_keeps_its_passwords_ports_and_tasks(stack):
 
 @pytest.fixture
 def with_secret(stack):
-    """Docker has deployed a service with a secret and a config."""
+    """Deploy a service with a secret and a config using Docker, and return the function that rewrites the file."""
 
     def write(labels):
         declared = {"one": {"file": "value", "labels": labels}}

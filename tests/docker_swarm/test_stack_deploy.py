@@ -67,7 +67,7 @@ def project(tmp_path, one_node_swarm):
 
 @contextmanager
 def private_registry(swarm):
-    """Listens in the swarm's own network, and requires a login."""
+    """Run a registry that requires a login, in the swarm's own network."""
     if not shutil.which("docker-registry"):
         pytest.skip("docker-registry is not installed")
     config, users, log = (swarm.directory / f"registry.{suffix}" for suffix in ("yml", "users", "log"))

@@ -34,7 +34,7 @@ SEEDS = [int(seed) for seed in os.environ.get("SEQUENCE_SEEDS", "1 2 3").split()
 
 
 class Sequence:
-    """The service `web`. Every change is made with the docker command, and `steps` lists them for a failure's message."""
+    """Changes the service `web` with the docker command. `steps` lists the changes for failure messages."""
 
     def __init__(self, swarm, policy, monkeypatch):
         self.swarm, self.steps, self.shell = swarm, [], Shell(swarm.context, monkeypatch)
@@ -48,7 +48,7 @@ class Sequence:
         return self.swarm.get("/services?status=true")[0]
 
     def settle(self):
-        """Waits until no task is on its way and no update is running, in three polls in a row."""
+        """Wait until no task is changing state and no update is running, in three polls in a row."""
         seen = []
 
         def is_still():
@@ -105,7 +105,9 @@ class Sequence:
             assert trouble is None or trouble.kind in self._possible_troubles(), (trouble, self.steps)
 
     def _possible_troubles(self):
-        """Docker's counts do not show a paused update, or a loop of crashes in the slots that remain."""
+        """Yield the troubles that Docker's counts do not show: a paused update, or a crash loop in the remaining
+        slots.
+        """
         tasks = self.tasks()
         slots = {task["Slot"] for task in tasks if task["DesiredState"] == "running"}
         if sum(task["Status"]["State"] == "failed" and task["Slot"] in slots for task in tasks) >= ENDS_MIN:

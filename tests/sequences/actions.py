@@ -1,4 +1,4 @@
-"""What a step consists of. Each action prints as the shell commands that repeat it."""
+"""The actions that a step consists of. Each prints as the shell commands that repeat it."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Await:
 
 @dataclass(frozen=True)
 class Command:
-    """A command of the product. It must exit with one of `codes`, and print `says`."""
+    """A swarmtui command. It must exit with one of `codes`, and its output must contain `says`."""
 
     directory: str
     words: tuple[str, ...]

@@ -25,7 +25,7 @@ class Checker:
         self._volumes: dict[tuple[str, str], str] = {}  # by project and service
 
     def take(self, step: Step) -> list[int]:
-        """Returns the exit codes of the step's commands."""
+        """Perform and check the step, and return the exit codes of its commands."""
         driver, project = self._driver, step.projects[step.directory]
         driver.begin_step()
         codes = []
@@ -68,7 +68,7 @@ class Checker:
                 raise Finding(f"exit code 0 came before {name} was in its new state; it runs {_versions(programs)}")
 
     def _difference(self, step: Step) -> str | None:
-        """Returns what still differs from the model. Raises for what waiting cannot repair."""
+        """Return what still differs from the model. Raises Finding for a difference that waiting cannot fix."""
         serving, entries = self._driver.serving(), self._new_entries()
         for entry in self._before:
             if entry not in serving and entry.service not in step.projects[entry.project].promise.touched:
@@ -90,7 +90,9 @@ class Checker:
         return None
 
     def _unrecorded(self, project: Project) -> str | None:
-        """The next step must not fall into a monitor period, or come before a job's exit is recorded."""
+        """Return what the cluster has yet to record. The next step must wait for the end of updates and the exit of
+        jobs.
+        """
         directory, promise = project.files.directory, project.promise
         if not project.running:
             return None
@@ -120,7 +122,7 @@ class Checker:
                     raise Finding(f"{name} of {entry.project} ran in the outdated version {entry.version}")
 
     def _may_start(self, project: Project, entry: Entry) -> bool:
-        """A bad version is restarted for as long as it is the service's version."""
+        """Whether this version may start. A bad version is restarted for as long as it is the service's version."""
         earlier = self._earlier[entry.project]
         service = earlier.services.get(entry.service)
         if service and earlier.wanted(entry.service) and service.spec.bad and entry.version == str(service.spec):

@@ -14,7 +14,7 @@ COMPOSE = ("docker-compose",)
 
 
 class State(NamedTuple):
-    """What can be seen after a step. It leaves out a service whose update failed."""
+    """The observable state after a step, without any service whose update failed."""
 
     programs: list[str]
     containers: int | None
@@ -22,7 +22,7 @@ class State(NamedTuple):
 
 
 def observe(driver: Driver, step: Step) -> State:
-    """A volume's contents are numbered in the order of their creation, which is the same in both runs."""
+    """Return the current state. Volume contents are numbered in creation order, which is the same in both runs."""
     broken = {
         (directory, name)
         for directory, project in step.projects.items()
@@ -39,7 +39,7 @@ def observe(driver: Driver, step: Step) -> State:
 
 
 def compare(driver: Driver, earlier: Step, step: Step, codes: list[int], state: State) -> bool:
-    """Takes the step with Compose. Returns False if the two cannot be compared from here on."""
+    """Perform the step with Compose and compare the result. Return False if no further step can be compared."""
     driver.begin_step()
     for action in step.actions:
         if not isinstance(action, Command):

@@ -1,4 +1,4 @@
-"""Performs actions in a temporary directory, and sees what runs there without asking the command under test."""
+"""Performs actions in a temporary directory, and observes what runs there without using the command under test."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ class Driver:
         self._environment = inherited | {
             "XDG_STATE_HOME": str(root / "state"),
             "XDG_CACHE_HOME": str(root / "cache"),
-            "XDG_RUNTIME_DIR": str(root / "run"),  # a warm process of its own
+            "XDG_RUNTIME_DIR": str(root / "run"),  # gives the sequence its own warm process
             "DOCKER_CONFIG": str(root / "docker"),
             "DOCKER_HOST": engine.address if engine else "unix:///nowhere/docker.sock",
             "NO_COLOR": "1",
@@ -83,7 +83,7 @@ class Driver:
         return result
 
     def query(self, directory: str, *words: str) -> list[dict]:
-        """Returns the rows that a reading command prints, or none if it fails."""
+        """Return the rows that a read-only command prints, or none if it fails."""
         code, output = self._run(Command(directory, (*words, "--format", "json"), frozenset()))
         return [] if code else [json.loads(line) for line in output.splitlines() if line.startswith("{")]
 
@@ -92,7 +92,7 @@ class Driver:
         return [Entry(*line.split()) for line in lines]
 
     def serving(self) -> list[Entry]:
-        """Returns the programs that are ready. The processes of containers are visible here too."""
+        """Return the programs that are ready. The processes of containers are visible here too."""
         ids = set()
         for process in psutil.process_iter():
             with suppress(psutil.Error):
@@ -107,7 +107,7 @@ class Driver:
         return sorted(self._docker("volume", "ls", "--quiet"))
 
     def clean_up(self) -> None:
-        """Kills what the sequence started. After a finding, `down` cannot be trusted to do that."""
+        """Kill what the sequence started. After a finding, `down` cannot be trusted to do that."""
         while processes := self._processes():
             for process in processes:
                 with suppress(psutil.Error):
@@ -159,7 +159,7 @@ class Driver:
         return self._engine.docker(*words, check=False).stdout.decode().split() if self._engine else []
 
     def _processes(self) -> list[psutil.Process]:
-        """Returns the processes that inherited this driver's environment or name its directory."""
+        """Return the processes that inherited this driver's environment or name its directory."""
         found = []
         for process in psutil.process_iter():
             with suppress(psutil.Error):

@@ -53,7 +53,7 @@ EDITS = (User.edit, User.edit_source, User.edit_services, User.build)
 
 @dataclass(frozen=True)
 class Step:
-    """`projects` is the model after the step, by directory."""
+    """One step of a sequence. `projects` is the model after the step, by directory."""
 
     kind: str
     directory: str
@@ -120,7 +120,7 @@ def _biased(weights: dict[Kind, float], project: Project, last: Kind) -> dict[Ki
 
 
 def _may_be_refused(action: Action) -> Action:
-    """In a nested project that has no cluster, a command that stops or deletes may refuse to act on the parent."""
+    """Also allow "no cluster": in a nested project, a destructive command may refuse to act on the parent's cluster."""
     return replace(action, codes=action.codes | NO_CLUSTER) if isinstance(action, Command) else action
 
 

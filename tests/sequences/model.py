@@ -47,7 +47,7 @@ class Service:
     applied: Spec  # what the file said at the last `up`; a difference from `spec` is a manual change
     replicas: int
     previous: Spec | None = None  # what `service rollback` restores, if the manual says
-    fallback: tuple[Spec, Spec] | None = None  # `spec` and `applied` before an update that has no verdict yet
+    fallback: tuple[Spec, Spec] | None = None  # `spec` and `applied` before an update that has no result yet
     stopped: bool = False
     blocked: bool = False  # it waits for a migration that failed
     finished: bool = False
@@ -58,11 +58,11 @@ class Service:
 
     @property
     def broken(self) -> bool:
-        """Tasks of earlier versions may or may not be left."""
+        """Whether the service cannot run. Tasks of earlier versions may or may not be left."""
         return self.spec.bad or self.blocked
 
     def merged(self, new: Spec) -> Spec:
-        """Returns the spec with what changed in the file. Other manual changes are kept."""
+        """Return the spec with the file's changes applied. Other manual changes are kept."""
         edits = {key: value for key, value in vars(new).items() if value != getattr(self.applied, key)}
         return replace(self.spec, **edits)
 
@@ -74,7 +74,7 @@ class Promise:
     may_start: set[tuple[str, str]] = field(default_factory=set)  # service and version
     touched: set[str] = field(default_factory=set)  # their programs may end
     replaced: set[str] = field(default_factory=set)  # their programs must end
-    awaited: set[str] = field(default_factory=set)  # exit code 0 says that they are in their new state already
+    awaited: set[str] = field(default_factory=set)  # exit code 0 means that they are already in their new state
     runs: dict[str, range] = field(default_factory=dict)  # how often each job runs
     one_off: set[str] = field(default_factory=set)  # the versions that `run` may use
     wipes_data: bool = False
@@ -93,7 +93,7 @@ class Project:
     promise: Promise = field(default_factory=Promise)
 
     def wanted(self, name: str) -> int:
-        """Returns the number of programs that a server should have."""
+        """Return the number of programs that a server should have."""
         service = self.services.get(name)
         return service.replicas if self.running and service and service.is_server and not service.stopped else 0
 
@@ -104,7 +104,7 @@ class Project:
         return [name for name in self.services if name not in self.files.services]
 
     def with_needs(self, names: Iterable[str]) -> list[str]:
-        """Returns these services and their dependencies, in the order of the file, which has dependencies first."""
+        """Return the services and their dependencies in file order, which has dependencies first."""
         needed = {need for name in names for need in (name, *self.files.services[name].needs)}
         return [name for name in self.files.services if name in needed]
 
@@ -221,7 +221,7 @@ class Project:
         return OK
 
     def run(self, name: str, *, production: bool) -> None:
-        """Starts or updates the dependencies. A cluster that was started for them stops again."""
+        """Start or update the dependencies. A cluster that was started for them stops again."""
         definition, was_running = self.files.services[name], self.running
         if definition.built:
             self.image = self.image or self.files.source
@@ -243,7 +243,7 @@ class Project:
         self.production = False
 
     def restore(self, saved: Project) -> Codes:
-        """The files must be those of the backup: `up --restore` also applies them."""
+        """Restore a backup. The files must match it, because `up --restore` also applies them."""
         require(not self.exists and saved.files == self.files and saved.image == self.image)
         self.services, self.key, self.production = saved.services, saved.key, False
         self.running = self.exists = True
@@ -286,7 +286,9 @@ class Project:
                 self.promise.touched.add(name)
 
     def _resumed(self, name: str) -> Codes:
-        """After a rollback the service runs, although not in the version that the command began with."""
+        """Launch the service and return the allowed exit codes. After a rollback it runs, but not in the requested
+        version.
+        """
         if self._launch(name):
             return OK
         return FAILED if self.services[name].broken else OK | FAILED
@@ -297,7 +299,7 @@ class Project:
         return Spec(definition.version, self.image if definition.built else "", mode if has_mode else "")
 
     def _one_off_versions(self, name: str, mode: str) -> set[str]:
-        """A running cluster adds its manual changes. The image is the one that was built last."""
+        """Return the versions that `run` may use: the last built image, plus a running cluster's manual changes."""
         in_file, service = self.in_file(name, mode), self.services.get(name)
         if not service:
             return {str(in_file)}
@@ -305,7 +307,7 @@ class Project:
         return {str(merged)} if self.running else {str(merged), str(in_file)}
 
     def _apply(self, name: str, mode: str, *, build: bool, recreate: bool) -> bool:
-        """Applies what changed in the file and keeps manual changes. Returns whether the service comes up."""
+        """Apply what changed in the file and keep manual changes. Return whether the service comes up."""
         definition = self.files.services[name]
         if definition.built and (build or not self.image):
             self.image = self.files.source
@@ -351,7 +353,7 @@ class Project:
         self.promise.touched.add(name)
 
     def _launch(self, name: str) -> bool:
-        """Lets a server's tasks run, which decides an update. Returns whether its version works."""
+        """Let a server's tasks run, which decides a pending update. Return whether its version works."""
         service = self.services[name]
         if not self.wanted(name):
             return True

@@ -27,7 +27,7 @@ SHOWN_LINES = 15
 class Outcome:
     seed: int
     variant: Variant
-    steps: list[Step]  # those that were taken
+    steps: list[Step]  # the steps that were performed
     finding: str = ""
     evidence: str = ""
 

@@ -1,4 +1,6 @@
-"""What users do. Each step draws its arguments, applies itself to the model, and returns the actions that perform it."""
+"""What users do. Each step draws its arguments, applies itself to the model, and returns the actions that perform
+it.
+"""
 
 from __future__ import annotations
 
@@ -21,11 +23,11 @@ HOLD, RELEASE = Shell("touch shared/hold"), Shell("rm shared/hold")
 
 @dataclass
 class User:
-    """Someone at work in one project's directory, whose steps are the public methods."""
+    """A user in one project's directory. Each public method is a kind of step."""
 
     project: Project
     random: Random
-    number: int  # of this step, which makes new versions unique
+    number: int  # the step's number, which makes new versions unique
     bad_share: float
 
     def edit(self) -> list[Action]:
@@ -42,7 +44,7 @@ class User:
         return [write(self._path("build"), files.source)]
 
     def edit_services(self) -> list[Action]:
-        """Adds, renames or drops a worker. All workers use one volume."""
+        """Add, rename or drop a worker. All workers use one volume."""
         services = self.project.files.services
         name = self.random.choice([name for name in WORKERS if name in services] * 2 + list(WORKERS))
         if not services.pop(name, None) or self._chance(0.5):
@@ -74,7 +76,7 @@ class User:
         return [self._command(self.project.up(), *WITH_OVERRIDE, "up", "-d")]
 
     def interrupted_up(self) -> list[Action]:
-        """Signals `up` while a new version of `web` starts. The next `up` must finish the work."""
+        """Signal `up` while a new version of `web` starts. The next `up` must finish the work."""
         project = self.project
         before = project.services.get("web")
         old = before and project.running and before.spec
@@ -124,7 +126,7 @@ class User:
         return [self._command(codes, "service", "update", *detach, "--env-add", f"VERSION={version}", "web")]
 
     def interrupted_update(self) -> list[Action]:
-        """Takes away the tasks of `web` before the update has a verdict."""
+        """Stop the tasks of `web` before the update has a result."""
         project, version = self.project, self._version("web")
         require(project.wanted("web") and not project.services["web"].broken)
         codes = project.update("web", version, judged=False)
@@ -150,7 +152,7 @@ class User:
         return [self._run(frozenset({code}), name, "once", str(code))]
 
     def interrupted_run(self) -> list[Action]:
-        """The program's signal handler exits with 7."""
+        """Signal `run`. The program's signal handler exits with 7."""
         name = self._server()
         waiting = Await(f"waiting {self.project.files.directory} {name}")
         return [
@@ -180,7 +182,7 @@ class User:
         ]
 
     def restore(self) -> list[Action]:
-        """Goes back to the files and the cluster of the backup."""
+        """Go back to the files and the cluster of the backup."""
         project = self.project
         require(project.saved)
         assert project.saved
@@ -221,7 +223,7 @@ class User:
         return self._pick(["web", *(name for name in services if services[name].role is Role.SERVER)])
 
     def _some(self, share: float) -> tuple[str, ...]:
-        """Returns one server in this share of the cases, and otherwise no name, which means all services."""
+        """Return one server with probability `share`, and otherwise no name, which means all services."""
         return (self._server(),) if self._chance(share) else ()
 
     def _pick(self, names: list[str]) -> str:

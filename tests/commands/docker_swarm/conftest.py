@@ -23,7 +23,7 @@ class Result(NamedTuple):
 
 
 class NoLocalCluster:
-    """A machine that fails the test when a command looks at it."""
+    """A machine that fails the test if a command uses it."""
 
     def __getattr__(self, name):
         pytest.fail(f"a command with --docker used the local machine's {name}")
@@ -45,7 +45,7 @@ class Shell:
         return Result(out.getvalue(), err.getvalue())
 
     def on_terminal(self, answer):
-        """From now on, `answer()` says yes or no to each question."""
+        """Pretend to be on a terminal from now on, and answer each confirmation prompt with `answer()`."""
 
         def ask(question):
             self.questions.append(question)
