@@ -83,7 +83,7 @@ def test_up_reports_a_failed_hook(project: Project) -> None:
         ),
     ],
 )
-def test_what_may_not_be_pulled_or_created_is_reported(project: Project, keys: dict[str, object], cause: str) -> None:
+def test_a_forbidden_pull_or_host_path_is_reported(project: Project, keys: dict[str, object], cause: str) -> None:
     write(project, web=keys)
     assert cause in project.run("run", "web", "true", expect=None).stderr
 

@@ -75,7 +75,7 @@ async def test_the_default_context_is_the_one_that_docker_lists(fake_swarm, monk
         assert swarm.cluster_id == fake_swarm.cluster_id
 
 
-async def test_connection_errors(fake_swarm, monkeypatch, tmp_path):
+async def test_connection_errors_name_their_cause(fake_swarm, monkeypatch, tmp_path):
     with pytest.raises(Unreachable, match="the Docker context typo does not exist"):
         await DockerSwarm("typo").open()
     fake_swarm.socket.unlink()
@@ -87,7 +87,7 @@ async def test_connection_errors(fake_swarm, monkeypatch, tmp_path):
     assert not docker_children()
 
 
-async def test_engines_that_cannot_manage(fake_swarm):
+async def test_an_engine_that_is_not_a_manager_is_rejected_with_the_reason(fake_swarm):
     async with connect("prod") as swarm:
         for state, error, text in [
             ("inactive", NotAManager, "not part of a swarm"),
@@ -136,7 +136,7 @@ async def test_an_unconfirmed_write_is_unknown_and_not_repeated(fake_swarm, faul
     assert [one.method for one in fake_swarm.requests].count("DELETE") == 1
 
 
-async def test_bad_responses(fake_swarm, monkeypatch):
+async def test_invalid_or_late_responses_raise_swarm_errors(fake_swarm, monkeypatch):
     async with connect("prod") as swarm:
         for response, text in [
             ((200, b"<html>"), "valid Engine API"),
@@ -173,7 +173,7 @@ async def test_secret_values_do_not_leave_the_client(fake_swarm):
     assert [entry.partition("=")[0] for entry in new - old] == ["PASSWORD"]
 
 
-async def test_a_service_removed_between_two_requests(fake_swarm):
+async def test_a_snapshot_tolerates_a_service_removed_between_requests(fake_swarm):
     ids = [fake_swarm.add_service(name)["ID"] for name in ("web", "db")]
     fake_swarm.intercept = lambda request: fake_swarm.remove_service("db") if "filters" in request.query else None
     async with connect("prod") as swarm:

@@ -44,7 +44,7 @@ UNPLACED = task("new", "pending", error="no suitable node")
         (JOB, [task("a", "complete", "complete", iteration=1)], SlotMark.RUNNING),
     ],
 )
-def test_the_verdict_on_a_service_that_does_not_change(service, tasks, mark):
+def test_an_unchanging_service_is_judged_after_the_timeout(service, tasks, mark):
     health = ServiceHealth("web", ())
     assert health.observe(service, tasks, 0).mark is not SlotMark.RUNNING
     assert health.observe(service, tasks, STUCK_S).mark is mark

@@ -161,7 +161,7 @@ def test_the_diff_holds_for_a_stack_that_docker_deployed(stack, mode):
             wait_until("the tasks", lambda: all(stack.running().values()))
             push(swarm, 2)
             stack.write({name: same | edit for name, edit in edits.items()})
-            replaced = {name for name, said in stack.deploy(f"--resolve-image={mode}").items() if said == "all"}
+            replaced = {name for name, output in stack.deploy(f"--resolve-image={mode}").items() if output == "all"}
         finally:
             swarm.docker("logout", REGISTRY)
     assert replaced == (edits.keys() if mode == "always" else {"variable", "renamed"})
@@ -184,8 +184,8 @@ def test_the_diff_holds_for_fields_that_docker_rewrites(stack, monkeypatch):
     monkeypatch.setenv("TOKEN", "2")
     second = {"gains": idle | RICH, "loses": idle, "job": job, "port": port}
     stack.write(second | {"secret": box(secrets=["token"])}, **tables)
-    said = stack.deploy("--resolve-image=never")
-    assert said == {"gains": "none", "loses": "none", "job": "job", "port": "all", "secret": "all"}
+    output = stack.deploy("--resolve-image=never")
+    assert output == {"gains": "none", "loses": "none", "job": "job", "port": "all", "secret": "all"}
 
 
 @pytest.mark.usefixtures("external")

@@ -29,7 +29,7 @@ async def test_only_differences_are_fetched_and_reported(fake_swarm):
 
 
 @pytest.mark.parametrize("is_focused", [True, False])
-async def test_a_change_that_no_count_shows(fake_swarm, is_focused):
+async def test_a_task_change_that_no_count_shows_is_still_noticed(fake_swarm, is_focused):
     service = fake_swarm.add_service("web")
     (task,) = fake_swarm.tasks_of("web")
     fake_swarm.set_task(task, "pending")
@@ -69,7 +69,7 @@ async def test_the_last_snapshot_stays_during_an_outage(fake_swarm, fault, argum
         assert (await seen.event("service web created")).state is Link.LIVE
 
 
-async def test_starting_without_a_leader(fake_swarm):
+async def test_the_poller_can_start_without_a_leader(fake_swarm):
     fake_swarm.lose_leader()
     async with observing("prod") as seen:
         assert (seen[0].state, seen[0].snapshot) == (Link.NO_LEADER, None)

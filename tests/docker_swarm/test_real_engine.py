@@ -97,7 +97,7 @@ async def test_updates_failures_and_jobs_become_events(one_node_swarm):
 
 
 @pytest.mark.parametrize("options", [[], ["--tty"]])
-async def test_logs(one_node_swarm, options):
+async def test_logs_are_read_whole_with_and_without_a_tty(one_node_swarm, options):
     id = one_node_swarm.create_service(
         "web", *options, command="printf '%040000d\\n' 0; echo oops >&2; exec sleep 1000"
     )

@@ -20,7 +20,7 @@ def running(update):
     return replica_counts(snapshot.services[0], snapshot.tasks, down_nodes(snapshot.nodes))[0]
 
 
-async def test_a_dead_worker_a_killed_leader_and_a_lost_quorum(monkeypatch):
+async def test_polling_and_logs_survive_a_dead_worker_a_killed_leader_and_a_lost_quorum(monkeypatch):
     with real_swarm(managers=3, workers=1) as real:
         monkeypatch.setenv("DOCKER_CONFIG", str(real.config))
         leader, _, third, worker = real.nodes
@@ -66,7 +66,7 @@ async def test_a_dead_worker_a_killed_leader_and_a_lost_quorum(monkeypatch):
     assert numbers == list(range(1, len(numbers) + 1))
 
 
-async def test_no_swarm_and_a_locked_swarm(monkeypatch):
+async def test_a_missing_or_locked_swarm_is_reported(monkeypatch):
     with real_swarm(managers=0, workers=1) as real:
         monkeypatch.setenv("DOCKER_CONFIG", str(real.config))
         (node,) = real.nodes

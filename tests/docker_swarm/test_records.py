@@ -87,7 +87,7 @@ async def test_a_task_that_docker_keeps_after_a_change_of_placement_is_current(p
 
 
 @pytest.mark.parametrize("mode", ["replicated-job", "global-job"])
-async def test_job_progress(mode):
+async def test_job_progress_counts_completed_tasks(mode):
     state = FakeState()
     state.add_service("job", 3, mode=mode)
     for done, task in enumerate(state.tasks_of("job"), 1):
@@ -97,7 +97,7 @@ async def test_job_progress(mode):
         assert (str(run), run.is_complete) == (f"{done}/3 completed", done == 3)
 
 
-async def test_quorum():
+async def test_the_quorum_counts_only_reachable_managers():
     state = FakeState()
     state.add_node("w1")
     assert (await snapshot_of(state)).quorum.may_fail == 1

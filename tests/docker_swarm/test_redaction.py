@@ -102,7 +102,7 @@ def test_a_short_credential_in_a_command_is_hidden_where_it_stands():
     ]
 
 
-def test_what_is_no_credential_stays_readable():
+def test_text_that_is_not_a_credential_stays_readable():
     template = container(
         Args=["serve", "--no-auth", "now", "--tls-key", "/run/secrets/key", "--password-file=/run/pw", "--token", "-v"],
         Command=["sh", "-c", 'mysql -p"$PASSWORD" --token=$(cat /run/token) http://db:5432/a@b'],

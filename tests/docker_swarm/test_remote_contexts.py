@@ -130,7 +130,7 @@ def test_no_child_outlives_a_killed_client(sshd):
     wait_until("docker and ssh to exit", lambda: have_ended(children))
 
 
-async def test_tls_with_a_client_certificate(fake_swarm, tmp_path):
+async def test_a_tls_context_verifies_the_server_and_reconnects(fake_swarm, tmp_path):
     if not shutil.which("openssl"):
         pytest.skip("openssl is not installed")
     for name in ("server", "client"):

@@ -161,9 +161,9 @@ def test_the_specs_are_dockers_after_a_takeover_and_after_a_first_deploy(stack, 
     if is_running := "service app_running" in dockers:
         wait_until("the task", lambda: stack.swarm.running_tasks("app_running"))
         tasks = stack.swarm.running_tasks("app_running")
-    said = stack.deploy()
+    output = stack.deploy()
     assert_same(dockers, stack.stored())
-    assert not any(reason in said for reason in Reason)
+    assert not any(reason in output for reason in Reason)
     if is_running:
         assert stack.swarm.running_tasks("app_running") == tasks
 
@@ -204,8 +204,10 @@ def test_the_diff_says_where_the_paths_of_a_linked_file_start(stack):
     stack.use("merged")
     link = stack.directory / "link.yml"
     link.symlink_to("release/stack.yml")
-    said = stack.shell(f"stack deploy --dry-run --resolve-image=never -c {link} app").out
-    assert f"directory is {stack.directory}/release instead of Docker's {stack.directory}: {Reason.LINKED_FILE}" in said
+    output = stack.shell(f"stack deploy --dry-run --resolve-image=never -c {link} app").out
+    assert (
+        f"directory is {stack.directory}/release instead of Docker's {stack.directory}: {Reason.LINKED_FILE}" in output
+    )
 
 
 def newest_schema():
@@ -252,12 +254,12 @@ def test_a_stack_of_0_6_keeps_its_passwords_ports_and_tasks(stack):
     for spec in recorded:
         stack.swarm.post("/services/create", spec)
     before = stack.stored()
-    said = stack.deploy()
+    output = stack.deploy()
     assert_same(before, stack.stored())
-    assert "is replaced" not in said.replace("no task is replaced", "")
-    assert f"ports is 15432 instead of Docker's free port: {Reason.KEPT}" in said
-    assert f"environment.OCTAL differs from docker stack deploy: {Reason.KEPT}" in said
-    assert "01234567" not in said
+    assert "is replaced" not in output.replace("no task is replaced", "")
+    assert f"ports is 15432 instead of Docker's free port: {Reason.KEPT}" in output
+    assert f"environment.OCTAL differs from docker stack deploy: {Reason.KEPT}" in output
+    assert "01234567" not in output
 
 
 @pytest.fixture
@@ -286,9 +288,9 @@ def values_used(stack):
 def test_a_value_that_docker_stored_gets_a_new_version_only_when_it_changes(stack, with_secret):
     assert "keep secret app_one, which cannot be compared in advance" in stack.deploy()
     with_secret({"owner": "shop"})
-    said = stack.deploy()
-    assert "update the labels of secret app_one" in said
-    assert "cannot be compared" not in said
+    output = stack.deploy()
+    assert "update the labels of secret app_one" in output
+    assert "cannot be compared" not in output
     assert values_used(stack) == ("app_one", "app_one")
     assert {stack.stored()[f"{kind} app_one"]["Labels"]["owner"] for kind in ("secret", "config")} == {"shop"}
     Path("value").write_text("second")
@@ -312,8 +314,8 @@ def test_a_restriction_that_would_be_lost_is_refused_unless_the_service_runs_wit
 
     stack.use()
     write(security_opt=["no-new-privileges:true"], network_mode="none")
-    said = stack.deploy(expect=1)
-    assert all(f"web: {key} {UNSUPPORTED}" in said for key in ("security_opt", "network_mode"))
+    output = stack.deploy(expect=1)
+    assert all(f"web: {key} {UNSUPPORTED}" in output for key in ("security_opt", "network_mode"))
     assert stack.stored() == {}
     dockers = stack.deploy_with_docker()
     stack.deploy()

@@ -98,8 +98,8 @@ def test_only_a_changed_secret_replaces_tasks_and_values_arrive_as_written(proje
         configs={"motd": {"content": " $$HOME"}},
     )
     project.environment |= {"TOKEN": "pa$$word1", "PRICE": "$5 ${HOME} $$"}
-    said = project.deploy()
-    assert "stack app is healthy" in said
+    output = project.deploy()
+    assert "stack app is healthy" in output
     assert (out / "seen").read_text() == "from a file\npa$$word1 $HOME $5 ${HOME} $$\n"
     before = {name: project.swarm.running_tasks(name) for name in ("app_web", "app_db")}
 
@@ -107,11 +107,11 @@ def test_only_a_changed_secret_replaces_tasks_and_values_arrive_as_written(proje
     assert {name: project.swarm.running_tasks(name) for name in before} == before
 
     project.environment["TOKEN"] = "pa$$word2"
-    said += project.deploy()
+    output += project.deploy()
     assert "pa$$word2" in (out / "seen").read_text()
     assert project.swarm.running_tasks("app_db") == before["app_db"]
     assert project.names("secret") == ["app_key", "app_token", "app_token.v2"]
-    assert not any(text in said for text in ("pa$", "from a file", "$5", "--detach", "could not be accessed"))
+    assert not any(text in output for text in ("pa$", "from a file", "$5", "--detach", "could not be accessed"))
 
     project.run(*project.options, "stack", "rm", "app")
     assert project.names("service") == project.names("secret") == project.names("config") == []
@@ -137,7 +137,7 @@ def test_every_problem_is_named_before_anything_changes(project):
     external = {"external": True}
     project.write(services, secrets=secrets | {"gone": external}, networks={"host": external, "edge": external})
     project.environment |= {"GOOD": "value", "EMPTY": ""}
-    said = project.deploy(expect=1)
+    output = project.deploy(expect=1)
     for text in (
         "process is left out: it is a process",
         "web: port 8000-8001/tcp is public",
@@ -159,7 +159,7 @@ def test_every_problem_is_named_before_anything_changes(project):
         "invalid service name 'app_a.b'",
         "nothing was changed",
     ):
-        assert text in said
+        assert text in output
     assert (project.names("service"), project.names("secret")) == (["app_taken", "proxy"], [])
 
 
@@ -206,7 +206,7 @@ def test_prune_keeps_inactive_profiles_and_the_secret_of_a_rollback(project):
     assert "cannot change a service's mode" in project.deploy(expect=1)
 
 
-def test_a_terminal_is_asked_and_no_changes_nothing(project):
+def test_declining_on_a_terminal_changes_nothing(project):
     (project.directory / "cluster.toml").write_text(
         f'[cluster]\nname = "app"\n[services.web]\nruntime = "container"\nimage = "{IMAGE}"\n'
     )
@@ -287,9 +287,9 @@ def test_a_failed_update_is_reported_and_the_next_deploy_repairs_it(project):
         return project.deploy(expect=expect)
 
     deploy("sleep 1000", 0)
-    said = deploy("exit 7", 1)
-    assert "rollback completed: task: non-zero exit (7)" in said
-    assert "update paused due to failure" in said
+    output = deploy("exit 7", 1)
+    assert "rollback completed: task: non-zero exit (7)" in output
+    assert "update paused due to failure" in output
     assert "keeps failing" in deploy("exit 7", 1)
     deploy("sleep 2000", 0)
 
@@ -305,10 +305,10 @@ def test_jobs_and_one_off_services_complete_at_every_deploy(project):
             "web": box(depends_on={"migrate": {"condition": "service_completed_successfully"}}),
         }
         project.write(services)
-        said = project.deploy()
+        output = project.deploy()
         assert (project.directory / "runs").read_text().count(version) == 2
-        assert "app_migrate: 1/1 completed\n" in said
-    assert "job: Docker runs a job again" in said
+        assert "app_migrate: 1/1 completed\n" in output
+    assert "job: Docker runs a job again" in output
 
 
 @pytest.mark.soak
@@ -333,8 +333,8 @@ def test_three_nodes_pull_a_private_image_and_the_deploy_survives_its_leader(tmp
         with project.deploying() as process:
             assert any("1/3 updated" in line for line in process.stdout)
             swarm.nodes[0].kill()
-            said = process.stdout.read()
-            assert process.wait() == 0, said
-        assert "stack app is healthy" in said  # if the election is quick, Docker reports no outage
+            output = process.stdout.read()
+            assert process.wait() == 0, output
+        assert "stack app is healthy" in output  # if the election is quick, Docker reports no outage
         nodes = swarm.nodes[1].docker("service", "ps", "-f", "desired-state=running", "--format={{.Node}}", "app_web")
         assert set(nodes.split()) == {"n2", "n3"}

@@ -51,7 +51,7 @@ class Sequence:
         """Wait until no task is changing state and no update is running, in three polls in a row."""
         seen = []
 
-        def is_still():
+        def is_settled():
             service, tasks = self.service(), self.tasks()
             states = {task["ID"]: (task["DesiredState"], task["Status"]["State"]) for task in tasks}
             is_moving = any(
@@ -62,7 +62,7 @@ class Sequence:
             seen.append(None if is_moving or is_updating else states)
             return seen[-1] is not None and seen[-3:] == [states] * 3
 
-        wait_until(f"Docker after {self.steps}", is_still)
+        wait_until(f"Docker after {self.steps}", is_settled)
 
     def scale(self, replicas):
         self.swarm.docker("service", "scale", "--detach", f"web={replicas}")
@@ -138,14 +138,14 @@ def test_a_service_that_is_scaled_down_after_crashes_is_healthy(one_node_swarm, 
 
 
 @pytest.mark.slow
-def test_a_short_random_sequence(one_node_swarm, monkeypatch):
+def test_our_state_agrees_with_docker_after_a_short_random_sequence(one_node_swarm, monkeypatch):
     Sequence(one_node_swarm, "limited", monkeypatch).run(seed=40, length=6)
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("policy", POLICIES)
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_long_random_sequence(one_node_swarm, monkeypatch, policy, seed):
+def test_our_state_agrees_with_docker_after_a_long_random_sequence(one_node_swarm, monkeypatch, policy, seed):
     Sequence(one_node_swarm, policy, monkeypatch).run(seed, length=20)
 
 

@@ -31,12 +31,12 @@ class Await:
 
 @dataclass(frozen=True)
 class Command:
-    """A swarmtui command. It must exit with one of `codes`, and its output must contain `says`."""
+    """A swarmtui command. It must exit with one of `codes`, and its output must contain `expected_output`."""
 
     directory: str
     words: tuple[str, ...]
     codes: Codes
-    says: str = ""
+    expected_output: str = ""
     signal: tuple[Signals, Await] | None = None
 
     def __str__(self) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from tests.sequences.actions import Command
-from tests.sequences.driver import Driver, Entry, Finding, Result, wait_until_right
+from tests.sequences.driver import Driver, Entry, Finding, Result, wait_until_no_problem
 from tests.sequences.generator import Step
 from tests.sequences.model import Project
 
@@ -38,9 +38,9 @@ class Checker:
                 driver.perform(action)
         if codes and codes[-1] == 0:
             self._check_exit_code_is_true(project)
-        wait_until_right(lambda: self._difference(step))
-        wait_until_right(lambda: self._unrecorded(project))
-        wait_until_right(lambda: self._difference(step))
+        wait_until_no_problem(lambda: self._difference(step))
+        wait_until_no_problem(lambda: self._unrecorded(project))
+        wait_until_no_problem(lambda: self._difference(step))
         entries = self._new_entries()
         self._check_starts(step, entries)
         _check_one_off(project, entries)
@@ -154,8 +154,8 @@ def _check_result(command: Command, result: Result) -> None:
         raise Finding(f"`{line}` crashed")
     if result.code not in command.codes:
         raise Finding(f"`{line}` exited with {result.code} instead of {' or '.join(map(str, sorted(command.codes)))}")
-    if command.says not in result.output:
-        raise Finding(f"`{line}` did not print {command.says}")
+    if command.expected_output not in result.output:
+        raise Finding(f"`{line}` did not print {command.expected_output}")
 
 
 def _check_one_off(project: Project, entries: list[Entry]) -> None:

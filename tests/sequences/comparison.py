@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from tests.sequences.actions import Command
 from tests.sequences.differences import for_compose
-from tests.sequences.driver import Driver, Finding, wait_until_right
+from tests.sequences.driver import Driver, Finding, wait_until_no_problem
 from tests.sequences.generator import Step
 
 COMPOSE = ("docker-compose",)
@@ -53,7 +53,7 @@ def compare(driver: Driver, earlier: Step, step: Step, codes: list[int], state: 
             raise Finding(f"Compose's `{' '.join(call.words)}` exited with {code}, and swarmtui with {codes[0]}")
         if call.then:
             driver.run(Command(action.directory, tuple(call.then), action.codes))
-    wait_until_right(lambda: _difference(observe(driver, step), state))
+    wait_until_no_problem(lambda: _difference(observe(driver, step), state))
     return True
 
 

@@ -20,7 +20,7 @@ from tests.sequences.actions import Await, Command, Shell
 
 PROGRAM = Path(__file__).with_name("program.sh")
 COMMAND_LIMIT_S = 90.0
-PATIENCE_S = 40.0
+TIMEOUT_S = 40.0
 POLL_S = 0.1
 
 
@@ -44,11 +44,11 @@ class Result(NamedTuple):
     output: str
 
 
-def wait_until_right(complaint: Callable[[], str | None]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while text := complaint():
+def wait_until_no_problem(find_problem: Callable[[], str | None]) -> None:
+    deadline = time.monotonic() + TIMEOUT_S
+    while text := find_problem():
         if time.monotonic() > deadline:
-            raise Finding(f"after {PATIENCE_S:g} s, {text}")
+            raise Finding(f"after {TIMEOUT_S:g} s, {text}")
         time.sleep(POLL_S)
 
 
@@ -75,7 +75,9 @@ class Driver:
         if isinstance(action, Shell):
             subprocess.run(["sh", "-c", action.line], cwd=self.root, check=True)
         else:
-            wait_until_right(lambda: None if self._has_happened(action) else f"the journal has no `{action.words}`")
+            wait_until_no_problem(
+                lambda: None if self._has_happened(action) else f"the journal has no `{action.words}`"
+            )
 
     def run(self, command: Command) -> Result:
         result = self._run(command)
@@ -136,7 +138,7 @@ class Driver:
             try:
                 if command.signal:
                     number, event = command.signal
-                    wait_until_right(
+                    wait_until_no_problem(
                         lambda: (
                             None if process.poll() is not None or self._has_happened(event) else f"no `{event.words}`"
                         )

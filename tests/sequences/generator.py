@@ -47,7 +47,7 @@ NOT_IN_COMPOSE: dict[Kind, float] = {
     User.kill_node: 1.5,
     User.backup: 6,
 }
-NEXT_DOOR: list[Kind] = [User.up, User.down, User.down, User.stop, User.restart, User.run]
+IN_OTHER_PROJECT: list[Kind] = [User.up, User.down, User.down, User.stop, User.restart, User.run]
 EDITS = (User.edit, User.edit_source, User.edit_services, User.build)
 
 
@@ -70,7 +70,7 @@ def generate(seed: int, variant: Variant, length: int = STEPS) -> list[Step]:
     sibling = all_files[-1].directory
     optional = SOMETIMES | ({} if variant is Variant.COMPARED else NOT_IN_COMPOSE)
     weights = ALWAYS | {kind: weight for kind, weight in optional.items() if random.random() < 0.5}
-    bad_share, next_door_share = random.choice((0.0, 0.3, 0.5, 0.5)), random.choice((0.0, 0.1, 0.2))
+    bad_share, other_project_share = random.choice((0.0, 0.3, 0.5, 0.5)), random.choice((0.0, 0.1, 0.2))
     steps = [_write_files(all_files)]
 
     def attempt(kind: Kind, directory: str) -> bool:
@@ -88,8 +88,8 @@ def generate(seed: int, variant: Variant, length: int = STEPS) -> list[Step]:
     attempt(User.plain_up, sibling)
     last: Kind = User.edit
     while len(steps) < length:
-        if steps[-1].projects[MAIN].exists and random.random() < next_door_share:
-            attempt(random.choice(NEXT_DOOR), random.choice((NESTED, NESTED, sibling)))
+        if steps[-1].projects[MAIN].exists and random.random() < other_project_share:
+            attempt(random.choice(IN_OTHER_PROJECT), random.choice((NESTED, NESTED, sibling)))
             continue
         biased = _biased(weights, steps[-1].projects[MAIN], last)
         [kind] = random.choices(list(biased), list(biased.values()))

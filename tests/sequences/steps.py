@@ -61,11 +61,11 @@ class User:
             "--force-recreate": self._chance(0.08),
             "--remove-orphans": bool(project.orphans()) and self._chance(0.25),
         }
-        says = OVERRIDE_FILE if project.production and not production and not project.running else ""
+        expected_output = OVERRIDE_FILE if project.production and not production and not project.running else ""
         build, recreate, remove_orphans = options.values()
         codes = project.up(names, production=production, build=build, recreate=recreate, remove_orphans=remove_orphans)
         words = (*(WITH_PRODUCTION if production else ()), "up", "-d", *filter(options.get, options), *names)
-        return [replace(self._command(codes, *words), says=says)]
+        return [replace(self._command(codes, *words), expected_output=expected_output)]
 
     def plain_up(self) -> list[Action]:
         return [self._command(self.project.up(), "up", "-d")]
@@ -201,7 +201,7 @@ class User:
     def read_key(self) -> list[Action]:
         require(self.project.running and self.project.saved)
         key = self.project.key
-        return [replace(self._command(OK if key else FAILED, "kv", "get", "key"), says=key or "")]
+        return [replace(self._command(OK if key else FAILED, "kv", "get", "key"), expected_output=key or "")]
 
     def _run(self, codes: Codes, name: str, *arguments: str) -> Command:
         files = WITH_PRODUCTION if self.project.files.has_overrides and self._chance(0.3) else ()

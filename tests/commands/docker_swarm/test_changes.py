@@ -22,7 +22,7 @@ CHANGES = (
 )
 
 
-def test_each_change_asks_with_the_context_and_the_quorum_and_no_writes_nothing(shell, fake_swarm):
+def test_each_change_asks_for_confirmation_and_declining_writes_nothing(shell, fake_swarm):
     shell("--write service scale -d solo=2")
     fake_swarm.requests.clear()
     shell.on_terminal(lambda: False)
@@ -124,7 +124,7 @@ def test_a_failed_update_names_the_error_of_its_task(shell, fake_swarm, state):
     assert "173" in shell("--write service update --quiet --force solo", expect=1).err.partition(";")[0]
 
 
-def test_a_host_name_of_two_nodes_is_answered_with_both(shell, fake_swarm):
+def test_an_ambiguous_host_name_is_rejected_with_both_nodes(shell, fake_swarm):
     old = fake_swarm.find("nodes", "n4")["ID"][:6]
     fake_swarm.kill_node("n4")
     new = fake_swarm.add_node("n4")["ID"][:6]
@@ -135,8 +135,8 @@ def test_a_host_name_of_two_nodes_is_answered_with_both(shell, fake_swarm):
         "node inspect n4",
         "logs n4",
     ):
-        said = shell(line, expect=1).err
-        assert all(name in said for name in (f"n4-{old} (down)", f"n4-{new} (ready)")), line
+        output = shell(line, expect=1).err
+        assert all(name in output for name in (f"n4-{old} (down)", f"n4-{new} (ready)")), line
     assert not writes(fake_swarm)
     shell(f"--write drain n4-{new}")
 

@@ -41,7 +41,7 @@ def write(services, name="compose.yaml", **tables):
         json.dump({"services": services} | tables, file)
 
 
-def text_of(name, text):
+def write_text(name, text):
     with open(name, "w") as file:
         file.write(text)
 
@@ -52,9 +52,9 @@ def without_tags(text):
 
 def test_a_dry_run_shows_the_whole_diff_and_writes_nothing(shell, fake_swarm):
     fake_swarm.add_service("shop_old", stack="shop")
-    text_of(".env", "DB_PASSWORD=swordfish\n")
-    text_of("web.env", "MODE=hunter2\n")
-    text_of("token", "hunter2")
+    write_text(".env", "DB_PASSWORD=swordfish\n")
+    write_text("web.env", "MODE=hunter2\n")
+    write_text("token", "hunter2")
     changed = {"command": ["wipe", "-W${DB_PASSWORD}"], "env_file": "web.env", "volumes": ["data:/data"]}
     write(
         {"web": WEB | changed, "new": {"image": "box:1", "secrets": ["token"], "deploy": {"mode": "global"}}},
@@ -120,7 +120,7 @@ def test_any_text_reaches_docker_unchanged_and_takes_one_line_of_the_diff(shell,
     )
 
 
-def test_a_secret_with_a_driver_and_a_field_that_the_engine_lacks(shell):
+def test_a_driver_secret_is_created_and_an_unsupported_field_is_reported(shell):
     health = {"test": "true", "start_period": "9s", "start_interval": "1s"}
     write({"web": WEB | {"secrets": ["key"], "healthcheck": health}}, secrets={"key": {"driver": "vault"}})
     result = shell(DRY_RUN)
@@ -176,9 +176,9 @@ def test_dockers_refusal_does_not_quote_a_credential(shell, fake_swarm):
         None if request.method != "POST" else (400, {"message": message}) if "services" in request.path else (201, {})
     )
     write({"web": WEB | {"environment": {"KEY": "hunter2{{"}, "logging": {"options": {"splunk-token": "swordfish"}}}})
-    said = shell("--write stack deploy --resolve-image never", expect=1).err
-    assert "unclosed action; bad option <hidden " in said
-    assert not re.search("hunter2|swordfish", said)
+    output = shell("--write stack deploy --resolve-image never", expect=1).err
+    assert "unclosed action; bad option <hidden " in output
+    assert not re.search("hunter2|swordfish", output)
 
 
 def test_a_dry_run_fails_if_the_swarm_loses_its_leader_halfway(shell, fake_swarm):
@@ -190,7 +190,7 @@ def test_a_dry_run_fails_if_the_swarm_loses_its_leader_halfway(shell, fake_swarm
 @pytest.mark.parametrize("version", ["1.41", "1.47", "1.99"])
 def test_a_dry_run_lets_docker_negotiate_the_engines_version(shell, fake_swarm, monkeypatch, tmp_path, version):
     """Since version 29, the docker command negotiates even if DOCKER_API_VERSION is set."""
-    text_of(tmp_path / "docker", f'#!/bin/sh\nunset DOCKER_API_VERSION\nexec {shutil.which("docker")} "$@"\n')
+    write_text(tmp_path / "docker", f'#!/bin/sh\nunset DOCKER_API_VERSION\nexec {shutil.which("docker")} "$@"\n')
     (tmp_path / "docker").chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
     paths, answer = [], _Recorder.answer
@@ -261,8 +261,8 @@ def test_an_unchanged_network_is_not_mentioned(shell, fake_swarm, monkeypatch):
 def test_a_network_name_that_is_taken_is_refused_before_anything_is_pruned(shell, fake_swarm):
     fake_swarm.add_service("shop_old", stack="shop")
     with_network(fake_swarm, Labels=None)
-    said = shell("--write stack deploy --prune --resolve-image never", expect=1).err
-    assert "a network named shop_default exists outside this stack" in said
+    output = shell("--write stack deploy --prune --resolve-image never", expect=1).err
+    assert "a network named shop_default exists outside this stack" in output
     assert not writes(fake_swarm)
 
 
@@ -294,7 +294,7 @@ def test_the_value_that_a_credential_replaces_is_hidden_too(shell, fake_swarm, o
     for template in templates(fake_swarm):
         template["ContainerSpec"]["Args"] = old
         template["ContainerSpec"]["Labels"] = {"com.docker.stack.namespace": "shop", "hook": "/hook/hunter2/run"}
-    text_of(".env", "API_TOKEN=swordfish\n")
+    write_text(".env", "API_TOKEN=swordfish\n")
     write({"web": WEB | {"command": new, "labels": {"hook": "/hook/${API_TOKEN}/run"}}})
     assert f"    Args: {shown} -> " in without_tags(shell(DRY_RUN).out)
     assert not re.search("hunter2|swordfish", shell(f"{DRY_RUN} --format json").out)
@@ -302,9 +302,9 @@ def test_the_value_that_a_credential_replaces_is_hidden_too(shell, fake_swarm, o
 
 def test_a_secret_that_is_edited_while_the_question_is_open_is_deployed_as_it_was_read(shell, fake_swarm):
     fake_swarm.intercept = lambda request: (400, {"message": "stop"}) if request.method == "POST" else None
-    text_of("token", "agreed")
+    write_text("token", "agreed")
     write({"web": WEB | {"secrets": ["token"]}}, secrets={"token": {"file": "token"}})
-    shell.on_terminal(lambda: text_of("token", "edited") or True)
+    shell.on_terminal(lambda: write_text("token", "edited") or True)
     shell("--write stack deploy --resolve-image never", expect=1)
     (created,) = writes(fake_swarm)
     assert base64.b64decode(created.body["Data"]) == b"agreed"

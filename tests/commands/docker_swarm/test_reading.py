@@ -108,7 +108,7 @@ def test_a_paused_update_has_its_cause_and_commands_that_can_be_pasted(shell, fa
     assert "roll back with: swarmtui --docker prod --write service rollback solo" in text
 
 
-def test_exactly_the_suggested_changes_get_write():
+def test_a_suggested_command_gets_write_only_if_it_changes_the_swarm():
     for command in filter(lambda command: command.on_docker, REGISTRY.values()):
         hint = with_context(f"see: swarmtui {command.words} x", "prod")
         assert ("--write" in hint) == (command.risk is not Risk.READ), hint
@@ -137,7 +137,7 @@ def test_every_other_command_is_refused_in_one_line_without_connecting(shell, fa
 @pytest.mark.parametrize(
     "line", ["--write status", "--docker a --cluster b status", "--docker a -f x.yaml ps", "--docker a --docker b ps"]
 )
-def test_options_that_contradict_each_other(line):
+def test_contradictory_options_are_rejected(line):
     with pytest.raises(UsageProblem, match=r"--docker"):
         parse(line.split())
 
