@@ -6,7 +6,7 @@ nodes. The console takes them from the state on screen, which may be in the past
     facts, explanation         the input and output types
     rules                      the rules that explanations cite, with their sections in the Raft paper
     elections, entries         terms, votes and the log
-    services, tasks, updates   where tasks run, what they wait for and why an update fails
+    services, tasks            where tasks run, what they wait for and why an update fails
     nodes, events, cluster     one node, one event, or everything since the last fault
     faults                     which fault made a node unreachable
 """

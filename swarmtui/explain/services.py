@@ -1,20 +1,21 @@
-"""Explains a service's placement by running the scheduler's filters and ranking on every node."""
+"""Explains a service: a failing update, and its placement, by running the scheduler's checks on every node."""
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
 from swarmtui.explain import rules
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
-from swarmtui.explain.updates import describe_failing_update
 from swarmtui.objects.constraints import parse_constraint, satisfies, value_of
 from swarmtui.objects.counting import down_nodes, replica_counts
 from swarmtui.objects.crashing import crash_loop, ends_of, reason_of
 from swarmtui.objects.jobs import job_words, run_of
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.specs import GlobalMode, Placement
+from swarmtui.objects.spec_merging import differences
+from swarmtui.objects.specs import GlobalMode, Placement, ServiceSpec
 from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.placement.choice import best_node, spread_keys
 from swarmtui.placement.filters import refusal
@@ -186,3 +187,34 @@ def _describe_actual_value(node: Node, text: str) -> str:
     key = constraint.key if constraint is not None else text
     value = node.status.address.rpartition(":")[0] if key.lower() == "node.ip" else value_of(node, key)
     return f"which no node can meet: {key} is unknown" if value is None else f"and it has {value or 'none'}"
+
+
+def describe_failing_update(service: Service, own: Sequence[Task], is_short: bool) -> list[str]:
+    """Return paragraphs about the last update if it is paused or its tasks fail. `is_short` means tasks are missing."""
+    before, status = service.previous_spec, service.update_status
+    if before is None or service.stopped or service.is_job or service.restarted:
+        return []
+    if status is not None and status.state.is_rollback:
+        return []
+    is_paused = status is not None and status.state.is_paused
+    has_new_tasks = before.task_template != service.spec.task_template
+    if not is_paused and not (is_short and has_new_tasks and any(end.failed for end in ends_of(service, own))):
+        return []
+    changes = [_describe_change(key, before, service.spec) for key in differences(before, service.spec)]
+    if not changes and service.previous_image_id not in ("", service.image_id):
+        changes = ["image (a newer one of the same name)"]
+    if not changes:
+        return []
+    return [
+        f"The last update changed: {', '.join(changes)}.",
+        f"To roll it back, press B on the service in the console, or run `swarmtui service rollback {service.name}`.",
+    ]
+
+
+def _describe_change(key: str, before: ServiceSpec, after: ServiceSpec) -> str:
+    """Describe one changed key. Only a command or an image is shown, since other values may be secret."""
+    old, new = (
+        {"image": container.image, "command": shlex.join((*container.command, *container.args))}.get(key)
+        for container in (before.task_template.container_spec, after.task_template.container_spec)
+    )
+    return f"{key} (from `{old}` to `{new}`)" if old and new else key

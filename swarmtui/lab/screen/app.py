@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import ClassVar
@@ -13,9 +13,11 @@ from textual import events
 from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
 from textual.screen import Screen
+from textual.widgets import OptionList
 
 from swarmtui.console.drawing.bars import clicked_key
 from swarmtui.console.drawing.ink import needs_ascii
+from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.share.app import ShareableApp
@@ -29,7 +31,6 @@ from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import Run
 from swarmtui.lab.screen.keys import HELP, KEY_OF_SHOWN, KEYS, draw_keys
 from swarmtui.lab.screen.layout import draw_body, draw_header
-from swarmtui.lab.screen.menu import Menu
 from swarmtui.lab.screen.view import Block, View
 from swarmtui.lab.script import Script, find_script
 
@@ -61,6 +62,26 @@ class Canvas(LineWidget):
 
     async def on_mouse_scroll_up(self) -> None:
         await self.app.run_action("cursor(-1)")
+
+
+class Menu(Dialog[str]):
+    """A dialog that lists scenes, challenges or rules, and returns the chosen name."""
+
+    DEFAULT_CSS = "Menu OptionList { text-wrap: nowrap; text-overflow: ellipsis; }"  # Textual fails to wrap at width 0
+    BINDINGS: ClassVar[list[BindingType]] = [Binding("escape,q", "dismiss", show=False)]
+
+    def __init__(self, heading: str, choices: Mapping[str, str]) -> None:
+        super().__init__()
+        self.heading, self.choices = heading, choices
+
+    def compose(self) -> ComposeResult:
+        column = max(map(len, self.choices)) + 1
+        options = OptionList(*(name.ljust(column) + text for name, text in self.choices.items()), classes="dialog")
+        options.border_title, options.border_subtitle = self.heading, "enter   esc"
+        yield options
+
+    def on_option_list_option_selected(self, event: OptionList.OptionSelected) -> None:
+        self.dismiss(list(self.choices)[event.option_index])
 
 
 class LabScreen(Screen[None]):

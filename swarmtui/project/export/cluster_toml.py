@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+from collections import defaultdict
 from collections.abc import Mapping
 from typing import Any
 
@@ -13,7 +14,8 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.keys import SERVICE_KEYS
 from swarmtui.project.compose.networks import NETWORK_KEYS
-from swarmtui.project.export.declared_volumes import with_declared_volumes
+
+DECLARED_KEYS = ("name", "driver", "driver_opts", "labels")
 
 
 def effective_tables(file: ClusterFile) -> dict[str, Any]:
@@ -91,3 +93,38 @@ def _replace_in_strings(value: Any, old: str, new: str) -> Any:
     if isinstance(value, list):
         return [_replace_in_strings(item, old, new) for item in value]
     return value.replace(old, new) if isinstance(value, str) else value
+
+
+def with_declared_volumes(services: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Move volume settings from the mounts to top-level volumes, unless the mounts disagree, and return both."""
+    found = defaultdict(list)
+    for service in services.values():
+        for mount in _mounts(service):
+            found[_volume_name(mount)].append(_declaration(mount))
+    volumes = {name: first for name, (first, *rest) in found.items() if first and all(one == first for one in rest)}
+    volumes.pop("", None)
+
+    def shortened(mount: Any) -> Any:
+        if (name := _volume_name(mount)) not in volumes:
+            return mount
+        return {key: item for key, item in mount.items() if key not in DECLARED_KEYS} | {"source": name}
+
+    return {
+        name: {**service, "volumes": list(map(shortened, _mounts(service)))} if "volumes" in service else service
+        for name, service in services.items()
+    }, volumes
+
+
+def _mounts(service: Mapping[str, Any]) -> list[Any]:
+    mounts = service.get("volumes", [])
+    return mounts if isinstance(mounts, list) else [mounts]
+
+
+def _volume_name(mount: Any) -> str:
+    if isinstance(mount, dict):
+        return str(mount.get("name") or mount["source"]) if mount.get("source") else ""
+    return str(mount).partition(":")[0]
+
+
+def _declaration(mount: Any) -> dict[str, Any]:
+    return {key: mount[key] for key in DECLARED_KEYS if key in mount} if isinstance(mount, dict) else {}

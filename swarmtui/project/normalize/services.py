@@ -12,6 +12,7 @@ from typing import Any
 
 import attrs
 
+from swarmtui.objects.compose_containers import COMPOSE_LABEL, NAME_LABEL
 from swarmtui.objects.states import Runtime
 from swarmtui.parsing.command_text import TASK_PORT
 from swarmtui.parsing.located import Located
@@ -20,7 +21,6 @@ from swarmtui.parsing.tables import as_scalar_text, is_false
 from swarmtui.project.compose.build import Build, default_image, read_build
 from swarmtui.project.compose.ports import normalize_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
-from swarmtui.project.normalize.compose_rules import with_compose_rules
 from swarmtui.project.normalize.containers import (
     ignored_by_process,
     project_mounts,
@@ -255,3 +255,12 @@ def _relative_to_project(path: Located) -> Located:
     if isinstance(path.value, dict) and (own := path.get("path")):
         return path.with_keys(path=_relative_to_project(own))
     return path.with_value(path.source.path(path.value)) if isinstance(path.value, str) else path
+
+
+def with_compose_rules(service: Located) -> Located:
+    """Add the label that enables the rules in `objects.compose_containers`, unless the service sets it itself."""
+    labels = as_table(service.get("labels") or service.with_value({}), "labels")
+    if not service.get("image") or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
+        return service
+    added = {COMPOSE_LABEL: labels.get(COMPOSE_LABEL) or "true", NAME_LABEL: service.get("container_name")}
+    return service.with_keys(labels=labels.with_keys(**added))
