@@ -51,10 +51,12 @@ def arrange(needs: Needs) -> Regions:
         return {needs.active: area}
     if needs.layout is Layout.RAFT:
         is_roomy = needs.height - needs.nodes[-1] - needs.managers - TABLE_EDGES >= 2 * STORY_ROWS + 1
-        return _wide_raft(needs, area) if needs.width >= WIDE and is_roomy else _narrow_raft(needs, area)
+        return (
+            _arrange_wide_raft(needs, area) if needs.width >= WIDE and is_roomy else _arrange_narrow_raft(needs, area)
+        )
     if needs.layout is Layout.SWARM:
-        return _swarm(needs, area)
-    return _services(needs, area)
+        return _arrange_swarm(needs, area)
+    return _arrange_services(needs, area)
 
 
 def stacked(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, Region]:
@@ -66,7 +68,7 @@ def stacked(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, 
     return regions, area
 
 
-def _narrow_raft(needs: Needs, area: Region) -> Regions:
+def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
     """Place the nodes, one pane and the story. To save space, drop the graph, the cards' tasks, then the cards."""
     is_figure = needs.active == RAFT and not needs.lists_entries
     pane = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
@@ -85,7 +87,7 @@ def _narrow_raft(needs: Needs, area: Region) -> Regions:
     return stacked(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
 
 
-def _wide_raft(needs: Needs, area: Region) -> Regions:
+def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
     """Stack the nodes, the log, the write graph, the story beside the services, and one more pane.
 
     The graph is dropped if the user has selected Tasks, Output or Events.
@@ -106,7 +108,7 @@ def _wide_raft(needs: Needs, area: Region) -> Regions:
     return regions
 
 
-def _services(needs: Needs, area: Region) -> Regions:
+def _arrange_services(needs: Needs, area: Region) -> Regions:
     """Place the services on the left, and their output or the selected pane on the right."""
     regions, area = stacked(area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (STORY, needs.notice)])
     if needs.active in (RAFT, TASKS) and area.width < WIDE:
@@ -115,7 +117,7 @@ def _services(needs: Needs, area: Region) -> Regions:
     return regions | {SERVICES: left, OUTPUT if needs.active == SERVICES else needs.active: right}
 
 
-def _swarm(needs: Needs, area: Region) -> Regions:
+def _arrange_swarm(needs: Needs, area: Region) -> Regions:
     """Stack the tables of a Docker swarm."""
     services = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
     nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1

@@ -146,7 +146,7 @@ class ClusterScreen(Screen[None]):
         self.key_bar.target = self.target  # read only now, because showing the view can change the selection
         self.key_bar.is_searching = bool(self.active_pane.search)
         self.key_bar.shows_raft = self.status.shows_raft
-        self.key_bar.has_choice = self._has_choice
+        self.key_bar.has_rows = self._has_rows
         self.key_bar.show(view)
         self._show_time(view)
 
@@ -300,7 +300,7 @@ class ClusterScreen(Screen[None]):
 
         It describes the key press and not the selection, which may change while the message is still shown.
         """
-        if self._has_choice:
+        if self._has_rows:
             return "key ignored: the selection no longer exists; select with ↑ ↓"
         if (
             isinstance(current_pane := self.current_pane, ListPane)
@@ -311,7 +311,7 @@ class ClusterScreen(Screen[None]):
         return "select a node (0), service (2) or task (3) first"
 
     @property
-    def _has_choice(self) -> bool:
+    def _has_rows(self) -> bool:
         """Whether the current pane has rows to select."""
         current_pane = self.current_pane
         return isinstance(current_pane, NodeStrip) or (current_pane.HAS_CURSOR and current_pane.count > 0)

@@ -68,13 +68,13 @@ def output_tasks(targets: Sequence[Target], picture: Picture) -> list[TaskRow]:
     Past attempts are included: a task can crash before it is seen running, and then its output matters most.
     """
 
-    def means(target: Target, task: TaskRow) -> bool:
+    def matches(target: Target, task: TaskRow) -> bool:
         if target.kind == "task":
             return task.id == target.id if target.id else task.name == target.name
         return target == EVERYTHING or target.name == (task.service if target.kind == "service" else task.node)
 
     started = (task for task in picture.tasks if task.node and task.state >= TaskState.STARTING)
-    return sorted((task for task in started if any(means(one, task) for one in targets)), key=lambda task: task.past)
+    return sorted((task for task in started if any(matches(one, task) for one in targets)), key=lambda task: task.past)
 
 
 def last_exited_task(target: Target, picture: Picture) -> TaskRow | None:

@@ -62,7 +62,7 @@ class ConsoleState:
         """Buffer an observation until the next tick. This is the backend's sink."""
         self.buffer.put(observation, self.now())
         if self.held is not None and isinstance(observation, LogSeen):
-            self.held.fill_in(observation.node, observation.lines)
+            self.held.add_log_entries(observation.node, observation.lines)
 
     def set_echo(self, line: str, ink: str) -> None:
         self._echo = (line, ink, self.now())

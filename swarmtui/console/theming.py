@@ -82,7 +82,7 @@ def parse_theme(name: str, text: str) -> Theme:
     except InvalidClusterFile as error:
         raise BrokenTheme(f"theme {name}: {error}") from None
 
-    def broken(key: str, what: str) -> BrokenTheme:
+    def error_at(key: str, what: str) -> BrokenTheme:
         line = line_of(text, key)
         return BrokenTheme(f"theme {name}{f', line {line}' if line else ''}: {what}")
 
@@ -90,11 +90,11 @@ def parse_theme(name: str, text: str) -> Theme:
     dark = data.pop("dark", True)
     title = data.pop("name", name)
     if not isinstance(variables, dict):
-        raise broken("variables", "variables must be a table of colours: [variables]")
+        raise error_at("variables", "variables must be a table of colours: [variables]")
     if not isinstance(dark, bool):
-        raise broken("dark", "dark must be true or false")
+        raise error_at("dark", "dark must be true or false")
     if not isinstance(title, str) or not title:
-        raise broken("name", "name must be a string")
+        raise error_at("name", "name must be a string")
     missing = [key for key in REQUIRED_COLOURS if key not in data]
     if missing:
         raise BrokenTheme(f"theme {name}: {', '.join(missing)} missing")
@@ -103,11 +103,11 @@ def parse_theme(name: str, text: str) -> Theme:
         for key, value in values.items():
             if key not in valid:
                 close = did_you_mean(key, valid)
-                raise broken(prefix + key, f"unknown {key}{f'; {close}' if close else ''}")
+                raise error_at(prefix + key, f"unknown {key}{f'; {close}' if close else ''}")
             try:
                 Color.parse(value if isinstance(value, str) else "")
             except ColorParseError:
-                raise broken(prefix + key, f"{key} = {value!r} is not a valid colour") from None
+                raise error_at(prefix + key, f"{key} = {value!r} is not a valid colour") from None
     return Theme(name=title, dark=dark, variables={**VARIABLE_DEFAULTS, **variables}, **data)
 
 

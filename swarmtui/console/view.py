@@ -75,7 +75,7 @@ class HeldView:
         self.picture = model.picture(now)
         self.log: LogBook = model.log.copy()
 
-    def fill_in(self, node: str, answer: LogLines) -> None:
+    def add_log_entries(self, node: str, answer: LogLines) -> None:
         """Add log entries fetched after the hold. A past view accepts only those committed by its time."""
         if (log := self.log.nodes.get(node)) is not None:
             certain = tuple(line for line in answer.lines if line.index <= log.commit or not self.is_past)

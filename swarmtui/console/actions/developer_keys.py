@@ -73,7 +73,7 @@ class DeveloperKeys:
     def _variables(self) -> dict[str, str]:
         return target_variables(self._screen.target, self._state.live_picture())
 
-    def _service(self) -> ServiceRow | None:
+    def _selected_service(self) -> ServiceRow | None:
         """Return the selected service or the selected task's service. Notify the user if there is none."""
         service = self._state.live_picture().service(self._variables().get("SERVICE", ""))
         if service is None:
@@ -86,11 +86,11 @@ class DeveloperKeys:
         self._dispatcher.submit(Invocation(("up", *self.up_arguments)))
 
     def rollback(self) -> None:
-        if service := self._service():
+        if service := self._selected_service():
             self._dispatcher.submit(Invocation(("service", "rollback", service.name)))
 
     def scale(self) -> None:
-        if self._dispatcher.refuse_if_read_only("scale") or not (service := self._service()):
+        if self._dispatcher.refuse_if_read_only("scale") or not (service := self._selected_service()):
             return
         if service.mode.startswith("global"):
             self._app.notify(f"{service.name} is global: it has one task on every node")
@@ -99,7 +99,7 @@ class DeveloperKeys:
 
     def shell(self) -> None:
         target, picture = self._screen.target, self._state.live_picture()
-        if not self._service() or target is None:
+        if not self._selected_service() or target is None:
             return
         word = argument_for(target, picture)
         tasks = (task for task in picture.tasks if task.id == target.id or task.service == target.name)
@@ -146,7 +146,7 @@ class DeveloperKeys:
     # -------------------------------------------------------------------------------------------------------- view
 
     def browse(self) -> None:
-        if not (service := self._service()):
+        if not (service := self._selected_service()):
             return
         if address := self._variables().get("ADDRESS") or service.address:
             self._app.run_worker(self._browse(f"http://{address}/"))

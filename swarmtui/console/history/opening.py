@@ -36,7 +36,7 @@ Latest = Mapping[tuple[type, str], TimedObservation]
 
 def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[TimedObservation]:
     long_ago = now - SILENT_AFTER_S - 1
-    for moment, seen in sorted(_nodes_and_host(model, latest), key=itemgetter(0)):
+    for moment, seen in sorted(_node_and_host_observations(model, latest), key=itemgetter(0)):
         yield min(max(moment, long_ago), now), seen
     if model.swarm is not None:
         yield now, model.swarm
@@ -57,7 +57,7 @@ def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[T
         yield now, _accumulated_state(model, now)
 
 
-def _nodes_and_host(model: Model, latest: Latest) -> Iterator[TimedObservation]:
+def _node_and_host_observations(model: Model, latest: Latest) -> Iterator[TimedObservation]:
     for moment, seen in latest.values():
         if not isinstance(seen, NodeLinked):
             yield 0.0 if isinstance(seen, NodesSeen) else moment, seen

@@ -84,7 +84,7 @@ class Recorder:
                 self.events += 1
             case RecordsSeen(node, change):
                 # A swarm's records arrive redacted, with tags that show which value an update changed.
-                for part in _parts(shown(PeerRole.OBSERVER, change) if self._model.can.is_local else change):
+                for part in _split_change(shown(PeerRole.OBSERVER, change) if self._model.can.is_local else change):
                     self._writer.add(now, RecordsSeen(node, part))
                 return
             case HostSeen(report) if report is not None:
@@ -92,7 +92,7 @@ class Recorder:
         self._writer.add(now, item)
 
 
-def _parts(change: RecordsChanged) -> Iterator[RecordsChanged]:
+def _split_change(change: RecordsChanged) -> Iterator[RecordsChanged]:
     while len(change.records) > LINE_RECORDS_MAX:
         yield attrs.evolve(change, records=change.records[:LINE_RECORDS_MAX], removed=(), more=True)
         change = attrs.evolve(change, records=change.records[LINE_RECORDS_MAX:], reset=False)

@@ -103,13 +103,13 @@ class Timeline:
         self._model.fold(observation, moment - chunk.shift)
         self._fold_s += time.thread_time() - began
         if isinstance(observation, EventSeen):
-            self._index(chunk, moment, observation.event)
+            self._index_event(chunk, moment, observation.event)
         elif isinstance(observation, OpeningSeen) or (
             not self.is_complete and (moment > self._first + COMPLETE_AFTER_S or _is_complete(self._model, moment))
         ):
             self.begins, self.is_complete = moment, True
 
-    def _index(self, chunk: Chunk, moment: float, event: Event) -> None:
+    def _index_event(self, chunk: Chunk, moment: float, event: Event) -> None:
         is_landmark = event.kind in (("fault",) if self._model.can.injects_faults else ("node", "gap"))
         if event.kind == "election" and "role" in event.data:
             leads = event.data["role"] == "leader"

@@ -125,13 +125,13 @@ class ClusterLink:
             return {}
 
     async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
-        async def ask(cluster: Cluster) -> list[str]:
+        async def fetch(cluster: Cluster) -> list[str]:
             with trio.move_on_after(ANSWER_LIMIT_S):
                 return [found.word for found in await names_in(cluster, kind, prefix)]
             return []
 
         try:
-            return await self._trio.call(partial(ask, self._cluster)) if self._cluster is not None else ()
+            return await self._trio.call(partial(fetch, self._cluster)) if self._cluster is not None else ()
         except (ClientError, CallFailed, TrioStopped):
             return ()
 

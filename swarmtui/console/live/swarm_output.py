@@ -60,9 +60,9 @@ class SwarmOutput:
 
     async def _stream(self, service: Service, tail: int, scope: trio.CancelScope) -> None:
         with scope:
-            await follow_logs(self._swarm, "service", service.id, self._received, tail=tail)
+            await follow_logs(self._swarm, "service", service.id, self._on_line, tail=tail)
 
-    async def _received(self, line: LogLine | LogGap) -> None:
+    async def _on_line(self, line: LogLine | LogGap) -> None:
         await trio.lowlevel.checkpoint_if_cancelled()
         if isinstance(line, LogLine):
             self._queue(line)

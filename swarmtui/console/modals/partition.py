@@ -37,7 +37,7 @@ class Partition(Dialog[Invocation | None]):
         super().__init__()
         self.picture = picture
         self.kind = chosen.kind
-        self.ends = _ends(picture, chosen.kind)
+        self.ends = _endpoints(picture, chosen.kind)
         self.names = list(self.ends)
         self.left = {chosen.name}
         self.at = self.names.index(chosen.name) if chosen.name in self.names else 0
@@ -103,7 +103,7 @@ class Partition(Dialog[Invocation | None]):
         self.dismiss(None)
 
 
-def _ends(picture: Picture, kind: str) -> dict[str, End]:
+def _endpoints(picture: Picture, kind: str) -> dict[str, End]:
     """Return all nodes, services or current tasks as partition endpoints, by name."""
     if kind == "node":
         return {node.name: End(EndKind.NODE, node.name) for node in picture.nodes}

@@ -52,7 +52,7 @@ class Drain:
                 "`service rebalance` spreads them out",
             )
             return Banner(parts, settled=True, ink="good", since=self.began)
-        parts = [f"{names} drained → {self._tasks()}"]
+        parts = [f"{names} drained → {self._tasks_text()}"]
         if self.bound:
             parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")
         if voters := [name for name in drained if name in situation.reachable]:
@@ -60,7 +60,7 @@ class Drain:
         settled = len(self.moved) == len(self.slots)
         return Banner(tuple(parts), settled=settled, ink="good" if settled else "warn", since=self.began)
 
-    def _tasks(self) -> str:
+    def _tasks_text(self) -> str:
         total, moved = len(self.slots), len(self.moved)
         if not total:
             return "no tasks to replace"

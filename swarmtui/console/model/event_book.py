@@ -71,7 +71,7 @@ def merge_repeats(events: Reversible[Event], limit: int) -> tuple[list[Event], d
         faults += event.kind == "fault"
         if event.data.get("what") == "pre-vote granted":
             continue
-        subject = faults, *_subject(event)
+        subject = faults, *_merge_key(event)
         if subject not in kept and len(kept) == limit:
             break
         newest = kept.setdefault(subject, event)
@@ -86,7 +86,7 @@ def _is_task_step(event: Event) -> bool:
     return event.kind == "task" and ("state" in event.data or "recorded" in event.data)
 
 
-def _subject(event: Event) -> tuple[object, ...]:
+def _merge_key(event: Event) -> tuple[object, ...]:
     """Return the key by which events are merged into one row."""
     if _is_task_step(event):
         return (event.object,)

@@ -60,7 +60,7 @@ class Incident:
             later,
             began=self.began,
             leader_before=self.leader_before,
-            earlier=self.earlier if is_alike else (*self.earlier, self._fault()),
+            earlier=self.earlier if is_alike else (*self.earlier, self._fault_text()),
             nodes=tuple(dict.fromkeys((*self.nodes, *later.nodes))) if is_alike else later.nodes,
             slots=self.slots | later.slots,
             bound=tuple(dict.fromkeys((*self.bound, *later.bound))),
@@ -92,32 +92,32 @@ class Incident:
     def banner(self, situation: Situation) -> Banner:
         """Return the banner with the consequences so far."""
         now, quorum = situation.now, situation.quorum
-        parts = [f"{self._head()} → {self._who_leads(now, quorum, situation.leadership)}"]
+        parts = [f"{self._heading()} → {self._leader_text(now, quorum, situation.leadership)}"]
         ink = "good"
         if (minority_leader := situation.minority_leader) is not None and not quorum.held:
-            parts = [f"{self._head()} → {minority_leader.sentence}", minority_leader.outlook]
-        elif (writes := self._writes(now, quorum)) is not None:
+            parts = [f"{self._heading()} → {minority_leader.sentence}", minority_leader.outlook]
+        elif (writes := self._writes_text(now, quorum)) is not None:
             parts.append(writes)
         if quorum.health is Health.NO_QUORUM:
             missing = quorum.needed - quorum.up
             parts += [f"{missing} manager{'s' * (missing > 1)} must come back", "tasks on live nodes keep running"]
         if self.loses_tasks and (self.slots or self.bound):
-            parts.append(self._tasks(quorum))
+            parts.append(self._tasks_text(quorum))
         if quorum.health in (Health.NO_QUORUM, Health.UNKNOWN):
             ink = "bad"
         elif quorum.health in (Health.NO_LEADER, Health.ELECTING, Health.AT_RISK):
             ink = "warn"
-        waits = self._waits(quorum)
+        waits = self._is_unsettled(quorum)
         return Banner(tuple(parts), settled=not waits, ink=ink, since=self.last_fault_at)
 
-    def _head(self) -> str:
+    def _heading(self) -> str:
         between = ["…"] if len(self.earlier) > 1 else []
-        return ", ".join([*self.earlier[:1], *between, self._fault()])
+        return ", ".join([*self.earlier[:1], *between, self._fault_text()])
 
-    def _fault(self) -> str:
+    def _fault_text(self) -> str:
         return f"{self.subject or ' '.join(self.nodes)} {self.verb}".strip()
 
-    def _who_leads(self, now: float, quorum: Quorum, leadership: Leadership) -> str:
+    def _leader_text(self, now: float, quorum: Quorum, leadership: Leadership) -> str:
         if quorum.health is Health.NO_QUORUM:
             return "no quorum"
         if self.leader_after:
@@ -128,7 +128,7 @@ class Incident:
             return "no leader yet"
         return f"{leadership.name} still leads term {leadership.term}" if leadership.name else "no leader"
 
-    def _writes(self, now: float, quorum: Quorum) -> str | None:
+    def _writes_text(self, now: float, quorum: Quorum) -> str | None:
         if quorum.health.stops_writes:
             return (
                 f"no writes for {measured(now - (self.began if self.writes_after_s is None else self.last_fault_at))}"
@@ -139,15 +139,15 @@ class Incident:
             return None
         return "writes continued"
 
-    def _tasks(self, quorum: Quorum) -> str:
+    def _tasks_text(self, quorum: Quorum) -> str:
         """Describe how many tasks were replaced and what the others wait for."""
         moved, left = len(self.moved), len(self.slots) - len(self.moved)
         took = f" in {measured(max(self.moved.values()))}" if moved else ""
         if left and quorum.held:
-            return f"{moved} of {_counted(len(self.slots))} replaced{took}"
-        parts = [f"{_counted(moved)} replaced{took}"] if moved else []
+            return f"{moved} of {_task_count_text(len(self.slots))} replaced{took}"
+        parts = [f"{_task_count_text(moved)} replaced{took}"] if moved else []
         if left:
-            parts.append(f"{_counted(left)} wait{'s' * (left == 1)} for a leader")
+            parts.append(f"{_task_count_text(left)} wait{'s' * (left == 1)} for a leader")
         if self.bound:
             services = {name.rpartition(".")[0] for name in self.bound}
             nodes = " ".join(dict.fromkeys(name.rpartition(".")[2] for name in self.bound))
@@ -155,7 +155,7 @@ class Incident:
             parts.append(f"{bound} for {nodes}")
         return ", ".join(parts)
 
-    def _waits(self, quorum: Quorum) -> bool:
+    def _is_unsettled(self, quorum: Quorum) -> bool:
         if self.closed:
             return False
         return (
@@ -165,7 +165,7 @@ class Incident:
         )
 
 
-def _counted(tasks: int) -> str:
+def _task_count_text(tasks: int) -> str:
     return f"{tasks} task{'s' * (tasks != 1)}"
 
 

@@ -75,7 +75,7 @@ class Incidents:
         ended = [fault for fault_id, fault in self._known_faults.items() if fault_id not in current]
         self._known_faults = current
         if ended and not new and not is_first:
-            self._recover(ended, report, state)
+            self._open_recovery(ended, report, state)
         for fault in sorted(new, key=lambda fault: fault.id):
             if not is_first or state.now - fault.since < 1.0:
                 verb, loses_tasks = incident.VERBS.get(fault.kind, (fault.kind, False))
@@ -83,7 +83,7 @@ class Incidents:
                 subject = f"link {' '.join(fault.nodes)}" if fault.kind in ("cut", "link") else ""
                 self.open(fault.since, verb, hit or fault.nodes, loses_tasks, state, subject, fault.order)
 
-    def _recover(self, ended: list[FaultReport], report: HostReport, state: ClusterState) -> None:
+    def _open_recovery(self, ended: list[FaultReport], report: HostReport, state: ClusterState) -> None:
         """Start a recovery for faults that were healed or have expired."""
         powered = [fault for fault in ended if fault.kind in ("kill", "pause", "stop")]
         nodes = tuple(dict.fromkeys(name for fault in powered for name in fault.nodes))
@@ -183,7 +183,7 @@ class Incidents:
         if current is None or current.closed:
             return
         banner = self._measure(current, situation)
-        self._remember(current, banner)
+        self._record_banner(current, banner)
         if isinstance(current, Drain):  # a replacement task may take long to become healthy
             current.closed = banner.settled or now - current.began > incident.SHOWN_FOR_S
         elif not situation.quorum.held:
@@ -191,7 +191,7 @@ class Incidents:
         elif now - max(current.began, self._without_writes) > SETTLES_AFTER_S:
             current.closed = True
 
-    def _remember(self, current: Incident | Recovery | Drain, banner: Banner) -> None:
+    def _record_banner(self, current: Incident | Recovery | Drain, banner: Banner) -> None:
         previous = self._banners.get(current.began)
         # Keep a settled banner: nodes react to the next fault before the host reports it, which would be blamed on this
         # one.

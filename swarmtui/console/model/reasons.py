@@ -50,12 +50,12 @@ class Reasons:
         facts = attrs.evolve(facts, events=self._events)
         win = find_win(self._events, facts.standings[facts.leader].term) if facts.leader else None
         if banner is None or of is None:
-            return self._election(win, facts)
+            return self._election_banner(win, facts)
         if win is not None and win.time < of.began:
             win = None
         if win is not None and (isinstance(of, Drain) or (of.term_after != win.term and (of.closed or of.term_after))):
-            return self._election(win, facts) or banner
-        reasons = _how_won(win, facts) if win is not None else []
+            return self._election_banner(win, facts) or banner
+        reasons = _election_reasons(win, facts) if win is not None else []
         if isinstance(of, Recovery):
             reasons.insert(
                 0, describe_truncations(event for event in self._events if event.time > of.began - HEARD_LATE_S)
@@ -64,17 +64,17 @@ class Reasons:
             reasons.append(_why_waiting(of, facts))
         return attrs.evolve(banner, why=tuple(filter(None, reasons)))
 
-    def _election(self, win: Event | None, facts: Facts) -> Banner | None:
+    def _election_banner(self, win: Event | None, facts: Facts) -> Banner | None:
         """Return a banner for an election that no fault caused, such as a leadership transfer."""
         if win is None or facts.now - win.time > SHOWN_FOR_S or win.data.get("rule") in (None, "genesis", "only-voter"):
             return None
         if win.data["rule"] == "dial-refused" and facts.now - win.time < HEARD_LATE_S:
             return None  # the host is about to report the old leader's death
         parts = (f"election → {win.node} leads term {win.term}",)
-        return Banner(parts, settled=True, ink="good", since=win.time, why=tuple(_how_won(win, facts)))
+        return Banner(parts, settled=True, ink="good", since=win.time, why=tuple(_election_reasons(win, facts)))
 
 
-def _how_won(win: Event, facts: Facts) -> list[str]:
+def _election_reasons(win: Event, facts: Facts) -> list[str]:
     return list(filter(None, (describe_lost_terms(win.term, facts), describe_win(facts.events, win.term))))
 
 

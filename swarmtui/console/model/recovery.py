@@ -62,8 +62,8 @@ class Recovery:
         whole = quorum.up == quorum.voters
         if whole and self.whole_after_s is None and not self.closed:
             self.whole_after_s = max(0.001, now - self.began)
-        cut_off = self._still_cut_off(situation)
-        parts = [f"{self.subject} → {cut_off or self._came_back()}"]
+        cut_off = self._cut_off_text(situation)
+        parts = [f"{self.subject} → {cut_off or self._return_text()}"]
         if self.leader_after:
             parts.append(
                 f"{self.leader_after} leads term {self.term_after} after {measured(self.leader_after_s or 0.0)}"
@@ -77,7 +77,7 @@ class Recovery:
         settled = self.closed or (len(self.back) == len(self.nodes) and quorum.held)
         return Banner(tuple(parts), settled=settled, ink=ink, since=self.began)
 
-    def _still_cut_off(self, situation: Situation) -> str:
+    def _cut_off_text(self, situation: Situation) -> str:
         """Describe the nodes that link faults still isolate, such as `n1 is still cut off`, or return ""."""
         names = [name for name in self.nodes or situation.nodes if name in situation.cut_off_nodes]
         if len(names) != 1:
@@ -85,7 +85,7 @@ class Recovery:
         term = dict(situation.leadership.claims).get(names[0])
         return f"{names[0]} is still cut off" + (f" and believes it leads term {term}" if term else "")
 
-    def _came_back(self) -> str:
+    def _return_text(self) -> str:
         if not self.nodes:
             return (
                 f"reconnected after {measured(self.whole_after_s)}"

@@ -52,7 +52,7 @@ class RowFilter:
             if (offset := text.lower().find(word.lower())) >= 0:
                 return offset
             if pattern := self._patterns.get(word):
-                with self._limited(word):
+                with self._time_limited(word):
                     if found := pattern.search(text):
                         return found.start()
         return 0
@@ -60,12 +60,12 @@ class RowFilter:
     def _hits(self, word: str, texts: list[str]) -> list[bool]:
         plain = word.lower()
         if pattern := self._patterns.get(word):
-            with self._limited(word):
+            with self._time_limited(word):
                 return [plain in text or pattern.search(text) is not None for text in texts]
         return [plain in text for text in texts]
 
     @contextmanager
-    def _limited(self, word: str) -> Iterator[None]:
+    def _time_limited(self, word: str) -> Iterator[None]:
         """Abort the block if the word's pattern is too slow, and treat the word as plain text from then on."""
         try:
             with _cpu_limit(PATTERN_CPU_MAX_S):

@@ -66,7 +66,7 @@ class _Entry:
         return ends_of(*self._standing[:2])
 
     @cached_property
-    def _progress(self) -> ServiceRow:
+    def _base_row(self) -> ServiceRow:
         (service, own, convergence), nodes, outages = self._standing, self.context.nodes, self.context.outages
         down = down_nodes(nodes)
         halted = down | {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
@@ -90,12 +90,12 @@ class _Entry:
 
     def _checked_row(self, host: HostReport | None, now: float) -> ServiceRow:
         worst = next(iter(troubles_of([self._standing], host, now)), None)
-        return _with_trouble(self._progress, *self._standing[:2], worst, now)
+        return _with_trouble(self._base_row, *self._standing[:2], worst, now)
 
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
         if self.context.outages.is_down:
-            return attrs.evolve(self._progress, state=ServiceState.STOPPED, text="stopped with swarmtui down")
-        if (host is not None and self._progress.ports) or (self._ends and crash_loop(self._ends, now)):
+            return attrs.evolve(self._base_row, state=ServiceState.STOPPED, text="stopped with swarmtui down")
+        if (host is not None and self._base_row.ports) or (self._ends and crash_loop(self._ends, now)):
             return self._checked_row(host, now)
         return self._steady_row
 
@@ -159,11 +159,11 @@ def _with_trouble(
 
 def job_row(row: ServiceRow, service: Service, run: Run) -> ServiceRow:
     """Return the row with the state and text of the job's current run."""
-    state, text = (row.state, row.text) if row.state is ServiceState.STOPPED else _job_progress(row, service, run)
+    state, text = (row.state, row.text) if row.state is ServiceState.STOPPED else _job_state_and_text(row, service, run)
     return attrs.evolve(row, state=state, text=text)
 
 
-def _job_progress(row: ServiceRow, service: Service, run: Run) -> tuple[ServiceState, str]:
+def _job_state_and_text(row: ServiceRow, service: Service, run: Run) -> tuple[ServiceState, str]:
     words = job_words(service, run)
     if run.is_over:
         return ServiceState.SCHEDULED if service.schedule else ServiceState.COMPLETE, words

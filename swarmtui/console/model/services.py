@@ -269,7 +269,7 @@ def _is_past(task: Task) -> bool:
 
 def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink: int) -> ServiceRow:
     """Build a service's row from its own `tasks`, without checking for trouble."""
-    state, text = _progress(service, replicas, tasks)
+    state, text = _state_and_text(service, replicas, tasks)
     spec = service.spec
     ports = [port.published_port for port in spec.endpoint_spec.ports] or slot_ports(spec)
     return ServiceRow(
@@ -295,7 +295,7 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
     )
 
 
-def _progress(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tuple[ServiceState, str]:
+def _state_and_text(service: Service, replicas: Replicas, tasks: list[TaskRow]) -> tuple[ServiceState, str]:
     running, wanted = replicas.running, replicas.wanted - replicas.completed
     wanted_tasks = [task for task in tasks if not task.past]
     if service.stopped and not running:

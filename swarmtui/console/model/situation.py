@@ -146,7 +146,7 @@ class Situation:
         lost = {
             name
             for name, member in heard.items()
-            if name in self.gone or self._is_still_cut(name, member, node) or self._has_left(name, node)
+            if name in self.gone or self._is_still_cut(name, member, node) or self._has_started_election(name, node)
         }
         return frozenset(name for name in self.voters if name == node.name or (name in heard and name not in lost))
 
@@ -155,7 +155,7 @@ class Situation:
         is_regained = leader.regained_at.get(member, 0.0) > leader.power_at
         return frozenset((name, leader.name)) in self.cut_pairs and not is_regained
 
-    def _has_left(self, name: str, leader: NodeKnowledge) -> bool:
+    def _has_started_election(self, name: str, leader: NodeKnowledge) -> bool:
         other = self.nodes.get(name)
         if other is None or other.mark is None or leader.mark is None or other.mark_at <= leader.mark_at:
             return False
@@ -256,7 +256,7 @@ class Situation:
             centre = self.leader.name
         else:
             managers = [name for name, node in self.nodes.items() if node.is_manager]
-            centre = max(managers or list(self.nodes), key=lambda name: len(self._reach(name)))
+            centre = max(managers or list(self.nodes), key=lambda name: len(self._reachable_from(name)))
         return frozenset(name for name in self.nodes if frozenset((name, centre)) in self.cut_pairs)
 
     @cached_property
@@ -266,16 +266,16 @@ class Situation:
             return (frozenset(self.nodes),)
         sides: list[frozenset[str]] = []
         for name in self.nodes:
-            side = frozenset(self._reach(name))
+            side = frozenset(self._reachable_from(name))
             sides = [*(other for other in sides if not other & side), side.union(*(one for one in sides if one & side))]
         return tuple(sorted(sides, key=lambda side: (-len(side.intersection(self.voters)), min(side))))
 
     @property
     def smaller_side(self) -> tuple[str, ...]:
         """The smallest group that any node can reach, which is the side that a partition cut off."""
-        return min((self._reach(name) for name in self.nodes), key=len, default=())
+        return min((self._reachable_from(name) for name in self.nodes), key=len, default=())
 
-    def _reach(self, name: str) -> tuple[str, ...]:
+    def _reachable_from(self, name: str) -> tuple[str, ...]:
         return tuple(other for other in self.nodes if frozenset((name, other)) not in self.cut_pairs)
 
     @cached_property

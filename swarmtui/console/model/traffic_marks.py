@@ -25,7 +25,7 @@ def traffic_marks(faults: Iterable[FaultReport], tasks: Sequence[TaskRow]) -> Ma
     """Return the marks by task ID. As in the proxy, a cut overrides any delay, and the latest delay wins."""
     marks = {}
     for fault in sorted(faults, key=lambda fault: (fault.kind != "link", fault.id)):
-        if (rule := fault.traffic) is not None and (word := _word(rule)):
+        if (rule := fault.traffic) is not None and (word := _rule_label(rule)):
             for task in tasks:
                 if not task.past and _is_singled_out(place_of(task), rule, is_partition=fault.kind == "partition"):
                     marks[task.id] = TrafficMark(word, rule.is_between_nodes)
@@ -36,7 +36,7 @@ def place_of(task: TaskRow) -> Place:
     return Place(task.node, task.service, task.name.rpartition(".")[2])
 
 
-def _word(rule: TrafficRule) -> str:
+def _rule_label(rule: TrafficRule) -> str:
     """Return a rule's label, or "" if it only drops frames, which does not affect tasks."""
     if rule.delay is None:
         return CUT

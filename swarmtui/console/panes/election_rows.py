@@ -27,7 +27,7 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
     terms: defaultdict[int, list[Event]] = defaultdict(list)
     wanted: dict[str, int] = {}  # the term of each node's latest pre-vote
     for event in sorted((one for one in events if one.kind == "election"), key=lambda one: one.time):
-        step, data = _step(event), event.data
+        step, data = _election_step(event), event.data
         asked = data.get("asked") or data.get("operands", {}).get("asked")
         if step in PRE_VOTE_STARTS:
             term = wanted[event.node] = event.term + 1
@@ -41,7 +41,7 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
             term = event.term + (step == "follower" and data.get("rule") in LEADER_LOSSES)
         terms[term].append(event)
     contested = (*PRE_VOTE_STARTS, *ANSWERS, "candidate", "leader")
-    return {term: terms[term] for term in sorted(terms) if any(_step(one) in contested for one in terms[term])}
+    return {term: terms[term] for term in sorted(terms) if any(_election_step(one) in contested for one in terms[term])}
 
 
 def participants(events: Sequence[Event]) -> list[str]:
@@ -53,13 +53,13 @@ def participants(events: Sequence[Event]) -> list[str]:
 def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
     """Yield the rows of one election, each with the time of the event that it is drawn from."""
     # Both ends report a refusal. The candidate's report is drawn only if the voter's is missing.
-    by_voters = Counter((one.node, one.data.get("to"), _step(one)) for one in events)
+    by_voters = Counter((one.node, one.data.get("to"), _election_step(one)) for one in events)
     # A voter reports its new term just before its answer, but the request caused both and is drawn first.
-    answers = {(one.node, one.seq, one.data.get("to")) for one in events if _step(one) in ANSWERS}
+    answers = {(one.node, one.seq, one.data.get("to")) for one in events if _election_step(one) in ANSWERS}
     in_new_term: set[tuple[str, int]] = set()
     for event in _leader_first(events):
         sender = event.data.get("operands", {}).get("of", "")
-        refusal = (event.data.get("by", ""), event.node, _step(event))
+        refusal = (event.data.get("by", ""), event.node, _election_step(event))
         if by_voters[refusal]:
             by_voters[refusal] -= 1
         elif event.data.get("rule") == "newer-term" and (event.node, event.seq + 1, sender) in answers:
@@ -74,16 +74,16 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
 def _leader_first(events: Sequence[Event]) -> list[Event]:
     """A leader sends its first heartbeat before it reports its win, so a follower's report can be older."""
     heard = min((one.time for one in events if one.data.get("rule") == "leader-heard"), default=math.inf)
-    moved = [attrs.evolve(one, time=min(one.time, heard)) if _step(one) == "leader" else one for one in events]
+    moved = [attrs.evolve(one, time=min(one.time, heard)) if _election_step(one) == "leader" else one for one in events]
     return sorted(moved, key=lambda one: (one.time, one.data.get("rule") == "leader-heard"))
 
 
-def _step(event: Event) -> str:
+def _election_step(event: Event) -> str:
     return role_of(event) or str(event.data.get("what", ""))
 
 
 def _rows_of(event: Event) -> list[Row]:
-    node, step, data = event.node, _step(event), event.data
+    node, step, data = event.node, _election_step(event), event.data
     if step in ANSWERS:
         voter, candidate = data.get("by", node), data.get("to", node)
         request = Row(candidate, voter, "PreVote" if step.startswith("pre-") else "RequestVote")

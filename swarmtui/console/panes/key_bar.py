@@ -64,7 +64,7 @@ class KeyBar(LineWidget):
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
         self.target: Target | None = None
-        self.has_choice = False  # whether the current pane has rows to select
+        self.has_rows = False  # whether the current pane has rows to select
         self.is_output = False  # whether the current pane is Output
         self.is_searching = False
         self.shows_raft = False
@@ -101,7 +101,7 @@ class KeyBar(LineWidget):
             yield self._entry(HEAL, HEAL.bar, view)
         yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
         if self.is_output or target is None:
-            if self.has_choice:
+            if self.has_rows:
                 yield ARROWS, "select"
             elif not self.is_output:
                 yield "0", "nodes"

@@ -164,7 +164,7 @@ def wrapped(text: str, width: int) -> tuple[str, ...]:
 def coloured(row: OutputRow, start: int, end: int) -> list[Span]:
     """Return the coloured spans of `row.text[start:end]`."""
     spans = []
-    for first, last, ink in _runs(row.coloured):
+    for first, last, ink in _colour_runs(row.coloured):
         first, last = max(first, start), min(last, end)
         if first < last:
             spans += [(row.text[start:first], PLAIN), (row.text[first:last], ink)]
@@ -173,7 +173,7 @@ def coloured(row: OutputRow, start: int, end: int) -> list[Span]:
 
 
 @lru_cache(maxsize=LINES_CACHED)
-def _runs(line: str) -> tuple[tuple[int, int, str], ...]:
+def _colour_runs(line: str) -> tuple[tuple[int, int, str], ...]:
     try:
         return tuple((span.start, span.end, f"{LITERAL_INK}{span.style}") for span in Text.from_ansi(line).spans)
     except ValueError:  # an escape sequence has a number with too many digits

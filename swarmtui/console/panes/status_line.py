@@ -30,7 +30,7 @@ class StatusLine(LineWidget):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
-        pen, corner = _start(view, width), _corner(view, shows_live=self.shows_raft)
+        pen, corner = _name_pen(view, width), _corner(view, shows_live=self.shows_raft)
         if not self.shows_health and picture.connection is Connection.LIVE:
             return [header_row(pen.line(), [_leader_clause(picture)] if picture.leadership.name else [], corner, width)]
         trouble = None if self.shows_raft else trouble_badge(view, width)
@@ -50,10 +50,10 @@ def trouble_badge(view: View, width: int) -> Span | None:
     if service.trouble is not None and service.trouble.kind is Kind.FAILED and (error := next(errors, "")):
         text = f"{service.name} failed: {shorten_error(error)}"
     span = one_line(f" ✗ {text} "), "bad-fill"
-    return span if length_of([span, *_corner(view, shows_live=False)]) < _start(view, width).room else None
+    return span if length_of([span, *_corner(view, shows_live=False)]) < _name_pen(view, width).room else None
 
 
-def _start(view: View, width: int) -> Pen:
+def _name_pen(view: View, width: int) -> Pen:
     name = shorten(view.picture.name, width // (NAME_SHARE if view.picture.can.is_local else CONTEXT_SHARE))
     return Pen(width).write(f" {name} ", "strong")
 

@@ -47,13 +47,13 @@ class Story(FramedPane):
         """Draw the current banner, problems and faults in at most `room` lines."""
         picture = view.picture
         if picture.connection is not Connection.LIVE:
-            glyph, ink, parts = _connection(view)
+            glyph, ink, parts = _connection_notice(view)
             return _paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
         faults = _active_faults(picture, banner)
         is_news = banner is None or any(fault.since > banner.since for fault in faults)
         least = 0 if is_news else 1  # rows reserved for the banner
-        trouble = self._trouble(picture, width, room - least - bool(faults))
+        trouble = self._trouble_rows(picture, width, room - least - bool(faults))
         standing = _fault_rows(faults, view, width, room - least - len(trouble))
         left = room - len(trouble) - len(standing)
         banner_rows = _banner_rows(banner, view, width, left) if banner is not None and left > 0 else []
@@ -68,7 +68,7 @@ class Story(FramedPane):
     def _is_shown(self, banner: Banner, view: View) -> bool:
         return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
 
-    def _trouble(self, picture: Picture, width: int, room: int) -> list[Line]:
+    def _trouble_rows(self, picture: Picture, width: int, room: int) -> list[Line]:
         troubled = [service for service in picture.services if service.trouble and self.shows_trouble]
         if room <= 0:
             return []
@@ -87,7 +87,7 @@ class Story(FramedPane):
             self.redraw()
 
 
-def _connection(view: View) -> tuple[str, str, list[str]]:
+def _connection_notice(view: View) -> tuple[str, str, list[str]]:
     """Return the glyph, ink and phrases that explain why the screen is not live."""
     picture = view.picture
     since = "" if picture.connection_since is None else clock_text(picture.connection_since, utc=view.utc)

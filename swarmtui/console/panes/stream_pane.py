@@ -25,12 +25,12 @@ class StreamPane(ListPane):
         self._cursor_key: object = None
 
     @property
-    def _chooses(self) -> bool:
+    def _has_cursor(self) -> bool:
         return self.CHOOSES or self._wants_cursor or bool(self.filter)
 
     @property
     def chosen_row(self) -> int | None:
-        return self.cursor if self._chooses and not self.following and self.cursor < self.count else None
+        return self.cursor if self._has_cursor and not self.following and self.cursor < self.count else None
 
     def detail(self) -> list[Span]:
         if self.following:
@@ -54,7 +54,7 @@ class StreamPane(ListPane):
 
     def _anchor(self) -> None:
         self.cursor = max(0, min(self.cursor, self.count - 1))
-        self._scroll_into_view(self.cursor if self._chooses else None)
+        self._scroll_into_view(self.cursor if self._has_cursor else None)
         if self.count:
             self._top_key, self._cursor_key = self.key(min(self.top, self.count - 1)), self.key(self.cursor)
 
@@ -72,7 +72,7 @@ class StreamPane(ListPane):
                 return
             self.follow(False)
             self.cursor += 1  # so that the first step up selects the newest row
-        if self._chooses:
+        if self._has_cursor:
             self.cursor += rows
             self.following = self.cursor >= self.count and self.selection_start is None
         else:
@@ -87,7 +87,7 @@ class StreamPane(ListPane):
 
     def select_row(self, position: int) -> None:
         # Otherwise a click only focuses the pane.
-        if self._chooses or not self.following or self.selection_start is not None:
+        if self._has_cursor or not self.following or self.selection_start is not None:
             self._wants_cursor, self._cursor_key = True, self.key(position)
             self.follow(False)
 

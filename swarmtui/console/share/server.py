@@ -66,13 +66,13 @@ class ShareServer:
             return
         self._connections += 1
         try:
-            await self._answer(_Connection(stream))
+            await self._handle_request(_Connection(stream))
         except* (trio.BrokenResourceError, trio.TooSlowError, h11.RemoteProtocolError, OSError):
             pass  # the viewer left, stalled or does not speak HTTP
         finally:
             self._connections -= 1
 
-    async def _answer(self, connection: _Connection) -> None:
+    async def _handle_request(self, connection: _Connection) -> None:
         request = await connection.receive_request()
         if request is None:
             return

@@ -65,7 +65,7 @@ class ScreenDiff:
         changed = [at for at, old in enumerate(known[start:end]) if old != cells[at]]
         known[start:end] = cells
         sent = []
-        for first, last in _runs(changed):
+        for first, last in _group_nearby(changed):
             sent.append(f"\x1b[{row};{start + first + 1}H")
             for style, run in groupby(cells[first : last + 1], key=lambda cell: cell[0]):
                 sent.append(self._switch_style(style) + "".join([letter for _, letter in run]))
@@ -78,7 +78,7 @@ class ScreenDiff:
         return RESET if style == "0" else f"\x1b[0;{style}m"
 
 
-def _runs(positions: list[int]) -> list[list[int]]:
+def _group_nearby(positions: list[int]) -> list[list[int]]:
     """Group nearby positions and return the [first, last] of each group."""
     runs: list[list[int]] = []
     for position in positions:
