@@ -157,11 +157,7 @@ class ClusterScreen(Screen[None]):
             return ()
         if self.target != Target("node", picture.leadership.name):
             return ()
-        return (
-            (" Try it: press ", ""),
-            (key, "key"),
-            (" to kill the leader, and watch the election.", ""),
-        )
+        return ((" Try it: press ", ""), (key, "key"), (" to kill the leader, and watch the election.", ""))
 
     def _clear_stale_notifications(self, view: View) -> None:
         """Clear the notifications when a new banner appears, so that they do not cover it."""

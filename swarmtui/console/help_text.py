@@ -116,10 +116,7 @@ def help_lines(
             "",
         ]
     else:
-        section(
-            "CHANGE the selection in the pane with the highlighted title",
-            rows_of((*CHANGE_KEYS, ROLE_KEY)),
-        )
+        section("CHANGE the selection in the pane with the highlighted title", rows_of((*CHANGE_KEYS, ROLE_KEY)))
         section("HEAL", rows_of(HEAL_KEYS))
         section("SLOW MOTION", rows_of(PACE_KEYS))
     section("SERVICES AND THEIR OUTPUT", rows_of((*SERVICE_KEYS, *OUTPUT_KEYS)))

@@ -35,15 +35,7 @@ class Key:
 
 
 CHANGE_KEYS: tuple[Key, ...] = (
-    Key(
-        "target.kill",
-        "K",
-        "K",
-        "order('kill')",
-        "kill",
-        "kill with SIGKILL, like a power failure",
-        changes=True,
-    ),
+    Key("target.kill", "K", "K", "order('kill')", "kill", "kill with SIGKILL, like a power failure", changes=True),
     Key(
         "target.stop",
         "S",
@@ -145,14 +137,7 @@ OTHER_KEYS: tuple[Key, ...] = (
     Key("pane.events", "5", "", "pane(5)", "", ""),
     Key("pane.next", "tab", "tab", "next_pane", "", "switch between the nodes and the panes"),
     Key("tasks.past", "a", "a", "past", "all", "show all past attempts; in Output, all services"),
-    Key(
-        "view.sort_back",
-        "less_than_sign",
-        "<  >",
-        "sort(-1)",
-        "",
-        "sort services or tasks by another column",
-    ),
+    Key("view.sort_back", "less_than_sign", "<  >", "sort(-1)", "", "sort services or tasks by another column"),
     Key("view.sort", "greater_than_sign", "", "sort(1)", "", ""),
     Key("habit.k9s", "s", "s", "work('as_in_k9s')", "", "as in k9s: scale a service, shell in a task, follow"),
     Key("habit.restart", "r", "", "work('restart_hint')", "", ""),

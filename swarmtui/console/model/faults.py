@@ -76,7 +76,4 @@ def sides_of(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tuple[tup
 def largest_side(alive: Iterable[str], cut_pairs: Collection[frozenset[str]]) -> int:
     """Return the largest number of live voters that any one of them can reach, including itself."""
     living = list(alive)
-    return max(
-        (sum(1 for other in living if frozenset((one, other)) not in cut_pairs) for one in living),
-        default=0,
-    )
+    return max((sum(1 for other in living if frozenset((one, other)) not in cut_pairs) for one in living), default=0)

@@ -10,12 +10,7 @@ from swarmtui.commands.query.service_health import Kind
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.ink import Line, one_line, shorten
 from swarmtui.console.keys.commands import Target
-from swarmtui.console.keys.table import (
-    KEY_BY_ID,
-    KEYS,
-    ROLE_KEY,
-    Key,
-)
+from swarmtui.console.keys.table import KEY_BY_ID, KEYS, ROLE_KEY, Key
 from swarmtui.console.keys.user_keys import CustomKey, shown_key
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.services import ServiceState
