@@ -28,7 +28,7 @@ from swarmtui.util.local_sockets import (
     fingerprint,
     interpreter_hash,
     is_own_user,
-    runs_commands,
+    is_warm_enabled,
     socket_paths,
 )
 
@@ -46,7 +46,7 @@ NOT_BEGUN = b"?"  # our files did not arrive, because of a descriptor limit or a
 
 def hand_over(argv: list[str]) -> int | None:
     """Run a command in a warm process and return its exit code, or None if this process must run it."""
-    if not runs_commands() or not (sys.stdin and sys.stdout and sys.stderr) or _is_being_debugged():
+    if not is_warm_enabled() or not (sys.stdin and sys.stdout and sys.stderr) or _is_being_debugged():
         return None
     try:
         paths = _warm_sockets()

@@ -26,7 +26,7 @@ from swarmtui.wire.certificates import Credentials, NotCertified, load_credentia
 from swarmtui.wire.roles import PeerRole
 
 CLIENT_ROLES = (PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST)  # certificate holders other than nodes
-LOOK_AGAIN_S = 3600.0
+CHECK_INTERVAL_S = 3600.0
 
 
 def read_authority(layout: Layout) -> Authority:
@@ -34,48 +34,46 @@ def read_authority(layout: Layout) -> Authority:
     return Authority.from_pem(layout.authority_certificate.read_bytes(), layout.authority_key.read_bytes())
 
 
-def peerage_of(node: NodeEntry) -> PeerRole:
+def certificate_role(node: NodeEntry) -> PeerRole:
     """Return the role for a node's certificate."""
     return PeerRole.MANAGER if node.role is NodeRole.MANAGER else PeerRole.WORKER
 
 
-Tell = Callable[[str], None]
+Log = Callable[[str], None]
 
 
-def renew_certificates(
-    layout: Layout, manifest: Manifest, now: float, passed_over: Tell = lambda text: None
-) -> list[str]:
+def renew_certificates(layout: Layout, manifest: Manifest, now: float, on_error: Log = lambda text: None) -> list[str]:
     """Reissue the certificates that are missing or past half their lifetime, and return their holders' names.
 
-    A certificate that cannot be written is reported to `passed_over` and skipped. Raises OSError or NotCertified if
+    A certificate that cannot be written is reported to `on_error` and skipped. Raises OSError or NotCertified if
     none can be issued.
     """
     wanted = [(layout.certificate(role), role, "", "") for role in CLIENT_ROLES]
     for node in manifest.nodes:
         own = layout.node(node.name)
-        if _is_there(own.directory):
-            wanted.append((own.certificate, peerage_of(node), node.id, node.name))
+        if _is_directory(own.directory):
+            wanted.append((own.certificate, certificate_role(node), node.id, node.name))
             wanted.append((own.task_certificate, PeerRole.TASK, node.id, node.name))
     if not any(needs_renewal(path, now) for path, *_ in wanted):
         return []
     renewed = []
-    with _alone(layout):
+    with _renewal_lock(layout):
         authority = read_authority(layout)
         for path, role, node_id, name in wanted:
             if not needs_renewal(path, now):  # another process may have renewed it meanwhile
                 continue
-            whose = f"tasks of {name}" if role is PeerRole.TASK else name or role.value
+            holder = f"tasks of {name}" if role is PeerRole.TASK else name or role.value
             try:
                 replace_file(path, authority.issue(role, node_id, name, now=now).pem)
             except OSError as error:
-                passed_over(f"the certificate of {whose} cannot be renewed: {path}: {error.strerror or error}")
+                on_error(f"the certificate of {holder} cannot be renewed: {path}: {error.strerror or error}")
             else:
-                renewed.append(whose)
+                renewed.append(holder)
     return renewed
 
 
 @contextmanager
-def _alone(layout: Layout) -> Iterator[None]:
+def _renewal_lock(layout: Layout) -> Iterator[None]:
     """Lock the authority's key, because the host and commands may renew the same file concurrently.
 
     NFS grants an exclusive lock only on a writable file, so a read-only key gets a shared one.
@@ -94,7 +92,7 @@ def _alone(layout: Layout) -> Iterator[None]:
         os.close(descriptor)
 
 
-def _is_there(directory: Path) -> bool:
+def _is_directory(directory: Path) -> bool:
     try:
         return directory.is_dir()
     except OSError:
@@ -104,29 +102,29 @@ def _is_there(directory: Path) -> bool:
 class Renewals:
     """The host's periodic renewal. Errors are logged, not raised: half a certificate's lifetime remains for retries."""
 
-    def __init__(self, layout: Layout, tell: Tell) -> None:
+    def __init__(self, layout: Layout, log: Log) -> None:
         self._layout = layout
-        self._tell = tell
-        self._looked_at = float("-inf")
-        self._troubles: set[str] = set()
+        self._log = log
+        self._checked_at = float("-inf")
+        self._errors: set[str] = set()
 
-    def look(self, manifest: Manifest, now: float) -> None:
+    def renew_if_due(self, manifest: Manifest, now: float) -> None:
         """Renew certificates if the interval has passed or the clock was set back. Otherwise this costs nothing."""
-        if not self._looked_at <= now < self._looked_at + LOOK_AGAIN_S:
+        if not self._checked_at <= now < self._checked_at + CHECK_INTERVAL_S:
             self.renew(manifest, now)
 
     def renew(self, manifest: Manifest, now: float) -> None:
         """Renew certificates now, and log each renewal and each new error."""
-        self._looked_at = now
-        troubles: set[str] = set()
+        self._checked_at = now
+        errors: set[str] = set()
         renewed: list[str] = []
         try:
-            renewed = renew_certificates(self._layout, manifest, now, troubles.add)
+            renewed = renew_certificates(self._layout, manifest, now, errors.add)
         except (OSError, NotCertified) as error:
-            troubles.add(f"certificates cannot be renewed: {error}")
-        for text in (*(f"the certificate of {name} was renewed" for name in renewed), *(troubles - self._troubles)):
-            self._tell(text)
-        self._troubles = troubles
+            errors.add(f"certificates cannot be renewed: {error}")
+        for text in (*(f"the certificate of {name} was renewed" for name in renewed), *(errors - self._errors)):
+            self._log(text)
+        self._errors = errors
 
 
 def credentials_of(directory: Path, role: str, *, now: float | None = None) -> Credentials:
@@ -146,12 +144,12 @@ def credentials_of(directory: Path, role: str, *, now: float | None = None) -> C
     else:
         if not _may_issue(layout, role):
             return found  # the server will report that it has expired
-    with _alone(layout):
+    with _renewal_lock(layout):
         pem = read_authority(layout).issue(PeerRole(role), now=now).pem
         try:
             replace_file(certificate, pem)
         except OSError:  # a full or read-only disk must not lock the user out
-            return _credentials_for_now(pem, authority)
+            return _load_unsaved(pem, authority)
     return load_credentials(certificate, authority)
 
 
@@ -159,7 +157,7 @@ def _may_issue(layout: Layout, role: str) -> bool:
     return role in CLIENT_ROLES and os.access(layout.authority_key, os.R_OK)
 
 
-def _credentials_for_now(pem: bytes, authority: Path) -> Credentials:
+def _load_unsaved(pem: bytes, authority: Path) -> Credentials:
     """Load an unsaved certificate through a temporary file, because OpenSSL only reads from files."""
     with tempfile.TemporaryDirectory() as private:
         file = Path(private) / "own.pem"

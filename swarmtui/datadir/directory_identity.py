@@ -33,16 +33,16 @@ def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) 
         return None  # a task's connection directory has no nodes
     is_at_home = bool(manifest.home) and is_same(Path(manifest.home), directory)
     for other in _last_directories(manifest, noted):
-        if not is_same(directory, other) and _is_claimed(other, manifest.id, is_at_home):
+        if not is_same(directory, other) and _holds_original(other, manifest.id, is_at_home):
             return other
     info = read_info(Layout(directory))
     served = served_directory(info) if info is not None else None
-    if served is not None and not is_same(directory, served) and _is_claimed(served, manifest.id, is_at_home=False):
+    if served is not None and not is_same(directory, served) and _holds_original(served, manifest.id, is_at_home=False):
         return served
     return None
 
 
-def is_ours_alone(directory: Path) -> bool:
+def only_we_can_write(directory: Path) -> bool:
     """Whether this user owns the directory and no other user can write to it, and so act as this user."""
     found = directory.stat()
     return found.st_uid == os.getuid() and not found.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
@@ -63,7 +63,7 @@ def _last_directories(manifest: Manifest, noted: Path | None) -> Iterator[Path]:
         yield Path(manifest.home)
 
 
-def _is_claimed(other: Path, cluster_id: str, is_at_home: bool) -> bool:
+def _holds_original(other: Path, cluster_id: str, is_at_home: bool) -> bool:
     """Whether `other` holds this cluster and is not itself the copy. `is_at_home`: the caller's directory is at its
     recorded path.
     """

@@ -9,7 +9,7 @@ from swarmtui.storage.files import REAL
 
 PRIVATE_FILE = 0o600
 PRIVATE_DIRECTORY = 0o700
-LAST_WORDS_MAX = 2000  # characters; enough for an error that names a file and ends with advice
+LAST_LINE_MAX = 2000  # characters; enough for an error that names a file and ends with advice
 
 
 def write_new(path: Path, data: bytes) -> None:
@@ -36,5 +36,5 @@ def last_line(path: Path) -> str:
             lines = file.read().decode(errors="replace").splitlines()
     except OSError:
         return ""
-    said = next((line.strip() for line in reversed(lines) if line.strip()), "")
-    return said if len(said) <= LAST_WORDS_MAX else said[: LAST_WORDS_MAX - 1] + "…"
+    last = next((line.strip() for line in reversed(lines) if line.strip()), "")
+    return last if len(last) <= LAST_LINE_MAX else last[: LAST_LINE_MAX - 1] + "…"

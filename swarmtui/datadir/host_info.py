@@ -82,13 +82,13 @@ def running_host(directory: Path) -> HostInfo | None:
     return info if served is not None and is_same(served, directory) else None
 
 
-def directory_in_title(words: list[str]) -> Path | None:
+def directory_in_title(arguments: list[str]) -> Path | None:
     """Return the directory in a host's command line, or None for any other command. A process title may be split at
     spaces.
     """
-    if words[-2:-1] == ["swarmtui.host"]:  # on macOS the host keeps its original command line
-        return Path(words[-1])
-    directory = " ".join(words).partition(" -m swarmtui.host ")[2].strip()
+    if arguments[-2:-1] == ["swarmtui.host"]:  # on macOS the host keeps its original command line
+        return Path(arguments[-1])
+    directory = " ".join(arguments).partition(" -m swarmtui.host ")[2].strip()
     return Path(directory) if directory else None
 
 
@@ -99,15 +99,15 @@ def served_directory(info: HostInfo) -> Path | None:
     """
     process = info.process.find()
     try:
-        words = process.cmdline() if process is not None else []
+        arguments = process.cmdline() if process is not None else []
     except UNREADABLE:
         return None
-    if not words:
+    if not arguments:
         return None
-    served = directory_in_title(words) or Path(words[-1])
+    served = directory_in_title(arguments) or Path(arguments[-1])
     seen = Path(f"/proc/{info.pid}/root{served}")
-    may_look = os.path.exists(seen)  # not accessible from another user namespace
-    return seen if may_look and not is_same(seen, served) else served
+    is_accessible = os.path.exists(seen)  # not accessible from another user namespace
+    return seen if is_accessible and not is_same(seen, served) else served
 
 
 def is_same(one: Path, other: Path) -> bool:

@@ -33,7 +33,7 @@ def leave_out(directory: Path, names: Collection[str], in_project: Collection[st
     _write(directory / IN_PROJECT_NAME, in_project)
 
 
-def stops_of_left_out(directory: Path, services: Collection[Service]) -> list[Transaction]:
+def transactions_to_stop(directory: Path, services: Collection[Service]) -> list[Transaction]:
     return [
         Transaction((Update(left_out(service), version=service.version),))
         for service in unwanted_services(directory, services)
@@ -46,7 +46,7 @@ def expect_digests(directory: Path, digests: Collection[str] | None) -> None:
     _write(directory / DIGESTS_NAME, digests)
 
 
-def holds_of_outdated(directory: Path, services: Collection[Service]) -> list[Transaction]:
+def transactions_to_hold(directory: Path, services: Collection[Service]) -> list[Transaction]:
     if (digests := _read(directory / DIGESTS_NAME)) is None:
         return []
     unwanted = {one.id for one in unwanted_services(directory, services)}

@@ -32,7 +32,7 @@ def read_manifest(directory: Path) -> Manifest:
     """Read the manifest in a `.swarmtui/`, falling back on the nodes' copies. Raises UnreadableCluster."""
     path = Layout(directory).manifest
     try:
-        return _decoded(path)
+        return _read_file(path)
     except FileNotFoundError:
         why = (
             f"{directory} is not a cluster directory: it has no {path.name}; "
@@ -42,7 +42,7 @@ def read_manifest(directory: Path) -> Manifest:
         raise UnreadableCluster(f"{path} cannot be read: {error.strerror or error}") from None
     except MalformedObject as error:
         why = f"{path} cannot be read: {error}; restore it from a copy"
-    known = _known_to_nodes(directory)
+    known = _rebuild_from_nodes(directory)
     if known is None:
         raise UnreadableCluster(why)
     return known
@@ -55,7 +55,7 @@ def encode_manifest(manifest: Manifest) -> bytes:
     return (json.dumps({**plain(manifest), "format": MANIFEST_FORMAT}, indent=2, ensure_ascii=False) + "\n").encode()
 
 
-def _decoded(path: Path) -> Manifest:
+def _read_file(path: Path) -> Manifest:
     """Read a manifest file. Raises OSError, MalformedObject, or UnreadableCluster for a newer format."""
     text = path.read_bytes()
     with suppress(ValueError, AttributeError):
@@ -67,7 +67,7 @@ def _decoded(path: Path) -> Manifest:
     return decode_json(text, Manifest)
 
 
-def _known_to_nodes(directory: Path) -> Manifest | None:
+def _rebuild_from_nodes(directory: Path) -> Manifest | None:
     """Rebuild the manifest from the nodes' `node.json` files, or return None if none is readable."""
     births = []
     for path in sorted(Layout(directory).nodes.glob("*/node.json")):

@@ -16,16 +16,16 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 if TYPE_CHECKING:
     from swarmtui.raft.messages import SnapshotMark
 
-AS_NEW = "to use it again: swarmtui node demote {name} && swarmtui start {name} && swarmtui node promote {name}"
+REJOIN_ADVICE = "to use it again: swarmtui node demote {name} && swarmtui start {name} && swarmtui node promote {name}"
 
 
-def why_out(layout: Layout, manifest: Manifest, node: NodeEntry) -> str:
+def why_removed(layout: Layout, manifest: Manifest, node: NodeEntry) -> str:
     """Return why this manager must not start, or "" if no readable snapshot of another manager lists it as removed."""
     for other in manifest.managers:
         newest = _newest_snapshot(layout.node(other.name).raft_of(other)) if other.id != node.id else None
         if newest is not None and node.member_id in newest.configuration.removed:
             went_on = f"{other.name} continued without it at index {newest.index}"
-            return f"it was removed from the cluster: {went_on}; {AS_NEW.format(name=node.name)}"
+            return f"it was removed from the cluster: {went_on}; {REJOIN_ADVICE.format(name=node.name)}"
     return ""
 
 

@@ -22,7 +22,7 @@ import shutil
 from contextlib import suppress
 from pathlib import Path
 
-from swarmtui.datadir.directory_identity import is_ours_alone
+from swarmtui.datadir.directory_identity import only_we_can_write
 from swarmtui.datadir.files import PRIVATE_DIRECTORY
 from swarmtui.datadir.host_info import is_same
 from swarmtui.datadir.layout import Layout
@@ -44,7 +44,7 @@ def find_output(directory: Path) -> Path | None:
     if not is_same(owner, directory) and _is_claimed(output):
         return None
     with suppress(OSError):
-        if is_ours_alone(output):
+        if only_we_can_write(output):
             return output
     return None
 

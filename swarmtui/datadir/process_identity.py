@@ -57,7 +57,7 @@ class ProcessName:
             return name
         # An older version recorded only the wall-clock time, and the clock may have been set since.
         now = cls.of(pid)
-        return now if now is not None and now.start_ticks and _names(pid, directory) else name
+        return now if now is not None and now.start_ticks and _command_line_mentions(pid, directory) else name
 
     @property
     def began(self) -> float:
@@ -72,21 +72,24 @@ class ProcessName:
             return None
         try:
             process = psutil.Process(self.pid)
-            if not self._began_with(process):
+            if not self._has_same_start(process):
                 return None
             return None if process.status() == psutil.STATUS_ZOMBIE else process
         except UNREADABLE:
             return None
 
-    def _began_with(self, process: psutil.Process) -> bool:
+    def _has_same_start(self, process: psutil.Process) -> bool:
         if self.start_ticks:
             return start_ticks(self.pid) == self.start_ticks
         return abs(process.create_time() - self.start_time) <= START_TIME_TOLERANCE_S
 
 
-def _names(pid: int, directory: Path) -> bool:
+def _command_line_mentions(pid: int, directory: Path) -> bool:
     """Whether the process's command line names this directory or a path inside it."""
     try:
-        return any(word == str(directory) or word.startswith(f"{directory}/") for word in psutil.Process(pid).cmdline())
+        return any(
+            argument == str(directory) or argument.startswith(f"{directory}/")
+            for argument in psutil.Process(pid).cmdline()
+        )
     except UNREADABLE:
         return False

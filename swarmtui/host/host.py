@@ -23,7 +23,7 @@ import trio
 from swarmtui.agent.task.sweep import find_marked
 from swarmtui.datadir.certificates import Renewals, credentials_of
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.members import why_out
+from swarmtui.datadir.members import why_removed
 from swarmtui.datadir.output_directory import claim_output, journal_directory, prune_orphans
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.datadir.secrets_keys import share_key
@@ -242,7 +242,7 @@ class Host:
             return f"{self.layout.directory} was renamed or deleted"
         why = repair_node(self.layout, node, self.manifest)
         if not why and node.role is NodeRole.MANAGER:
-            why = why_out(self.layout, self.manifest, node)
+            why = why_removed(self.layout, self.manifest, node)
         if not why and node.role is NodeRole.MANAGER:
             self._save(lambda: share_key(self.layout, self.manifest))
         if not why:
@@ -285,7 +285,7 @@ class Host:
             if not self._directory.is_in_place():
                 return
             self._presence_files.restore_missing(self.manifest)
-            self._renewals.look(self.manifest, wall_time())
+            self._renewals.renew_if_due(self.manifest, wall_time())
             polls += 1
             if polls % POLLS_PER_LOG_CHECK == 0:
                 for supervisor in self.power.supervisors.values():

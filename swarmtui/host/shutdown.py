@@ -12,7 +12,7 @@ import trio
 
 from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.left_out import holds_of_outdated, stops_of_left_out
+from swarmtui.datadir.left_out import transactions_to_hold, transactions_to_stop
 from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers
 from swarmtui.host.ending_order import stop_dependents
 from swarmtui.host.events import EventRing
@@ -128,7 +128,11 @@ class Shutdown:
             again = attrs.evolve(cluster, shutting_down=False)
             change = Transaction((Update(again, version=cluster.version),))
             directory, services = self._layout.directory, self._feed.best.services.values()
-            for step in (*stops_of_left_out(directory, services), *holds_of_outdated(directory, services), change):
+            for step in (
+                *transactions_to_stop(directory, services),
+                *transactions_to_hold(directory, services),
+                change,
+            ):
                 if not await self._node_client.propose(self._powered_managers(), step, COMMIT_TIMEOUT_S):
                     break
             await trio.sleep(CLEAR_RETRY_S)

@@ -35,7 +35,7 @@ from swarmtui.raft.inputs import CampaignAsked, LeaderLost, Reachable, Received,
 from swarmtui.raft.log import Restored
 from swarmtui.raft.messages import AnyMessage, SnapshotMark
 from swarmtui.raft.options import RaftOptions
-from swarmtui.storage.directory_age import Seen, begin_start, note_seen
+from swarmtui.storage.directory_age import Seen, record_progress, record_start
 from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.snapshots import SnapshotFiles
 from swarmtui.storage.worker import DiskWorker
@@ -91,7 +91,7 @@ def _record_start(directory: Path, member_id: str, restored: Restored) -> Seen:
     snapshot = mark.index if mark is not None else 0
     last = entries[-1].index if entries else snapshot
     now = Seen(member=member_id, term=restored.hard_state.term, commit=max(restored.hard_state.commit, snapshot))
-    return begin_start(directory.parent, directory, now, last)
+    return record_start(directory.parent, directory, now, last)
 
 
 def _read_snapshot_file(snapshots: SnapshotFiles, mark: SnapshotMark, before: Frozen) -> Frozen:
@@ -396,4 +396,4 @@ class ManagerSide:
         if seen != known:
             self.opened.seen = seen
             with suppress(OSError):  # a failing disk is reported by the log's own writes
-                await self._log_worker.run(note_seen, self.opened.storage.path.parent, seen)
+                await self._log_worker.run(record_progress, self.opened.storage.path.parent, seen)

@@ -106,7 +106,7 @@ class RoleSwitch:
         await log_worker.run(recovered.storage.close)  # runs after all queued writes
 
     async def _delete_old_logs(self) -> None:
-        for path in self._directory.forgotten():
+        for path in self._directory.obsolete_raft_directories():
             await run_in_thread(partial(shutil.rmtree, path, ignore_errors=True))
             text = f"{self._directory.node.name} discarded the log of its previous membership ({path.name})"
             self._events.tell("raft", text)

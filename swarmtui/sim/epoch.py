@@ -26,7 +26,7 @@ from swarmtui.sim.machine import StoreMachine
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 from swarmtui.sim.trouble import Trouble
-from swarmtui.storage.recovery import NoSurvivor, holding_of
+from swarmtui.storage.recovery import NoSurvivor, summarize_log
 
 LOAD_S = 0.3  # longest time of writes and random link cuts before the power fails
 PROPOSALS = 30
@@ -97,7 +97,7 @@ class NewEpoch:
             assert isinstance(node.disk, StoredDisk)
             node.disk.reopen()
             restored = node.disk.restore()
-            if (restored.snapshot or restored.entries) and holding_of(restored).configuration.member(node.id):
+            if (restored.snapshot or restored.entries) and summarize_log(restored).configuration.member(node.id):
                 return node
         return None
 
@@ -106,7 +106,7 @@ class NewEpoch:
     def _write_epoch(self, survivor: SimulatedNode) -> None:
         disk = survivor.disk
         assert isinstance(disk, StoredDisk)
-        member = holding_of(disk.restore()).configuration.member(survivor.id)
+        member = summarize_log(disk.restore()).configuration.member(survivor.id)
         assert member is not None
         knew = {id for known in disk.configurations() for id in (*known.removed, *ids_of(known.members))}
         machine = self._replayed(disk)

@@ -26,7 +26,7 @@ from swarmtui.raft.messages import SnapshotMark
 from swarmtui.sim import simulated_files as simulated
 from swarmtui.sim.disk import DropLog, Operation, Ruin, SaveSnapshot, SimulatedDisk, checksum
 from swarmtui.storage import recovery
-from swarmtui.storage.directory_age import Seen, begin_start, note_seen, noted_beside
+from swarmtui.storage.directory_age import Seen, progress_path, record_progress, record_start
 from swarmtui.storage.errors import DiskFailure, DiskRefuses, StorageError
 from swarmtui.storage.log import RaftStorage
 
@@ -321,15 +321,15 @@ class StoredDisk(SimulatedDisk):
         last = restored.entries[-1].index if restored.entries else snapshot
         commit = max(restored.hard_state.commit, snapshot)
         now = Seen(member=self.node_id, term=restored.hard_state.term, commit=commit)
-        self.seen = self.started = begin_start(PATH.parent, PATH, now, last, self.files)
+        self.seen = self.started = record_start(PATH.parent, PATH, now, last, self.files)
 
     def _note_seen(self) -> None:
         """Write the progress note. Unless it is synced, a power cut may lose both it and the previous note."""
         far = attrs.evolve(self.started, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last))
         self.seen = self.started
-        note_seen(PATH.parent, far, self.files)
+        record_progress(PATH.parent, far, self.files)
         if self.rng.random() < NOTE_SYNCED_SHARE:
-            self.files.open(noted_beside(PATH.parent)).sync()
+            self.files.open(progress_path(PATH.parent)).sync()
             self.files.sync_directory(PATH.parent.parent)
             self.seen = far
 

@@ -28,7 +28,7 @@ from swarmtui.storage.files import REAL
 
 BACKUP_FORMAT = 1
 HEAD_BYTES_MAX = 1024 * 1024
-PIECE_BYTES_MAX = 8 * 1024 * 1024
+CHUNK_BYTES_MAX = 8 * 1024 * 1024
 PRIVATE_FILE = 0o600
 READ_BYTES = 1024 * 1024
 
@@ -45,7 +45,7 @@ class BackupRefused(StorageError):
         super().__init__(f"{path} {reason}")
 
 
-class AlreadyThere(BackupRefused):
+class BackupExists(BackupRefused):
     """The file exists and may not be replaced."""
 
     def __init__(self, path: Path) -> None:
@@ -81,20 +81,20 @@ class BackupWriter:
     """
 
     def __init__(self, path: Path, head: Head, *, replace: bool = False) -> None:
-        with _refusing(path):
+        with _wrap_write_errors(path):
             exists, is_file = path.exists(), path.is_file()
         if exists and not is_file:  # the rename would replace a device, for example
             raise BackupRefused(path, "is not a regular file; choose another name")
         if exists and not replace:
-            raise AlreadyThere(path)
+            raise BackupExists(path)
         self._path = path
-        self._head = head
-        self._beside = path.with_name(f".{path.name}.{os.getpid()}.new")
+        self._read_header = head
+        self._temporary = path.with_name(f".{path.name}.{os.getpid()}.new")
         self._sha = hashlib.sha256()
         self._size = 0
-        with _refusing(path):
+        with _wrap_write_errors(path):
             flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC
-            self._file = os.fdopen(os.open(self._beside, flags, PRIVATE_FILE), "wb")
+            self._file = os.fdopen(os.open(self._temporary, flags, PRIVATE_FILE), "wb")
             encoded = encode(head)
             self._add(_START.pack(_MAGIC, BACKUP_FORMAT, 0, len(encoded)) + encoded)
 
@@ -103,32 +103,32 @@ class BackupWriter:
         self._sha.update(data)
         self._size += len(data)
 
-    def put(self, piece: bytes) -> None:
+    def put(self, chunk: bytes) -> None:
         """Append a chunk of the state."""
-        if piece:  # an empty chunk would mark the end
-            with _refusing(self._path):
-                self._add(_LENGTH.pack(len(piece)) + piece)
+        if chunk:  # an empty chunk would mark the end
+            with _wrap_write_errors(self._path):
+                self._add(_LENGTH.pack(len(chunk)) + chunk)
 
     def finish(self) -> Saved:
         """Write the checksum, sync the file and rename it into place."""
-        with _refusing(self._path):
+        with _wrap_write_errors(self._path):
             self._add(_LENGTH.pack(0))
             self._file.write(self._sha.digest())
             self._file.flush()
             os.fsync(self._file.fileno())
-            os.replace(self._beside, self._path)
+            os.replace(self._temporary, self._path)
             REAL.sync_directory(self._path.parent)
-        return Saved(self._head, self._size + _DIGEST_BYTES)
+        return Saved(self._read_header, self._size + _DIGEST_BYTES)
 
     def close(self) -> None:
         with contextlib.suppress(OSError):
             self._file.close()
         with contextlib.suppress(OSError):
-            self._beside.unlink(missing_ok=True)
+            self._temporary.unlink(missing_ok=True)
 
 
 @contextlib.contextmanager
-def _refusing(path: Path) -> Iterator[None]:
+def _wrap_write_errors(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:
@@ -137,8 +137,8 @@ def _refusing(path: Path) -> Iterator[None]:
 
 def check_backup(path: Path) -> Head:
     """Verify a backup's checksum and return its header. Raises BackupRefused."""
-    with _opened(path) as (file, size):
-        head = _head(path, file)  # first, so that a newer format is not reported as damage
+    with _open_for_reading(path) as (file, size):
+        head = _read_header(path, file)  # first, so that a newer format is not reported as damage
         file.seek(0)
         sha, left = hashlib.sha256(), size - _DIGEST_BYTES
         while left > 0 and (data := file.read(min(READ_BYTES, left))):
@@ -151,21 +151,21 @@ def check_backup(path: Path) -> Head:
 
 def read_state(path: Path) -> Iterator[bytes]:
     """Yield the chunks of a backup that `check_backup` has verified. Raises BackupRefused."""
-    with _opened(path) as (file, size):
-        _head(path, file)
+    with _open_for_reading(path) as (file, size):
+        _read_header(path, file)
         while True:
-            (length,) = _LENGTH.unpack(_exactly(path, file, _LENGTH.size))
+            (length,) = _LENGTH.unpack(_read_exactly(path, file, _LENGTH.size))
             if length == 0:
                 break
-            if length > PIECE_BYTES_MAX:
-                raise BackupRefused(path, f"contains a chunk of {length} bytes, the limit is {PIECE_BYTES_MAX}")
-            yield _exactly(path, file, length)
+            if length > CHUNK_BYTES_MAX:
+                raise BackupRefused(path, f"contains a chunk of {length} bytes, the limit is {CHUNK_BYTES_MAX}")
+            yield _read_exactly(path, file, length)
         if file.tell() != size - _DIGEST_BYTES:
             raise BackupRefused(path, "has unexpected trailing data")
 
 
 @contextlib.contextmanager
-def _opened(path: Path) -> Iterator[tuple[BinaryIO, int]]:
+def _open_for_reading(path: Path) -> Iterator[tuple[BinaryIO, int]]:
     try:
         with path.open("rb") as file:
             yield file, os.fstat(file.fileno()).st_size
@@ -173,7 +173,7 @@ def _opened(path: Path) -> Iterator[tuple[BinaryIO, int]]:
         raise BackupRefused(path, f"cannot be read: {error.strerror or error}") from None
 
 
-def _head(path: Path, file: BinaryIO) -> Head:
+def _read_header(path: Path, file: BinaryIO) -> Head:
     start = file.read(_START.size)
     if len(start) < _START.size or not start.startswith(_MAGIC):
         raise BackupRefused(path, "is not a cluster backup; create one with swarmtui raft snapshot save FILE")
@@ -185,12 +185,12 @@ def _head(path: Path, file: BinaryIO) -> Head:
     if version != BACKUP_FORMAT or length > HEAD_BYTES_MAX:
         raise BackupRefused(path, "is damaged: invalid header")
     try:
-        return decode(_exactly(path, file, length), Head)
+        return decode(_read_exactly(path, file, length), Head)
     except MalformedObject:
         raise BackupRefused(path, "is damaged: its header cannot be read") from None
 
 
-def _exactly(path: Path, file: BinaryIO, length: int) -> bytes:
+def _read_exactly(path: Path, file: BinaryIO, length: int) -> bytes:
     data = file.read(length)
     if len(data) < length:
         raise BackupRefused(path, "is truncated")

@@ -15,45 +15,45 @@ from pathlib import Path
 from swarmtui.storage.files import File, FileOps
 
 FREED_BYTES_MAX = 4 * 1024 * 1024  # per step
-NAMELESS_MAX = 64  # unlinked files kept open (512 MiB of log); beyond this the oldest are freed at once
+UNLINKED_MAX = 64  # unlinked files kept open (512 MiB of log); beyond this the oldest are freed at once
 
 
 class Discarded:
-    """Unlinked files whose space is not yet freed. `take` and `free` may run concurrently in two threads."""
+    """Unlinked files whose space is not yet freed. `unlink_all` and `free` may run concurrently in two threads."""
 
     def __init__(self, files: FileOps) -> None:
         self.files = files
-        self._nameless: deque[tuple[File, int]] = deque()  # with their sizes
+        self._unlinked: deque[tuple[File, int]] = deque()  # with their sizes
 
     def __len__(self) -> int:
-        return len(self._nameless)
+        return len(self._unlinked)
 
-    def take(self, directory: Path, names: Sequence[str]) -> None:
+    def unlink_all(self, directory: Path, names: Sequence[str]) -> None:
         """Unlink the files in order, sync the directory, and queue their space for `free`. Raises OSError.
 
         The sync must come before any truncation: a truncated file that reappeared after a power loss would look
         damaged.
         """
-        nameless: list[tuple[File, int]] = []
+        unlinked: list[tuple[File, int]] = []
         try:
             for path in [directory / name for name in names]:
                 with suppress(OSError):  # a file that cannot be opened is freed at once
-                    nameless.append((self.files.open(path), self.files.size(path)))
+                    unlinked.append((self.files.open(path), self.files.size(path)))
                 self.files.unlink(path)
             self.files.sync_directory(directory)
         except OSError:
-            for file, _ in nameless:
+            for file, _ in unlinked:
                 file.close()
             raise
-        self._nameless.extend(nameless)
-        while len(self._nameless) > NAMELESS_MAX:
+        self._unlinked.extend(unlinked)
+        while len(self._unlinked) > UNLINKED_MAX:
             self._close_one()
 
     def free(self) -> Iterator[None]:
         """Free the queued files' space, yielding after each step. Errors are harmless and ignored."""
         while True:
             try:
-                file, size = self._nameless.popleft()
+                file, size = self._unlinked.popleft()
             except IndexError:
                 return
             try:
@@ -68,9 +68,9 @@ class Discarded:
 
     def close(self) -> None:
         """Free all remaining space at once."""
-        while self._nameless:
+        while self._unlinked:
             self._close_one()
 
     def _close_one(self) -> None:
         with suppress(IndexError, OSError):  # the other thread took the file first, or closing it failed harmlessly
-            self._nameless.popleft()[0].close()
+            self._unlinked.popleft()[0].close()

@@ -18,7 +18,7 @@ from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, ForeignDir
 
 BIRTH_FILE = "node.json"
 LOCK_FILE = "node.lock"
-PUT_BACK = (
+RESTORE_ADVICE = (
     "restore the original file, or replace the node: swarmtui node rm --force {name} && "
     "swarmtui swarm join --role {role} --name {name}"
 )
@@ -38,7 +38,7 @@ class NodeDirectory:
     @property
     def node(self) -> NodeEntry:
         found = self.birth.manifest.node(self.birth.node_id)
-        assert found is not None  # checked by `_read_birth`
+        assert found is not None  # checked by `_read_identity`
         return found
 
     @property
@@ -46,7 +46,7 @@ class NodeDirectory:
         """The directory of the log and snapshots for this node's current Raft membership."""
         return self.path / raft_directory(self.node.promotions)
 
-    def forgotten(self) -> list[Path]:
+    def obsolete_raft_directories(self) -> list[Path]:
         """Return the Raft directories of this node's former memberships."""
         kept = self.raft if self.node.role is NodeRole.MANAGER else None
         found = (path for path in self.path.glob("raft*") if path.is_dir() and path != kept)
@@ -54,7 +54,7 @@ class NodeDirectory:
 
     def read_again(self) -> None:
         """Reload `node.json` after the host has changed it. Raises ForeignDirectory or NewerFormat."""
-        self.birth = _read_birth(self.path / BIRTH_FILE)
+        self.birth = _read_identity(self.path / BIRTH_FILE)
 
     @property
     def tasks(self) -> Path:
@@ -83,7 +83,7 @@ def open_node_directory(path: Path) -> NodeDirectory:
         raise DirectoryMissing(path)
     lock = _lock(path)
     try:
-        return NodeDirectory(path, _read_birth(path / BIRTH_FILE), lock)
+        return NodeDirectory(path, _read_identity(path / BIRTH_FILE), lock)
     except BaseException:
         os.close(lock)
         raise
@@ -101,22 +101,24 @@ def _lock(path: Path) -> int:
     return lock
 
 
-def _read_birth(path: Path) -> NodeBirth:
+def _read_identity(path: Path) -> NodeBirth:
     text = path.read_bytes()
     _check_format(path, text)
     try:
         birth = decode_json(text, NodeBirth)
     except MalformedObject as error:
-        raise ForeignDirectory(path.parent, f"{path.name}: {error}; {_put_back(path.parent)}") from None
+        raise ForeignDirectory(path.parent, f"{path.name}: {error}; {_restore_advice(path.parent)}") from None
     if birth.manifest.node(birth.node_id) is None:
-        raise ForeignDirectory(path.parent, f"{path.name} does not list node {birth.node_id}; {_put_back(path.parent)}")
+        raise ForeignDirectory(
+            path.parent, f"{path.name} does not list node {birth.node_id}; {_restore_advice(path.parent)}"
+        )
     return birth
 
 
-def _put_back(node_directory: Path) -> str:
+def _restore_advice(node_directory: Path) -> str:
     """Return the advice for an unusable `node.json`. The role is inferred from the presence of a Raft directory."""
     role = NodeRole.MANAGER if any(node_directory.glob(f"{raft_directory(0)}*")) else NodeRole.WORKER
-    return PUT_BACK.format(name=node_directory.name, role=role)
+    return RESTORE_ADVICE.format(name=node_directory.name, role=role)
 
 
 def _check_format(path: Path, text: bytes) -> None:

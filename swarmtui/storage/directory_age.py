@@ -47,12 +47,12 @@ class Seen:
     commit: int = 0
 
 
-def beside(node_directory: Path) -> Path:
+def outer_marker_path(node_directory: Path) -> Path:
     """Return the path of the outer start count."""
     return node_directory.with_name(f".{node_directory.name}.{SEEN_FILE}")
 
 
-def noted_beside(node_directory: Path) -> Path:
+def progress_path(node_directory: Path) -> Path:
     """Return the path of the progress noted since the last start."""
     return node_directory.with_name(f".{node_directory.name}.{NOTED_FILE}")
 
@@ -62,8 +62,11 @@ def check_age(node_directory: Path, raft: Path, now: Seen, last: int, files: Fil
 
     `now` has the recovered term and commit index, and `last` is the last index of the recovered log.
     """
-    inner, outer = _read(raft / SEEN_FILE, now.member, files), _read(beside(node_directory), now.member, files)
-    noted = _read(noted_beside(node_directory), now.member, files)
+    inner, outer = (
+        _read(raft / SEEN_FILE, now.member, files),
+        _read(outer_marker_path(node_directory), now.member, files),
+    )
+    noted = _read(progress_path(node_directory), now.member, files)
     outer = attrs.evolve(outer, term=max(outer.term, noted.term), commit=max(outer.commit, noted.commit))
     _refuse_older(node_directory, inner, outer, now, last)
     return max(inner.starts, outer.starts)
@@ -71,17 +74,17 @@ def check_age(node_directory: Path, raft: Path, now: Seen, last: int, files: Fil
 
 def accept_as_current(node_directory: Path) -> None:
     """Delete the outer markers, so that the directory is trusted as it is. Raises OSError."""
-    for path in (beside(node_directory), noted_beside(node_directory)):
+    for path in (outer_marker_path(node_directory), progress_path(node_directory)):
         path.unlink(missing_ok=True)
 
 
-def begin_start(node_directory: Path, raft: Path, now: Seen, last: int, files: FileOps = REAL) -> Seen:
+def record_start(node_directory: Path, raft: Path, now: Seen, last: int, files: FileOps = REAL) -> Seen:
     """Run `check_age`, then durably count this start. The outer count is written last, so a crash never leaves it
     ahead.
     """
     seen = attrs.evolve(now, starts=check_age(node_directory, raft, now, last, files) + 1)
     replace_file(raft / SEEN_FILE, encode_json(seen).encode(), files)
-    replace_file(beside(node_directory), encode_json(seen).encode(), files)
+    replace_file(outer_marker_path(node_directory), encode_json(seen).encode(), files)
     return seen
 
 
@@ -97,9 +100,9 @@ def _refuse_older(node_directory: Path, inner: Seen, outer: Seen, now: Seen, las
         raise OlderDirectory(node_directory, node_directory.name, reason)
 
 
-def note_seen(node_directory: Path, seen: Seen, files: FileOps = REAL) -> None:
+def record_progress(node_directory: Path, seen: Seen, files: FileOps = REAL) -> None:
     """Record the current progress. It is not synced, because losing it only weakens the check."""
-    path = noted_beside(node_directory)
+    path = progress_path(node_directory)
     replace_file(path, encode_json(seen).encode(), files, durable=False)
 
 

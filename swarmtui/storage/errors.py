@@ -50,7 +50,7 @@ class DiskRefuses(StorageError):
         self.errno = error.errno
 
 
-def blame(what: str, path: Path, error: OSError) -> DiskFailure | DiskRefuses:
+def wrap_os_error(what: str, path: Path, error: OSError) -> DiskFailure | DiskRefuses:
     """Wrap an OSError in DiskRefuses if it may be retried, or else in DiskFailure."""
     return (DiskRefuses if error.errno in _ADVICE else DiskFailure)(what, path, error)
 

@@ -185,14 +185,14 @@ def replace_file(path: Path, data: bytes, files: FileOps = REAL, *, durable: boo
 
     Without `durable`, a power loss may leave the old content or none.
     """
-    beside = path.with_name(path.name + ".tmp")
-    file = files.create(beside, 0)
+    temporary = path.with_name(path.name + ".tmp")
+    file = files.create(temporary, 0)
     try:
         file.write_at(data, 0)
         if durable:
             file.sync()
     finally:
         file.close()
-    files.rename(beside, path)
+    files.rename(temporary, path)
     if durable:
         files.sync_directory(path.parent)

@@ -69,7 +69,7 @@ class Newer:
     format: int
 
 
-def space_of(body_length: int) -> int:
+def frame_size(body_length: int) -> int:
     """Return the bytes that a frame with this body occupies, including padding."""
     return -(-(HEAD_BYTES + body_length + 1) // ALIGNMENT) * ALIGNMENT
 
@@ -77,18 +77,18 @@ def space_of(body_length: int) -> int:
 def encode_frame(parts: Sequence[bytes], number: int, previous: int, seed: int) -> tuple[bytes, int]:
     """Return the frame's bytes without padding, and its header checksum."""
     body = b"".join(parts)
-    veil = 0
+    mask = 0
     while _ZEROS in body:
-        veil += 1
-        body = _veiled(b"".join(parts), veil)
+        mask += 1
+        body = _apply_mask(b"".join(parts), mask)
     checksum = crc32(_END, crc32(body, previous))
-    head = _HEAD.pack(_MAGIC, FRAME_FORMAT, len(body), number, previous, checksum, veil)
+    head = _HEAD.pack(_MAGIC, FRAME_FORMAT, len(body), number, previous, checksum, mask)
     chain = crc32(head, seed)
     return b"".join((head, chain.to_bytes(4, "big"), body, _END)), chain
 
 
-def _veiled(body: bytes, veil: int) -> bytes:
-    noise = hashlib.shake_128(veil.to_bytes(4, "big")).digest(len(body))
+def _apply_mask(body: bytes, mask: int) -> bytes:
+    noise = hashlib.shake_128(mask.to_bytes(4, "big")).digest(len(body))
     mixed = int.from_bytes(body, "big") ^ int.from_bytes(noise, "big")
     return mixed.to_bytes(len(body), "big")
 
@@ -97,9 +97,9 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
     """Read and verify the frame at `offset` of a segment, which must be frame `number`."""
     if len(data) - offset < HEAD_BYTES:
         return End(offset)
-    magic, version, length, found, before, checksum, veil, chain = _CHECKED_HEAD.unpack_from(data, offset)
+    magic, version, length, found, before, checksum, mask, chain = _CHECKED_HEAD.unpack_from(data, offset)
     if magic != _MAGIC and not any(data[offset : offset + HEAD_BYTES]):
-        return _nothing_or_torn(data, offset, number, seed)
+        return _classify_missing_header(data, offset, number, seed)
     if magic != _MAGIC or chain != crc32(data[offset : offset + HEAD_BYTES - 4], seed):
         if _is_zero(data, offset + HEAD_BYTES):
             return End(offset, "a frame with an incomplete header")
@@ -113,12 +113,12 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
     if stop > len(data):
         return Bad(offset, f"a frame of {length} bytes extends past the end of its segment")
     if crc32(data[start:stop], before) != checksum:
-        return _torn_or_bad(data, offset, stop, number, seed)
+        return _classify_bad_checksum(data, offset, stop, number, seed)
     body = data[start : stop - 1]
-    return Frame(offset, _veiled(body, veil) if veil else body, offset + space_of(length), chain)
+    return Frame(offset, _apply_mask(body, mask) if mask else body, offset + frame_size(length), chain)
 
 
-def _nothing_or_torn(data: bytes, offset: int, number: int, seed: int) -> End | Bad:
+def _classify_missing_header(data: bytes, offset: int, number: int, seed: int) -> End | Bad:
     """Classify a header of zeros. It is the log's end only if the rest of its sector is zero and no later frame
     exists.
     """
@@ -126,15 +126,15 @@ def _nothing_or_torn(data: bytes, offset: int, number: int, seed: int) -> End | 
         return End(offset)
     if any(data[offset : _next_sector(offset)]):
         return Bad(offset, "missing frame header")
-    later = _later_head(data, offset + HEAD_BYTES, number, seed)
+    later = _find_later_header(data, offset + HEAD_BYTES, number, seed)
     if later is not None:
         return Bad(offset, f"a frame is missing, but another follows at {later}")
     return End(offset, "a frame whose first sector was never written")
 
 
-def _torn_or_bad(data: bytes, offset: int, stop: int, number: int, seed: int) -> End | Bad:
+def _classify_bad_checksum(data: bytes, offset: int, stop: int, number: int, seed: int) -> End | Bad:
     """Classify a checksum mismatch. The frame is torn only if it is the last one and part of it is still zero."""
-    later = _later_head(data, stop, number, seed)
+    later = _find_later_header(data, stop, number, seed)
     if later is not None:
         return Bad(offset, f"frame checksum mismatch, and another frame follows at {later}")
     if not data[stop - 1]:
@@ -157,7 +157,7 @@ def _next_sector(offset: int) -> int:
     return (offset // SECTOR + 1) * SECTOR
 
 
-def _later_head(data: bytes, start: int, number: int, seed: int) -> int | None:
+def _find_later_header(data: bytes, start: int, number: int, seed: int) -> int | None:
     """Return the offset of a later frame's header, if any. Checksum and number ensure that no stored value is taken for
     one.
     """

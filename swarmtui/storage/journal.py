@@ -34,19 +34,19 @@ class Journal:
         self._began = 0.0
         self._size = 0
 
-    def write(self, now: float, news: Iterable[Timed], state: Callable[[], Iterable[Timed]]) -> None:
+    def write(self, now: float, new_events: Iterable[Timed], state: Callable[[], Iterable[Timed]]) -> None:
         """Append events. In a new file or after a failure, also append `state()`, so that readers need no earlier
         events.
         """
-        data = _encoded(news)
+        data = _encoded(new_events)
         try:
             if shutil.disk_usage(self._directory).free < self._reserve_bytes + len(data):
                 self.close()
                 return
-            if self._file is None or self._is_over(now, data):
+            if self._file is None or self._needs_rotation(now, data):
                 data = b"\n" + data + _encoded(state())  # the previous line may be incomplete
                 self._open(now)
-                if self._is_over(now, data):
+                if self._needs_rotation(now, data):
                     os.replace(self._directory / NEWER, self._directory / OLDER)
                     self._open(now)
             assert self._file is not None
@@ -63,7 +63,7 @@ class Journal:
             with contextlib.suppress(OSError):
                 file.close()
 
-    def _is_over(self, now: float, data: bytes) -> bool:
+    def _needs_rotation(self, now: float, data: bytes) -> bool:
         return self._size > 0 and (self._size + len(data) > self._file_bytes_max or abs(now - self._began) > KEPT_S)
 
     def _open(self, now: float) -> None:

@@ -19,10 +19,10 @@ from swarmtui.storage.errors import (
     DiskRefuses,
     ForeignDirectory,
     OutOfSequence,
-    blame,
+    wrap_os_error,
 )
 from swarmtui.storage.files import REAL, File, FileOps
-from swarmtui.storage.frames import encode_frame, space_of
+from swarmtui.storage.frames import encode_frame, frame_size
 from swarmtui.storage.records import Image, Record, encode_record
 from swarmtui.storage.segments import (
     FILE_HEAD_BYTES,
@@ -142,13 +142,13 @@ class RaftStorage:
 
     def _recover(self) -> None:
         image, self._segments, newest = read_log(self.files, self.path, self.node_id)
-        self._continue(newest)
-        image.drop_head()
+        self._open_tail(newest)
+        image.drop_compacted()
         self._hard_state, self._last = image.hard_state, image.last
         self._head = self._head_written = image.head
         self.restored = self._restore(image)
 
-    def _continue(self, read: ReadSegment) -> None:
+    def _open_tail(self, read: ReadSegment) -> None:
         """Open the newest segment for appending, erase any torn frame, and sync what was recovered."""
         segment = self._segments[-1]
         file = self.files.open(segment.path)
@@ -171,11 +171,11 @@ class RaftStorage:
                 return Restored(image.hard_state, None, self._introduction)
             if not entries or entries[0].index != 1:
                 raise DamagedLog(path, 0, f"the log starts after index {image.base} and its snapshot is missing")
-            return Restored(image.hard_state, None, self._genesis(entries[0], path), entries)
+            return Restored(image.hard_state, None, self._initial_configuration(entries[0], path), entries)
         if image.base > mark.index:
             reason = f"the log starts after index {image.base}, but the newest snapshot is at index {mark.index}"
             raise DamagedLog(path, 0, reason)
-        self.snapshots.stand_on(mark)
+        self.snapshots.set_base(mark)
         at = mark.index - image.base - 1
         agrees = at < len(entries) and (at < 0 or entries[at].term == mark.term)
         if not agrees:
@@ -187,7 +187,7 @@ class RaftStorage:
             entries = ()
         return Restored(image.hard_state, mark, mark.configuration, entries)
 
-    def _genesis(self, entry: Entry, path: Path) -> Configuration:
+    def _initial_configuration(self, entry: Entry, path: Path) -> Configuration:
         try:
             return decode_configuration(entry.data)
         except InvalidConfiguration as error:
@@ -201,7 +201,7 @@ class RaftStorage:
 
     def write_many(self, writes: Sequence[Write]) -> None:
         """Make several Writes durable with one frame and one sync. Raises DiskFailure or DiskRefuses."""
-        self._refuse_after_failure()
+        self._raise_if_failed()
         records: list[Record] = []
         hard_state, last = self._hard_state, self._last
         for write in writes:
@@ -216,30 +216,30 @@ class RaftStorage:
                     raise OutOfSequence(f"term {write.hard_state.term} cannot follow {hard_state.term} on disk")
                 hard_state = write.hard_state
             records.append(Record(truncate=write.truncate_after, hard_state=write.hard_state, entries=write.entries))
-        self._guarded("writing", lambda: self._append(records))
+        self._with_error_guard("writing", lambda: self._append(records))
 
     def install(self, mark: SnapshotMark, kept: Sequence[Entry]) -> None:
         """Reset the log to follow a durable snapshot, with the entries in `kept`. Raises DiskFailure or DiskRefuses."""
-        self._refuse_after_failure()
+        self._raise_if_failed()
         if kept and kept[0].index != mark.index + 1:
             raise OutOfSequence(f"entry {kept[0].index} cannot follow the snapshot of index {mark.index}")
-        self.snapshots.stand_on(mark)
-        self._guarded("writing", lambda: self._append([Record(reset=mark.index, entries=tuple(kept))]))
+        self.snapshots.set_base(mark)
+        self._with_error_guard("writing", lambda: self._append([Record(reset=mark.index, entries=tuple(kept))]))
         with suppress(DiskRefuses):  # the next compaction deletes them instead
-            self._guarded("compaction", self._drop_segments_before_tail)
+            self._with_error_guard("compaction", self._drop_segments_before_tail)
 
     def compact(self, index: int) -> None:
         """Delete the segments that hold only entries up to `index`.
 
         Raises DiskFailure or DiskRefuses. After a refusal, the next compaction deletes them.
         """
-        self._refuse_after_failure()
+        self._raise_if_failed()
         self._head = max(self._head, min(index, self._last))
         gone = 0
         while gone < len(self._segments) - 1 and self._segments[gone].highest <= index:
             gone += 1
         if gone:
-            self._guarded("compaction", lambda: self._drop_segments(gone))
+            self._with_error_guard("compaction", lambda: self._drop_segments(gone))
 
     def free_bytes(self) -> int:
         return self.files.free_bytes(self.path)
@@ -264,18 +264,18 @@ class RaftStorage:
             self._tail.file.close()
             self._tail = None
 
-    def _refuse_after_failure(self) -> None:
+    def _raise_if_failed(self) -> None:
         if self.failure is not None:
             raise self.failure
 
-    def _guarded(self, what: str, action: Callable[[], None]) -> None:
+    def _with_error_guard(self, what: str, action: Callable[[], None]) -> None:
         try:
             action()
         except OSError as error:
-            blamed = blame(what, self._segments[-1].path, error)
-            if isinstance(blamed, DiskFailure):
-                self.failure = blamed
-            raise blamed from error
+            wrapped = wrap_os_error(what, self._segments[-1].path, error)
+            if isinstance(wrapped, DiskFailure):
+                self.failure = wrapped
+            raise wrapped from error
 
     def _append(self, records: Sequence[Record]) -> None:
         """Write the records as one durable frame, in a new segment if they do not fit into the current one."""
@@ -285,7 +285,7 @@ class RaftStorage:
             parts.extend(encode_record(Record(head=head)))
         for record in records:
             parts.extend(encode_record(record))
-        space = space_of(sum(map(len, parts)))
+        space = frame_size(sum(map(len, parts)))
         tail = self._tail
         assert tail is not None
         if tail.offset + space > tail.size:
@@ -295,7 +295,7 @@ class RaftStorage:
         self._write_frame(tail, parts, tail.file.write_durably_at)
         self._head_written = head
         for record in records:
-            self._note(record)
+            self._track_record(record)
 
     @staticmethod
     def _write_frame(tail: Tail, parts: Sequence[bytes], write: Callable[[bytes, int], None]) -> None:
@@ -311,11 +311,11 @@ class RaftStorage:
             frame += bytes(filled - end)
         write(frame, tail.offset)
         tail.filled = filled
-        tail.offset += space_of(sum(map(len, parts)))
+        tail.offset += frame_size(sum(map(len, parts)))
         tail.frames += 1
         tail.chain = chain
 
-    def _note(self, record: Record) -> None:
+    def _track_record(self, record: Record) -> None:
         """Update the in-memory state for a record that is now durable."""
         if record.reset is not None:
             self._last = self._head = self._head_written = record.reset
@@ -330,17 +330,17 @@ class RaftStorage:
     def _open_segment(self, number: int, previous: int, space: int = 0) -> Tail:
         """Create a segment with its opening frame under a temporary name, sync it and rename it into place."""
         path = self.path / segment_name(number)
-        beside = path.with_name(path.name + TEMPORARY)
+        temporary = path.with_name(path.name + TEMPORARY)
         opening = encode_record(Record(opening=self._last, head=self._head, hard_state=self._hard_state))
-        size = max(self.segment_bytes, FILE_HEAD_BYTES + space_of(sum(map(len, opening))) + space)
+        size = max(self.segment_bytes, FILE_HEAD_BYTES + frame_size(sum(map(len, opening))) + space)
         seed = segment_seed(self.node_id, number, previous)
-        file = self.files.create(beside, size)
+        file = self.files.create(temporary, size)
         tail = Tail(file, FILE_HEAD_BYTES, size, 0, seed, seed)
         try:
             file.write_at(encode_file_head(number, previous), 0)
             self._write_frame(tail, opening, file.write_at)
             file.sync()
-            self.files.rename(beside, path)
+            self.files.rename(temporary, path)
             self.files.sync_directory(self.path)
         except BaseException:
             file.close()
@@ -356,5 +356,5 @@ class RaftStorage:
         """Unlink the `count` oldest segments, oldest first so that a crash leaves no gap. `deletion` frees the space
         later.
         """
-        self.discarded.take(self.path, [segment.path.name for segment in self._segments[:count]])
+        self.discarded.unlink_all(self.path, [segment.path.name for segment in self._segments[:count]])
         del self._segments[:count]

@@ -148,7 +148,7 @@ class Image:
     def last(self) -> int:
         return self.base + len(self.entries)
 
-    def take(self, record: Record, begins: bool) -> None:
+    def replay(self, record: Record, begins: bool) -> None:
         """Replay a record. `begins` marks the first record of the oldest segment. Raises MalformedRecord."""
         if record.opening is not None:
             if begins:
@@ -177,7 +177,7 @@ class Image:
         else:  # the index is in a segment that has since been deleted
             self.entries, self.base = [], after
 
-    def drop_head(self) -> None:
+    def drop_compacted(self) -> None:
         """Drop the compacted entries. Call this after replaying all records."""
         gone = min(self.head, self.last) - self.base
         if gone > 0:

@@ -34,8 +34,8 @@ INDEXES_SKIPPED = 1_000_000_000  # a day of 10,000 writes a second that the surv
 TERMS_SKIPPED = 1_000_000  # eleven days of an election every second
 
 FIRST_DAY_S = 1_767_225_600  # the start of 2026; no log is older
-INDEXES_A_SECOND = 100_000  # above any log's average growth
-TERMS_A_SECOND = 1  # above any cluster's average rate of elections
+INDEXES_PER_SECOND = 100_000  # above any log's average growth
+TERMS_PER_SECOND = 1  # above any cluster's average rate of elections
 
 State = Callable[[int, int], Iterable[bytes]]
 """Serializes the state at the log's end as a snapshot with the given index and term."""
@@ -50,7 +50,7 @@ def reached_by(now: float) -> tuple[int, int]:
     unset.
     """
     age_s = max(0.0, now - FIRST_DAY_S)
-    return int(age_s * INDEXES_A_SECOND), int(age_s * TERMS_A_SECOND)
+    return int(age_s * INDEXES_PER_SECOND), int(age_s * TERMS_PER_SECOND)
 
 
 @attrs.frozen
@@ -71,7 +71,7 @@ class Holding:
         return (self.last_term, self.last_index)
 
 
-def holding_of(restored: Restored) -> Holding:
+def summarize_log(restored: Restored) -> Holding:
     """Summarise a recovered log, for display and for choosing a survivor."""
     snapshot = restored.snapshot
     known = {member.id for member in restored.configuration.members}
@@ -93,24 +93,24 @@ def holding_of(restored: Restored) -> Holding:
     )
 
 
-def epoch_of(holding: Holding, member: Member) -> tuple[int, int, Configuration]:
+def epoch_of(summary: Holding, member: Member) -> tuple[int, int, Configuration]:
     """Return the index, term and configuration of a new epoch with `member` as its only voter. Raises NoSurvivor."""
-    before = holding.configuration
+    before = summary.configuration
     if member.id in before.removed and before.member(member.id) is None:
         raise NoSurvivor(f"{member.name} was removed from the cluster and cannot be used to recover it")
     if before.member(member.id) is None:
         raise NoSurvivor(f"{member.name} is not a member of the configuration in its own log: {before}")
-    out = (set(holding.known) | set(before.removed)) - {member.id}
+    out = (set(summary.known) | set(before.removed)) - {member.id}
     return (
-        holding.last_index + INDEXES_SKIPPED,
-        holding.term + TERMS_SKIPPED,
+        summary.last_index + INDEXES_SKIPPED,
+        summary.term + TERMS_SKIPPED,
         Configuration(voters=(member,), removed=tuple(sorted(out))),
     )
 
 
 def begin_epoch(storage: RaftStorage, member: Member, state: State, now: float = 0.0) -> SnapshotMark:
     """Durably make this log's manager the only voter. Raises NoSurvivor, DiskRefuses or DiskFailure."""
-    index, term, configuration = epoch_of(holding_of(storage.restored), member)
+    index, term, configuration = epoch_of(summarize_log(storage.restored), member)
     index_by_now, term_by_now = reached_by(now)
     index, term = max(index, index_by_now), max(term, term_by_now)
     mark = storage.snapshots.save(index, term, configuration, state(index, term))

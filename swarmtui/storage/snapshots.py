@@ -28,7 +28,7 @@ from swarmtui.raft.configuration import Configuration, InvalidConfiguration, dec
 from swarmtui.raft.inputs import ChunkOutcome
 from swarmtui.raft.messages import SnapshotMark
 from swarmtui.storage.deletion import Discarded
-from swarmtui.storage.errors import DamagedSnapshot, DiskFailure, NewerFormat, blame
+from swarmtui.storage.errors import DamagedSnapshot, DiskFailure, NewerFormat, wrap_os_error
 from swarmtui.storage.files import REAL, File, FileOps
 
 SNAPSHOT_FORMAT = 1
@@ -44,7 +44,7 @@ _PART = re.compile(r"(\d{16,})-(\d+)-([0-9a-f]{64})\.part")
 
 
 @attrs.define
-class Receipt:
+class PartialSnapshot:
     """A snapshot that is being received."""
 
     mark: SnapshotMark
@@ -58,7 +58,7 @@ class Receipt:
 class SnapshotFiles:
     """The snapshots in one directory. After a DiskFailure, later operations raise it again.
 
-    `standing_on` is the index of the snapshot that the log and the store are based on. It need not be the newest: a
+    `base_index` is the index of the snapshot that the log and the store are based on. It need not be the newest: a
     deposed leader may have sent a newer one than the one that was installed.
     """
 
@@ -66,30 +66,30 @@ class SnapshotFiles:
         self.path = path
         self.files = files
         self.failure: DiskFailure | None = None
-        self.standing_on = 0
+        self.base_index = 0
         self.discarded = Discarded(files)
-        self._receipt: Receipt | None = None
+        self._partial: PartialSnapshot | None = None
         self._sending: list[int] = []  # indexes of the snapshots that are being sent
 
     # ---- local snapshots
 
     def save(self, index: int, term: int, configuration: Configuration, chunks: Iterable[bytes]) -> SnapshotMark:
         """Write a snapshot durably. Raises DiskFailure, or DiskRefuses, in which case nothing has changed."""
-        beside = self.path / f"{index:016d}-{term}.snap.tmp"
-        with _Guard(self, "writing", beside):
+        temporary = self.path / f"{index:016d}-{term}.snap.tmp"
+        with _ErrorGuard(self, "writing", temporary):
             try:
-                mark = self._write(beside, index, term, configuration, chunks)
-                self._name(beside, mark)
+                mark = self._write(temporary, index, term, configuration, chunks)
+                self._rename_into_place(temporary, mark)
             except OSError:
                 with suppress(OSError):  # otherwise the next start deletes it
-                    self.files.unlink(beside)
+                    self.files.unlink(temporary)
                 raise
-        self.standing_on = max(self.standing_on, mark.index)
+        self.base_index = max(self.base_index, mark.index)
         return mark
 
-    def stand_on(self, mark: SnapshotMark) -> None:
+    def set_base(self, mark: SnapshotMark) -> None:
         """Record that the log and the store are now based on this snapshot."""
-        self.standing_on = mark.index
+        self.base_index = mark.index
 
     def _write(
         self, path: Path, index: int, term: int, configuration: Configuration, chunks: Iterable[bytes]
@@ -106,14 +106,14 @@ class SnapshotFiles:
                     file.sync()
                     synced = size
             mark = SnapshotMark(index, term, configuration, size, sha.hexdigest())
-            self._finish(file, mark)
+            self._write_trailer(file, mark)
         finally:
             file.close()
         return mark
 
     def newest(self) -> SnapshotMark | None:
         """Return the newest snapshot's mark, without verifying its contents. Raises DamagedSnapshot or NewerFormat."""
-        names = self._snapshots()
+        names = self._snapshot_names()
         return self._read_mark(self.path / names[-1]) if names else None
 
     def open_chunks(self, mark: SnapshotMark) -> Iterator[bytes]:
@@ -121,7 +121,7 @@ class SnapshotFiles:
         then.
         """
         path = self._path(mark)
-        with _Guard(self, "reading", path):
+        with _ErrorGuard(self, "reading", path):
             file = self.files.open(path)
         try:
             sha = hashlib.sha256()
@@ -140,7 +140,7 @@ class SnapshotFiles:
 
     def read(self, mark: SnapshotMark, offset: int, length: int) -> bytes | None:
         """Read a chunk to send, or return None if the snapshot was deleted. Raises DiskFailure or DiskRefuses."""
-        with _Guard(self, "reading", self.path):
+        with _ErrorGuard(self, "reading", self.path):
             try:
                 file = self.files.open(self._path(mark))
             except FileNotFoundError:
@@ -154,23 +154,22 @@ class SnapshotFiles:
         return data
 
     def discard_older(self) -> None:
-        """Unlink the snapshots older than `standing_on` that are not being sent, and abandoned transfers up to that
+        """Unlink the snapshots older than `base_index` that are not being sent, and abandoned transfers up to that
         index.
 
         Newer ones may still be installed, so they stay. Raises DiskFailure or DiskRefuses; after a refusal, the next
         call deletes the files.
         """
-        arriving = self._receipt.path.name if self._receipt is not None else ""
-        with _Guard(self, "deletion", self.path):
+        arriving = self._partial.path.name if self._partial is not None else ""
+        with _ErrorGuard(self, "deletion", self.path):
             parts = [name for name in self.files.names(self.path) if _PART.fullmatch(name) and name != arriving]
-            gone = [
-                *[name for name in self._snapshots() if _index_of(name) < self.standing_on and not self._is_sent(name)],
-                *[name for name in parts if _index_of(name) <= self.standing_on],
-            ]
+            older = [name for name in self._snapshot_names() if _index_of(name) < self.base_index]
+            gone = [name for name in older if not self._is_being_sent(name)]
+            gone += [name for name in parts if _index_of(name) <= self.base_index]
             if gone:
-                self.discarded.take(self.path, gone)
+                self.discarded.unlink_all(self.path, gone)
 
-    def _is_sent(self, name: str) -> bool:
+    def _is_being_sent(self, name: str) -> bool:
         return _index_of(name) in self._sending
 
     # ---- receiving from the leader
@@ -182,8 +181,8 @@ class SnapshotFiles:
         final checksum fails, the file is deleted and the outcome is DAMAGED. Raises DiskFailure or DiskRefuses; the
         next call then rereads the partial file.
         """
-        with _Guard(self, "writing", self.path):
-            if self._is_here(mark):
+        with _ErrorGuard(self, "writing", self.path):
+            if self._is_stored(mark):
                 return ChunkOutcome.COMPLETE, mark.size_bytes
             try:
                 return self._receive(mark, offset, data)
@@ -192,47 +191,47 @@ class SnapshotFiles:
                 raise
 
     def _receive(self, mark: SnapshotMark, offset: int, data: bytes) -> tuple[ChunkOutcome, int]:
-        receipt = self._receipt_of(mark)
-        if offset == receipt.size and data and receipt.size + len(data) <= mark.size_bytes:
-            receipt.file.write_at(data, offset)
-            receipt.sha.update(data)
-            receipt.size += len(data)
-            if receipt.size - receipt.synced >= UNSYNCED_BYTES_MAX:
-                receipt.file.sync()
-                receipt.synced = receipt.size
-        if receipt.size < mark.size_bytes:
-            return ChunkOutcome.STORED, receipt.size
-        self._receipt = None
+        partial = self._open_partial(mark)
+        if offset == partial.size and data and partial.size + len(data) <= mark.size_bytes:
+            partial.file.write_at(data, offset)
+            partial.sha.update(data)
+            partial.size += len(data)
+            if partial.size - partial.synced >= UNSYNCED_BYTES_MAX:
+                partial.file.sync()
+                partial.synced = partial.size
+        if partial.size < mark.size_bytes:
+            return ChunkOutcome.STORED, partial.size
+        self._partial = None
         try:
-            if receipt.sha.hexdigest() != mark.checksum:
-                self.files.unlink(receipt.path)
+            if partial.sha.hexdigest() != mark.checksum:
+                self.files.unlink(partial.path)
                 return ChunkOutcome.DAMAGED, 0
-            self._finish(receipt.file, mark)
+            self._write_trailer(partial.file, mark)
         finally:
-            receipt.file.close()
-        self._name(receipt.path, mark)
+            partial.file.close()
+        self._rename_into_place(partial.path, mark)
         return ChunkOutcome.COMPLETE, mark.size_bytes
 
-    def _is_here(self, mark: SnapshotMark) -> bool:
+    def _is_stored(self, mark: SnapshotMark) -> bool:
         """Whether exactly this snapshot is stored. Another leader's snapshot at the same index may have different
         bytes.
         """
         path = self._path(mark)
         try:
-            return path.name in self._snapshots() and self._read_mark(path) == mark
+            return path.name in self._snapshot_names() and self._read_mark(path) == mark
         except (DamagedSnapshot, NewerFormat):
             return False
 
     def close(self) -> None:
         """Close the partly received snapshot, if any. Its transfer can be resumed."""
-        if self._receipt is not None:
-            self._receipt.file.close()
-            self._receipt = None
+        if self._partial is not None:
+            self._partial.file.close()
+            self._partial = None
 
-    def _receipt_of(self, mark: SnapshotMark) -> Receipt:
+    def _open_partial(self, mark: SnapshotMark) -> PartialSnapshot:
         """Start or resume receiving this snapshot, and delete any other partial ones."""
-        if self._receipt is not None and self._receipt.mark == mark:
-            return self._receipt
+        if self._partial is not None and self._partial.mark == mark:
+            return self._partial
         self.close()
         path = self.path / f"{mark.index:016d}-{mark.term}-{mark.checksum}.part"
         names = [name for name in self.files.names(self.path) if _PART.fullmatch(name)]
@@ -251,26 +250,26 @@ class SnapshotFiles:
         except OSError:
             file.close()
             raise
-        self._receipt = Receipt(mark, path, file, size, sha, synced=size)
-        return self._receipt
+        self._partial = PartialSnapshot(mark, path, file, size, sha, synced=size)
+        return self._partial
 
     # ---- the file format
 
-    def _finish(self, file: File, mark: SnapshotMark) -> None:
+    def _write_trailer(self, file: File, mark: SnapshotMark) -> None:
         trailer = msgspec.msgpack.encode(
             [mark.index, mark.term, encode_configuration(mark.configuration), mark.size_bytes, mark.checksum]
         )
         file.write_at(trailer + _END.pack(len(trailer), crc32(trailer), _MAGIC, SNAPSHOT_FORMAT), mark.size_bytes)
         file.sync()
 
-    def _name(self, beside: Path, mark: SnapshotMark) -> None:
-        self.files.rename(beside, self._path(mark))
+    def _rename_into_place(self, temporary: Path, mark: SnapshotMark) -> None:
+        self.files.rename(temporary, self._path(mark))
         self.files.sync_directory(self.path)
 
     def _path(self, mark: SnapshotMark) -> Path:
         return self.path / f"{mark.index:016d}-{mark.term}.snap"
 
-    def _snapshots(self) -> list[str]:
+    def _snapshot_names(self) -> list[str]:
         """Return the snapshots' file names, oldest first."""
         return sorted((name for name in self.files.names(self.path) if _NAME.fullmatch(name)), key=_index_of)
 
@@ -308,7 +307,7 @@ def _index_of(name: str) -> int:
     return int(name.split("-", 1)[0])
 
 
-class _Guard:
+class _ErrorGuard:
     """Converts an OSError into DiskRefuses or DiskFailure, and raises an earlier DiskFailure again on entry."""
 
     def __init__(self, owner: SnapshotFiles, what: str, path: Path) -> None:
@@ -320,7 +319,7 @@ class _Guard:
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         if isinstance(error, OSError):
-            blamed = blame(self._what, self._path, error)
-            if isinstance(blamed, DiskFailure):
-                self._owner.failure = blamed
-            raise blamed from error
+            wrapped = wrap_os_error(self._what, self._path, error)
+            if isinstance(wrapped, DiskFailure):
+                self._owner.failure = wrapped
+            raise wrapped from error

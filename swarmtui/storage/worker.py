@@ -25,7 +25,7 @@ log = logging.getLogger("swarmtui.storage")
 
 T = TypeVar("T")
 
-THREAD_AGAIN_S = 0.5  # before retrying when no thread can be started
+THREAD_RETRY_S = 0.5  # before retrying when no thread can be started
 JOBS_MAX = 1024  # queued or running
 
 
@@ -36,35 +36,35 @@ class DiskOverloaded(Exception):
 Done = Callable[[outcome.Outcome[Any]], None]
 
 
-class Meeting:
+class Rendezvous:
     """Passes a job's result from the thread to the blocked event loop, unless the loop times out first.
 
     Whichever side pops the single token, which is atomic, decides the race.
     """
 
-    __slots__ = ("_came", "_result", "_token")
+    __slots__ = ("_delivered", "_result", "_token")
 
     def __init__(self) -> None:
         self._token = [None]
-        self._came = threading.Lock()
-        self._came.acquire()
+        self._delivered = threading.Lock()
+        self._delivered.acquire()
         self._result: outcome.Outcome[Any] | None = None
 
-    def bring(self, result: outcome.Outcome[Any]) -> bool:
+    def deliver(self, result: outcome.Outcome[Any]) -> bool:
         """Deliver the result from the disk thread. Return False if the event loop has stopped waiting."""
         self._result = result
         if not self._take_token():
             return False
-        self._came.release()
+        self._delivered.release()
         return True
 
-    def wait(self, patience_s: float) -> outcome.Outcome[Any] | None:
+    def wait(self, timeout_s: float) -> outcome.Outcome[Any] | None:
         """Block until the result is delivered, or return None after the timeout."""
-        if self._came.acquire(timeout=patience_s):
+        if self._delivered.acquire(timeout=timeout_s):
             return self._result
         if self._take_token():
             return None
-        self._came.acquire()  # the thread has taken the token and is about to release the lock
+        self._delivered.acquire()  # the thread has taken the token and is about to release the lock
         return self._result
 
     def _take_token(self) -> bool:
@@ -80,7 +80,7 @@ class Job:
     work: Callable[..., Any]
     arguments: tuple[Any, ...]
     done: Done | None = None  # None once the caller is cancelled
-    meeting: Meeting | None = None  # set if the caller blocks for the result first
+    rendezvous: Rendezvous | None = None  # set if the caller blocks for the result first
 
 
 class DiskWorker:
@@ -97,25 +97,25 @@ class DiskWorker:
     async def __aenter__(self) -> DiskWorker:
         self._woken, self._wake = os.pipe()
         os.set_blocking(self._woken, False)
-        trio.lowlevel.spawn_system_task(self._listen)
+        trio.lowlevel.spawn_system_task(self._collect_results)
         try:
-            await self._begin()
+            await self._start_thread()
         except BaseException:
             self._listening.cancel()
             os.close(self._wake)
             raise
         return self
 
-    async def _begin(self) -> None:
+    async def _start_thread(self) -> None:
         """Start the thread, retrying until the system allows it."""
         while True:
             # It is a daemon thread, so that a hung disk cannot keep the process from exiting.
-            self._thread = threading.Thread(target=self._work, name=self._name, daemon=True)
+            self._thread = threading.Thread(target=self._run_jobs, name=self._name, daemon=True)
             try:
                 return self._thread.start()
             except RuntimeError as error:
                 log.warning("cannot start thread %r, retrying: %s", self._name, error)
-            await trio.sleep(THREAD_AGAIN_S)
+            await trio.sleep(THREAD_RETRY_S)
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -135,7 +135,7 @@ class DiskWorker:
         """
         await trio.lowlevel.checkpoint_if_cancelled()
         job = Job(work, arguments, partial(trio.lowlevel.reschedule, trio.lowlevel.current_task()))
-        self._put(job)
+        self._submit(job)
 
         def abort(_: Any) -> trio.lowlevel.Abort:
             job.done = None
@@ -148,39 +148,39 @@ class DiskWorker:
         """Submit a job. `done` is called with its outcome in the event loop, and must not raise. Raises
         DiskOverloaded.
         """
-        self._put(Job(work, arguments, done))
+        self._submit(Job(work, arguments, done))
 
     def attempt(
-        self, done: Done, patience_s: float, work: Callable[..., Any], *arguments: Any
+        self, done: Done, timeout_s: float, work: Callable[..., Any], *arguments: Any
     ) -> outcome.Outcome[Any] | None:
-        """Like `begin`, but if no other job is queued, block the event loop for up to `patience_s`.
+        """Like `begin`, but if no other job is queued, block the event loop for up to `timeout_s`.
 
         Return the outcome if it arrives in time, in which case `done` is not called.
         """
         if self._waiting:
             self.begin(done, work, *arguments)
             return None
-        meeting = Meeting()
-        self._put(Job(work, arguments, done, meeting))
-        result = meeting.wait(patience_s)
+        rendezvous = Rendezvous()
+        self._submit(Job(work, arguments, done, rendezvous))
+        result = rendezvous.wait(timeout_s)
         if result is not None:
             self._waiting -= 1
         return result
 
-    def _put(self, job: Job) -> None:
+    def _submit(self, job: Job) -> None:
         if self._waiting >= JOBS_MAX:
             raise DiskOverloaded(f"{self._waiting} jobs are waiting for the disk, the limit is {JOBS_MAX}")
         self._waiting += 1
         self._jobs.put(job)
 
-    def _work(self) -> None:
+    def _run_jobs(self) -> None:
         """Run jobs until told to stop. The thread closes its own end of the pipe, because it may outlive the event
         loop.
         """
         try:
             while (job := self._jobs.get()) is not None:
                 result = outcome.capture(job.work, *job.arguments)
-                if job.meeting is None or not job.meeting.bring(result):
+                if job.rendezvous is None or not job.rendezvous.deliver(result):
                     self._finished.append((job, result))
                     os.write(self._wake, b"!")
         except BrokenPipeError:
@@ -188,7 +188,7 @@ class DiskWorker:
         finally:
             os.close(self._wake)
 
-    async def _listen(self) -> None:
+    async def _collect_results(self) -> None:
         """Run the callbacks of all finished jobs each time the thread writes to the pipe."""
         try:
             with self._listening:
@@ -196,11 +196,11 @@ class DiskWorker:
                     await trio.lowlevel.wait_readable(self._woken)
                     os.read(self._woken, JOBS_MAX)
                     while self._finished:
-                        self._done(*self._finished.popleft())
+                        self._complete(*self._finished.popleft())
         finally:
             os.close(self._woken)
 
-    def _done(self, job: Job, result: outcome.Outcome[Any]) -> None:
+    def _complete(self, job: Job, result: outcome.Outcome[Any]) -> None:
         self._waiting -= 1
         if job.done is not None:
             job.done(result)

@@ -77,8 +77,8 @@ def _operation(operation: Operation, store: Store | None) -> str:
     if isinstance(operation, Update):
         return _update(operation.record, store)
     if isinstance(operation, Remove):
-        return f"remove {_titled(operation.table, operation.id, store)}"
-    return f"require {_titled(operation.table, operation.id, store)}"
+        return f"remove {_title_by_id(operation.table, operation.id, store)}"
+    return f"require {_title_by_id(operation.table, operation.id, store)}"
 
 
 def _put(put: Put) -> str:
@@ -150,7 +150,7 @@ def _update(record: Record, store: Store | None) -> str:
     return f"update {_title(record)}"
 
 
-_ORDERS = {
+_DESIRED_STATE_VERBS = {
     TaskState.RUNNING: "start",
     TaskState.COMPLETE: "start",
     TaskState.SHUTDOWN: "stop",
@@ -169,7 +169,9 @@ def _advance(operation: Advance, store: Store | None) -> str:
         lines.append(f"task {name} {status.state.name.lower()}{_colon(status.error)}")
     if desired is not None:
         lines.append(
-            f"{_ORDERS[desired]} task {name}" if desired in _ORDERS else f"task {name} to be {desired.name.lower()}"
+            f"{_DESIRED_STATE_VERBS[desired]} task {name}"
+            if desired in _DESIRED_STATE_VERBS
+            else f"task {name} to be {desired.name.lower()}"
         )
     return ", ".join(lines) or f"task {name}"
 
@@ -178,7 +180,7 @@ def _colon(text: str) -> str:
     return f": {text}" if text else ""
 
 
-def _titled(table: str, id: str, store: Store | None) -> str:
+def _title_by_id(table: str, id: str, store: Store | None) -> str:
     cls = TABLES.get(table)
     record = store.get(cls, id) if store is not None and cls is not None else None
     if record is not None:

@@ -20,94 +20,94 @@ Block = dict[str, None]
 
 
 @attrs.frozen
-class FrozenTexts:
+class FrozenKeys:
     """An immutable copy of the blocks. `last[i]` is the last string of `blocks[i]`."""
 
     blocks: list[Block] = attrs.Factory(list)
     last: list[str] = attrs.Factory(list)
 
 
-class OrderedTexts:
+class SortedKeys:
     """A sorted set of strings. No block is empty, and `_last[i]` is the last string of `_blocks[i]`."""
 
-    def __init__(self, frozen: FrozenTexts = FrozenTexts()) -> None:
+    def __init__(self, frozen: FrozenKeys = FrozenKeys()) -> None:
         self._blocks = frozen.blocks.copy()
         self._last = frozen.last.copy()
         self._shared = bytearray(b"\x01" * len(self._blocks))
 
-    def add(self, text: str) -> None:
+    def add(self, key: str) -> None:
         """Add a string that is not in the set yet. This is fastest if it sorts last."""
-        if self.comes_last(text):
-            self._append(text)
+        if self.sorts_last(key):
+            self._append(key)
             return
-        at = bisect_left(self._last, text)
-        texts = list(self._blocks[at])
-        insort(texts, text)
-        if len(texts) <= BLOCK_MAX:
-            self._replace(at, texts)
+        at = bisect_left(self._last, key)
+        keys = list(self._blocks[at])
+        insort(keys, key)
+        if len(keys) <= BLOCK_MAX:
+            self._replace(at, keys)
         else:
-            half = len(texts) // 2
-            self._replace(at, texts[half:])
-            self._insert(at, texts[:half])
+            half = len(keys) // 2
+            self._replace(at, keys[half:])
+            self._insert(at, keys[:half])
 
-    def _append(self, text: str) -> None:
+    def _append(self, key: str) -> None:
         """Add a string that sorts last. Unlike splitting, this leaves full blocks behind."""
         if self._blocks and len(self._blocks[-1]) < BLOCK_MAX:
-            self._own_last()[text] = None
-            self._last[-1] = text
+            self._writable_last_block()[key] = None
+            self._last[-1] = key
         else:
-            self._insert(len(self._blocks), (text,))
+            self._insert(len(self._blocks), (key,))
 
-    def comes_last(self, text: str) -> bool:
+    def sorts_last(self, key: str) -> bool:
         """Whether the string sorts after all those in the set."""
-        return not self._last or text > self._last[-1]
+        return not self._last or key > self._last[-1]
 
-    def extend(self, texts: Sequence[str]) -> None:
+    def extend(self, keys: Sequence[str]) -> None:
         """Add sorted, distinct strings that all sort after the existing ones."""
         taken = 0
         if self._blocks and len(self._blocks[-1]) < BLOCK_MAX:
-            taken = min(BLOCK_MAX - len(self._blocks[-1]), len(texts))
-            self._own_last().update(dict.fromkeys(texts[:taken]))
-            self._last[-1] = texts[taken - 1]
-        for start in range(taken, len(texts), BLOCK_MAX):
-            self._insert(len(self._blocks), texts[start : start + BLOCK_MAX])
+            taken = min(BLOCK_MAX - len(self._blocks[-1]), len(keys))
+            self._writable_last_block().update(dict.fromkeys(keys[:taken]))
+            self._last[-1] = keys[taken - 1]
+        for start in range(taken, len(keys), BLOCK_MAX):
+            self._insert(len(self._blocks), keys[start : start + BLOCK_MAX])
 
-    def remove(self, text: str) -> None:
+    def remove(self, key: str) -> None:
         """Remove a string, which must be in the set."""
-        at = bisect_left(self._last, text)
-        texts = list(self._blocks[at])
-        del texts[bisect_left(texts, text)]
-        if texts:
-            self._replace(at, texts)
-            self._last[at] = texts[-1]
+        at = bisect_left(self._last, key)
+        keys = list(self._blocks[at])
+        del keys[bisect_left(keys, key)]
+        if keys:
+            self._replace(at, keys)
+            self._last[at] = keys[-1]
         else:
             del self._blocks[at], self._last[at], self._shared[at]
 
-    def _replace(self, at: int, texts: Sequence[str]) -> None:
-        self._blocks[at] = dict.fromkeys(texts)
+    def _replace(self, at: int, keys: Sequence[str]) -> None:
+        self._blocks[at] = dict.fromkeys(keys)
         self._shared[at] = 0
 
-    def _insert(self, at: int, texts: Sequence[str]) -> None:
-        self._blocks.insert(at, dict.fromkeys(texts))
-        self._last.insert(at, texts[-1])
+    def _insert(self, at: int, keys: Sequence[str]) -> None:
+        self._blocks.insert(at, dict.fromkeys(keys))
+        self._last.insert(at, keys[-1])
         self._shared.insert(at, 0)
 
-    def _own_last(self) -> Block:
+    def _writable_last_block(self) -> Block:
         if self._shared[-1]:
             self._blocks[-1] = self._blocks[-1].copy()
             self._shared[-1] = 0
         return self._blocks[-1]
 
-    def freeze(self) -> FrozenTexts:
+    def freeze(self) -> FrozenKeys:
         """Return an immutable copy that shares the blocks."""
         self._shared = bytearray(b"\x01" * len(self._blocks))
-        return FrozenTexts(self._blocks.copy(), self._last.copy())
+        return FrozenKeys(self._blocks.copy(), self._last.copy())
 
-    def beginning_with(self, prefix: str) -> Iterator[str]:
+    def with_prefix(self, prefix: str) -> Iterator[str]:
         """Yield the strings with this prefix, in order. The set must not change during the iteration."""
         for block in self._blocks[bisect_left(self._last, prefix) :]:
-            for text in block:
-                if text.startswith(prefix):
-                    yield text
-                elif text > prefix:
+            for key in block:
+                if key.startswith(prefix):
+                    yield key
+                elif key > prefix:
                     return

@@ -67,7 +67,7 @@ class Sessions:
         if time > self.clock:
             self.clock = time
             while self._by_id and self._oldest().used + SESSION_IDLE_S < time:
-                self._forget(self._oldest())
+                self._expire(self._oldest())
 
     def enter(self, id: int, serial: int, lowest: int, since: int, index: int) -> ClientSession | Result:
         """Look up or open a request's session.
@@ -131,18 +131,18 @@ class Sessions:
             serials = sorted(session.results)
             self._discard(session, 1 + serials[(len(serials) - 1) // 2])
         while self._results > RESULTS_MAX and len(self._by_id) > 1:
-            self._forget(self._oldest())
+            self._expire(self._oldest())
 
     def _open(self, id: int, since: int) -> ClientSession:
         session = self._by_id[id] = ClientSession(id, since, self.clock)
         if len(self._by_id) > SESSIONS_MAX:
-            self._forget(self._oldest())
+            self._expire(self._oldest())
         return session
 
     def _oldest(self) -> ClientSession:
         return next(iter(self._by_id.values()))
 
-    def _forget(self, session: ClientSession) -> None:
+    def _expire(self, session: ClientSession) -> None:
         del self._by_id[session.id]
         self._results -= len(session.results)
         self.floor = max(self.floor, session.since)
@@ -188,7 +188,7 @@ class FrozenSessions:
     def rows(self) -> Iterable[Row]:
         """Yield each session as plain values, for serialization."""
         for id, since, used, lowest, results in self.sessions:
-            yield id, since, used, lowest, [(serial, _plain(kept)) for serial, kept in results.items()]
+            yield id, since, used, lowest, [(serial, _encode_result(kept)) for serial, kept in results.items()]
 
 
 def session_of_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]:
@@ -196,7 +196,7 @@ def session_of_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]:
     id, since, used, lowest, results = row
     if not all(type(number) is int for number in (id, since, lowest)):
         raise TypeError(f"session {id!r} has fields of the wrong type")
-    return id, since, float(used), lowest, {_serial(serial): _kept(kept) for serial, kept in results}
+    return id, since, float(used), lowest, {_check_serial(serial): _decode_result(kept) for serial, kept in results}
 
 
 def _is_plain(result: Result) -> bool:
@@ -204,13 +204,13 @@ def _is_plain(result: Result) -> bool:
     return result.verdict is Verdict.DONE and not result.skipped
 
 
-def _plain(kept: Kept) -> Any:
+def _encode_result(kept: Kept) -> Any:
     if isinstance(kept, int):
         return kept
     return str(kept.verdict), kept.index, kept.text, kept.expected, kept.found, kept.skipped
 
 
-def _kept(plain: Any) -> Kept:
+def _decode_result(plain: Any) -> Kept:
     if type(plain) is int:
         return plain
     verdict, index, text, expected, found, skipped = plain
@@ -220,7 +220,7 @@ def _kept(plain: Any) -> Kept:
     return Result(Verdict(verdict), index, text, expected, found, skipped)
 
 
-def _serial(serial: Any) -> int:
+def _check_serial(serial: Any) -> int:
     if type(serial) is not int:
         raise TypeError(f"session serial {serial!r} is not a number")
     return serial

@@ -16,11 +16,11 @@ from operator import ge
 from weakref import ref
 
 from swarmtui.objects.records import KeyValue
-from swarmtui.store.ordered import FrozenTexts, OrderedTexts
+from swarmtui.store.ordered import FrozenKeys, SortedKeys
 
 PARTS = 256  # a power of two; with a million keys, each holds 4000 and is freed in a millisecond
-ROWS_AT_ONCE = 2_048  # the minimum to release per step
-BLOCKS_AT_ONCE = 32  # blocks of keys to release per step
+ROWS_PER_STEP = 2_048  # the minimum to release per step
+BLOCKS_PER_STEP = 32  # blocks of keys to release per step
 
 _MASK = PARTS - 1
 
@@ -34,13 +34,13 @@ def _empty_parts() -> list[Part]:
 class FrozenShards(Mapping[str, KeyValue]):
     """A view of the rows at `index`. `aside` holds the rows that have been replaced or removed since."""
 
-    def __init__(self, parts: list[Part], index: int, length: int, order: FrozenTexts) -> None:
+    def __init__(self, parts: list[Part], index: int, length: int, order: FrozenKeys) -> None:
         self.parts = parts
         self.index = index
         self.length = length
         self.order = order
         self.aside = _empty_parts()
-        self.is_over = False
+        self.is_released = False
         self.spare: Shards | None = None  # the viewed map, if it has no writer and `thaw` may take it over
 
     def __getitem__(self, key: str) -> KeyValue:
@@ -59,7 +59,7 @@ class FrozenShards(Mapping[str, KeyValue]):
         for block in self.order.blocks:
             yield [self[key] for key in block]
 
-    def in_place_of(self, keys: Sequence[str], rows: Sequence[KeyValue]) -> list[KeyValue]:
+    def share_equal_rows(self, keys: Sequence[str], rows: Sequence[KeyValue]) -> list[KeyValue]:
         """Return `rows`, replacing each one with this view's equal row, if it has one, to share memory."""
         parts = self.parts
         return [
@@ -76,24 +76,24 @@ class FrozenShards(Mapping[str, KeyValue]):
                 spare.extend(list(block), rows)
         return spare
 
-    def let_go(self) -> Iterator[None]:
+    def release_incrementally(self) -> Iterator[None]:
         """Release the view's memory in small steps, yielding after each.
 
         Freeing a million rows at once would hold the GIL for a third of a second. Each dictionary is replaced rather
         than removed, because a concurrent write may still save a row in it.
         """
-        self.is_over = True
+        self.is_released = True
         self.spare = None
         for parts in (self.aside, self.parts):
             rows = 0
             for number in range(PARTS):
                 rows += len(parts[number])
                 parts[number] = {}
-                if rows >= ROWS_AT_ONCE:
+                if rows >= ROWS_PER_STEP:
                     rows = 0
                     yield
         while self.order.blocks:
-            del self.order.blocks[-BLOCKS_AT_ONCE:], self.order.last[-BLOCKS_AT_ONCE:]
+            del self.order.blocks[-BLOCKS_PER_STEP:], self.order.last[-BLOCKS_PER_STEP:]
             yield
 
 
@@ -103,7 +103,7 @@ class Shards:
     def __init__(self) -> None:
         self._parts = _empty_parts()
         self.length = 0
-        self._order = OrderedTexts()
+        self._order = SortedKeys()
         self._views: list[ref[FrozenShards]] = []
 
     def __getitem__(self, key: str) -> KeyValue:
@@ -139,7 +139,7 @@ class Shards:
     def is_viewed(self) -> bool:
         """Whether any view is still in use."""
         if self._views:
-            self._views = [view for view in self._views if (frozen := view()) is not None and not frozen.is_over]
+            self._views = [view for view in self._views if (frozen := view()) is not None and not frozen.is_released]
         return bool(self._views)
 
     def put_aside(self, row: KeyValue) -> None:
@@ -153,7 +153,7 @@ class Shards:
 
     def extend(self, keys: Sequence[str], rows: Sequence[KeyValue]) -> None:
         """Add rows with new keys. This is fast if the keys are sorted and follow all existing ones."""
-        if not keys or not self._order.comes_last(keys[0]) or any(map(ge, keys, keys[1:])):
+        if not keys or not self._order.sorts_last(keys[0]) or any(map(ge, keys, keys[1:])):
             for key, row in zip(keys, rows, strict=True):
                 self.put(key, row)
             return
@@ -171,9 +171,9 @@ class Shards:
         self.length -= 1
         self._order.remove(key)
 
-    def beginning_with(self, prefix: str) -> list[str]:
+    def with_prefix(self, prefix: str) -> list[str]:
         """Return the keys with this prefix, in order."""
-        return list(self._order.beginning_with(prefix))
+        return list(self._order.with_prefix(prefix))
 
     def __iter__(self) -> Iterator[str]:
         return chain.from_iterable(self._parts)

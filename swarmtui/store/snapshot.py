@@ -31,8 +31,8 @@ OLDEST_FORMAT = 1  # the oldest that can be read
 SESSIONS = "sessions"
 BLOCK_BYTES = 256 * 1024  # target size
 BLOCK_BYTES_MAX = 16 * 1024 * 1024  # a longer block is treated as malformed
-RECORDS_A_BLOCK = 64
-SESSIONS_A_BLOCK = 8  # each is usually a few bytes, and at most about 100 KiB
+RECORDS_PER_BLOCK = 64
+SESSIONS_PER_BLOCK = 8  # each is usually a few bytes, and at most about 100 KiB
 ROW_OVERHEAD_BYTES = 48
 
 _LENGTH = struct.Struct(">I")
@@ -90,11 +90,11 @@ class Frozen:
             rows = keys.finish(self.index)
         return attrs.evolve(self, tables={**self.tables, Lease.TABLE: {}, KV: rows}, leased=())
 
-    def let_go(self) -> Iterator[None]:
+    def release_incrementally(self) -> Iterator[None]:
         """Release the view's memory in small steps. It must not be read afterwards."""
         keys = self.tables.get(KV)
         if isinstance(keys, FrozenShards):
-            yield from keys.let_go()
+            yield from keys.release_incrementally()
 
 
 def _block(section: str, body: Any) -> bytes:
@@ -104,13 +104,13 @@ def _block(section: str, body: Any) -> bytes:
 
 def _session_blocks(sessions: FrozenSessions) -> Iterator[list[Any]]:
     rows = iter(sessions.rows())
-    while body := list(islice(rows, SESSIONS_A_BLOCK)):
+    while body := list(islice(rows, SESSIONS_PER_BLOCK)):
         yield body
 
 
 def _record_blocks(rows: Mapping[str, Any]) -> Iterator[list[Any]]:
     records = iter(rows.values())
-    while body := [codec.plain(record) for record in islice(records, RECORDS_A_BLOCK)]:
+    while body := [codec.plain(record) for record in islice(records, RECORDS_PER_BLOCK)]:
         yield body
 
 
@@ -135,7 +135,7 @@ def read_snapshot(chunks: Iterable[bytes], beside: Frozen | None = None) -> Froz
     keys, and would otherwise hold each of them twice.
     """
     blocks = _blocks(chunks)
-    head = _head(next(blocks, None))
+    head = _read_header(next(blocks, None))
     tables: dict[str, Any] = {name: {} for name in TABLES}
     keys = Shards()
     known = beside.tables[KV] if beside is not None else None
@@ -166,7 +166,7 @@ def read_snapshot(chunks: Iterable[bytes], beside: Frozen | None = None) -> Froz
     raise MalformedSnapshot(f"the snapshot ends after {count} objects without its end block")
 
 
-def _head(block: tuple[str, msgspec.Raw] | None) -> Frozen:
+def _read_header(block: tuple[str, msgspec.Raw] | None) -> Frozen:
     """Parse the header block into a Frozen without tables."""
     if block is None or block[0] != "head":
         raise MalformedSnapshot("the first block is not a header")
@@ -196,7 +196,7 @@ def _read_keys(
     if newest is not None and newest.version > index:
         raise MalformedSnapshot(f"key {newest.id!r} of index {newest.version} in a snapshot of index {index}")
     if isinstance(known, FrozenShards):
-        rows = known.in_place_of([row.id for row in rows], rows)
+        rows = known.share_equal_rows([row.id for row in rows], rows)
     keys.extend([row.id for row in rows], rows)
     leased += [row.id for row in rows if row.lease]
     return len(rows)

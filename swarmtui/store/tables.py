@@ -43,7 +43,7 @@ class Table(Generic[R]):
         elif before is not None:
             del self.rows[before.id]
 
-    def clash(self, record: R) -> str | None:
+    def uniqueness_error(self, record: R) -> str | None:
         """Return an error message if `record` violates a uniqueness rule, such as a name that is taken."""
         return None
 
@@ -75,7 +75,7 @@ class NamedTable(Table[R]):
         if after is not None:
             self._ids[_name(after).lower()] = after.id
 
-    def clash(self, record: R) -> str | None:
+    def uniqueness_error(self, record: R) -> str | None:
         other = self._ids.get(_name(record).lower())
         if other is None or other == record.id:
             return None
@@ -95,7 +95,7 @@ class ValueTable(Table[V]):
     def by_name(self, name: str) -> V | None:
         return max(self._named(name), key=lambda one: one.generation, default=None)
 
-    def clash(self, record: V) -> str | None:
+    def uniqueness_error(self, record: V) -> str | None:
         for other in self._named(record.name):
             if other.generation == record.generation and other.id != record.id:
                 return f"{record.TABLE} {record.name} already exists (id {other.id})"
@@ -118,7 +118,7 @@ class ServiceTable(NamedTable[Service]):
         if before is not None:
             self.release_ports_of(before)
         if after is not None:
-            self.occupy(after)
+            self.claim_ports(after)
 
     def release_ports_of(self, service: Service) -> None:
         """Free the service's ports, except those that another service has taken since."""
@@ -126,11 +126,11 @@ class ServiceTable(NamedTable[Service]):
             if self._publishers.get((port.published_port, port.protocol)) == service.id:
                 del self._publishers[port.published_port, port.protocol]
 
-    def occupy(self, service: Service) -> None:
+    def claim_ports(self, service: Service) -> None:
         for port in service.spec.endpoint_spec.ports:
             self._publishers[port.published_port, port.protocol] = service.id
 
-    def clash(self, record: Service) -> str | None:
+    def uniqueness_error(self, record: Service) -> str | None:
         for port in record.spec.endpoint_spec.ports:
             other = self._publishers.get((port.published_port, port.protocol))
             if other is not None and other != record.id:
@@ -138,7 +138,7 @@ class ServiceTable(NamedTable[Service]):
                 return (
                     f"port '{port.published_port}' is already in use by service '{name}' ({other}) as an ingress port"
                 )
-        return super().clash(record)
+        return super().uniqueness_error(record)
 
 
 class Index(Generic[R]):
@@ -275,7 +275,7 @@ class KeyTable(Table[KeyValue]):
                 self.shards.put(key, row)
 
     def with_prefix(self, prefix: str) -> list[KeyValue]:
-        return [self.shards[key] for key in self.shards.beginning_with(prefix)]
+        return [self.shards[key] for key in self.shards.with_prefix(prefix)]
 
 
 class Tables:

@@ -44,7 +44,7 @@ class Refusal(Exception):
         self.found = found
 
 
-class Ledger:
+class Draft:
     """A transaction in progress: checks each write, and records it so that it can be rolled back."""
 
     def __init__(self, tables: Tables, index: int, time: float) -> None:
@@ -71,9 +71,8 @@ class Ledger:
             self._check_references(before, after)
         if after is not None:
             self._check_lease(after)
-            clash = table.clash(after)
-            if clash is not None:
-                raise Refusal(Verdict.EXISTS, clash)
+            if (error := table.uniqueness_error(after)) is not None:
+                raise Refusal(Verdict.EXISTS, error)
         table.write(before, after)
         self._own.add(name)
         self._written.append((table, before, after))
@@ -112,11 +111,11 @@ class Ledger:
         for service in self._vacated:
             self.tables.service.release_ports_of(service)
 
-    def take_back(self) -> None:
+    def roll_back(self) -> None:
         for table, before, after in reversed(self._written):
             table.write(after, before)
         for service in self._vacated:
-            self.tables.service.occupy(service)
+            self.tables.service.claim_ports(service)
 
     def changes(self) -> list[RawChanges]:
         return [
@@ -127,38 +126,38 @@ class Ledger:
 
 def judge(tables: Tables, transaction: Transaction, index: int, time: float) -> tuple[Result, list[RawChanges]]:
     """Apply a transaction atomically, and return its Result and its changes."""
-    ledger = Ledger(tables, index, time)
+    draft = Draft(tables, index, time)
     try:
         if len(transaction.operations) > 1:
-            ledger.release_ports(transaction)
+            draft.release_ports(transaction)
         for operation in transaction.operations:
-            _RULES[type(operation)](ledger, operation)
+            _RULES[type(operation)](draft, operation)
     except Refusal as refusal:
-        ledger.take_back()
+        draft.roll_back()
         return Result(refusal.verdict, index, refusal.text, refusal.expected, refusal.found), []
     except BaseException:
-        ledger.take_back()
+        draft.roll_back()
         raise
-    return Result(Verdict.DONE, index, skipped=ledger.skipped), ledger.changes()
+    return Result(Verdict.DONE, index, skipped=draft.skipped), draft.changes()
 
 
 # ------------------------------------------------------------------------------------------------------------- rules
 
 
-def _create(ledger: Ledger, operation: Create) -> None:
+def _create(draft: Draft, operation: Create) -> None:
     record = operation.record
-    table = ledger.table(record.TABLE)
+    table = draft.table(record.TABLE)
     stored = table.get(record.id)
     if stored is not None:
         raise Refusal(Verdict.EXISTS, f"{_title(stored)} already exists", found=stored.version)
-    time = ledger.time
-    created = stamped(record, version=ledger.index, spec_version=ledger.index, created_at=time, updated_at=time)
-    ledger.write(table, record.id, None, created)
+    time = draft.time
+    created = stamped(record, version=draft.index, spec_version=draft.index, created_at=time, updated_at=time)
+    draft.write(table, record.id, None, created)
 
 
-def _update(ledger: Ledger, operation: Update) -> None:
+def _update(draft: Draft, operation: Update) -> None:
     record = operation.record
-    table = ledger.table(record.TABLE)
+    table = draft.table(record.TABLE)
     stored = table.get(record.id)
     if stored is None:
         raise Refusal(Verdict.ABSENT, f"{record.TABLE} {record.id} does not exist")
@@ -168,16 +167,16 @@ def _update(ledger: Ledger, operation: Update) -> None:
     if operation.version is None:
         record = _spec_only(stored, record)
     if isinstance(stored, Task) and isinstance(record, Task):
-        _check_rising(stored, record)
+        _check_states_increase(stored, record)
     spec_stays = spec_of(record) == spec_of(stored)
     updated = stamped(
         record,
-        version=ledger.index,
-        spec_version=stored.spec_version if spec_stays else ledger.index,
+        version=draft.index,
+        spec_version=stored.spec_version if spec_stays else draft.index,
         created_at=stored.created_at,
-        updated_at=ledger.time,
+        updated_at=draft.time,
     )
-    ledger.write(table, record.id, stored, updated)
+    draft.write(table, record.id, stored, updated)
 
 
 def _spec_only(stored: Any, record: Any) -> Any:
@@ -196,7 +195,7 @@ def _spec_only(stored: Any, record: Any) -> Any:
     return record  # a record without a spec is replaced whole
 
 
-def _check_rising(stored: Task, record: Task) -> None:
+def _check_states_increase(stored: Task, record: Task) -> None:
     for what, before, after in (
         ("status", stored.status.state, record.status.state),
         ("desired state", stored.desired_state, record.desired_state),
@@ -208,30 +207,30 @@ def _check_rising(stored: Task, record: Task) -> None:
             raise Refusal(Verdict.INVALID, text)
 
 
-def _remove(ledger: Ledger, operation: Remove) -> None:
-    table = ledger.table(operation.table)
+def _remove(draft: Draft, operation: Remove) -> None:
+    table = draft.table(operation.table)
     stored = table.get(operation.id)
     if stored is None:
         raise Refusal(Verdict.ABSENT, f"{operation.table} {operation.id} does not exist")
     _check_versions(stored, operation.version, operation.spec_version)
     if isinstance(stored, Secret | Config):
-        _check_unused(ledger, stored)
-    ledger.write(table, operation.id, stored, None)
+        _check_unused(draft, stored)
+    draft.write(table, operation.id, stored, None)
     if operation.table == Lease.TABLE:
-        for key in ledger.tables.kv.of_lease(operation.id):
-            ledger.write(ledger.tables.kv, key, ledger.tables.kv.get(key), None)
+        for key in draft.tables.kv.of_lease(operation.id):
+            draft.write(draft.tables.kv, key, draft.tables.kv.get(key), None)
 
 
-def _check_unused(ledger: Ledger, value: Secret | Config) -> None:
-    users = sorted(service.name for service in ledger.tables.service.all() if value.id in ids_in_use(service))
+def _check_unused(draft: Draft, value: Secret | Config) -> None:
+    users = sorted(service.name for service in draft.tables.service.all() if value.id in ids_in_use(service))
     if users:
         services = "service" if len(users) == 1 else "services"
         text = f"{value.TABLE} '{value.name}' is in use by the following {services}: {', '.join(users)}"
         raise Refusal(Verdict.INVALID, text)
 
 
-def _require(ledger: Ledger, operation: Require) -> None:
-    stored = ledger.table(operation.table).get(operation.id)
+def _require(draft: Draft, operation: Require) -> None:
+    stored = draft.table(operation.table).get(operation.id)
     if operation.version is None and operation.spec_version is None:
         if stored is not None:
             raise Refusal(Verdict.EXISTS, f"{_title(stored)} exists", found=stored.version)
@@ -241,23 +240,23 @@ def _require(ledger: Ledger, operation: Require) -> None:
         _check_versions(stored, operation.version, operation.spec_version)
 
 
-def _advance(ledger: Ledger, operation: Advance) -> None:
+def _advance(draft: Draft, operation: Advance) -> None:
     """Advance a task's state. An operation that is stale, or names a missing task or the wrong node, is skipped, not
     refused.
     """
-    task = ledger.tables.task.get(operation.task_id)
+    task = draft.tables.task.get(operation.task_id)
     if task is None:
-        ledger.skipped += 1
+        draft.skipped += 1
         return
-    advanced = _advanced(task, operation)
+    advanced = _apply_advance(task, operation)
     if advanced is task:
-        ledger.skipped += 1
+        draft.skipped += 1
         return
-    advanced = attrs.evolve(advanced, version=ledger.index, updated_at=ledger.time)
-    ledger.write(ledger.tables.task, task.id, task, advanced)
+    advanced = attrs.evolve(advanced, version=draft.index, updated_at=draft.time)
+    draft.write(draft.tables.task, task.id, task, advanced)
 
 
-def _advanced(task: Task, operation: Advance) -> Task:
+def _apply_advance(task: Task, operation: Advance) -> Task:
     status, desired, node_id = operation.status, operation.desired_state, operation.node_id
     if node_id is not None and task.node_id and task.node_id != node_id:
         return task  # it is already assigned to another node
@@ -271,24 +270,24 @@ def _advanced(task: Task, operation: Advance) -> Task:
     return advanced
 
 
-def _put(ledger: Ledger, operation: Put) -> None:
-    table = ledger.tables.kv
+def _put(draft: Draft, operation: Put) -> None:
+    table = draft.tables.kv
     stored = table.get(operation.key)
     if operation.expected is not None:
         found = 0 if stored is None else stored.version
         if found != operation.expected:
             text = _put_conflict(operation.key, operation.expected, found)
             raise Refusal(Verdict.CONFLICT, text, operation.expected, found)
-    created_at = ledger.time if stored is None else stored.created_at
+    created_at = draft.time if stored is None else stored.created_at
     after = KeyValue(
         id=operation.key if stored is None else stored.id,  # reuse the stored string to save memory
-        version=ledger.index,
+        version=draft.index,
         created_at=created_at,
-        updated_at=ledger.time,
+        updated_at=draft.time,
         value=operation.value,
         lease=operation.lease,
     )
-    ledger.write(table, operation.key, stored, after)
+    draft.write(table, operation.key, stored, after)
 
 
 def _put_conflict(key: str, expected: int, found: int) -> str:
@@ -299,7 +298,7 @@ def _put_conflict(key: str, expected: int, found: int) -> str:
     return f"update out of sequence: key {key} is at version {found}, expected {expected}: its value was written again"
 
 
-_RULES: dict[type, Callable[[Ledger, Any], None]] = {
+_RULES: dict[type, Callable[[Draft, Any], None]] = {
     Create: _create,
     Update: _update,
     Remove: _remove,

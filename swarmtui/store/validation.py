@@ -79,7 +79,7 @@ def examine(encoded: bytes) -> tuple[str | None, Collection[tuple[str, str]]]:
     write.
     """
     one = decode_one_put(encoded)
-    if one is not None and len(encoded) <= VALUE_BYTES_MAX and _is_fine(one):
+    if one is not None and len(encoded) <= VALUE_BYTES_MAX and _is_certainly_valid(one):
         return None, ((KV, one.key),)  # fast path for the most common transaction
     try:
         transaction = codec.decode(encoded, Transaction)
@@ -96,13 +96,13 @@ def examine_all(bundle: Bundle) -> Collection[tuple[str, str]] | None:
     if len(bundle.array) > VALUE_BYTES_MAX:
         return None
     puts = bundle.puts()
-    if puts is None or not all(map(_is_fine, puts)):
+    if puts is None or not all(map(_is_certainly_valid, puts)):
         return None
     objects = {(KV, one.key) for one in puts}
     return objects if len(objects) == len(puts) else None
 
 
-def _is_fine(one: OnePut) -> bool:
+def _is_certainly_valid(one: OnePut) -> bool:
     """Whether a single Put with a small value is certainly valid. False means that it needs the full check."""
     is_known_short = 0 < len(one.key) * 4 <= KEY_BYTES_MAX
     return is_known_short and (one.expected is None or one.expected >= 0) and (one.serial > 0 or not one.session)

@@ -33,7 +33,7 @@ STARTING = b"."  # tells a command that a warm process is being started for it
 HASH_BYTES = 8  # short, because a socket's path is limited to 107 bytes
 
 
-def runs_commands() -> bool:
+def is_warm_enabled() -> bool:
     """Whether commands may run in a warm process."""
     return os.environ.get("SWARMTUI_WARM") != "0"
 

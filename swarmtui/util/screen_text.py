@@ -18,7 +18,7 @@ _SEQUENCE = (
 )
 _OTHER = r"[\x00-\x08\x0b-\x1f\x7f-\x9f]"  # control characters other than tab and newline
 _COLOURS = re.compile(_COLOUR)
-_UNFIT = re.compile(rf"({_COLOUR})|{_SEQUENCE}|{_OTHER}")
+_UNSAFE = re.compile(rf"({_COLOUR})|{_SEQUENCE}|{_OTHER}")
 _SEQUENCES = re.compile(_SEQUENCE)
 _RESET = "\x1b[0m"
 _RESETS = frozenset({"\x1b[m", "\x1b[0m"})
@@ -45,6 +45,6 @@ def _line_for_terminal(line: str) -> str:
     line = line.rstrip("\r")
     if "\r" in line:
         line = next((state for state in reversed(line.split("\r")) if one_line(state).strip()), "")
-    line = _UNFIT.sub(lambda found: found[1] or "", line)
+    line = _UNSAFE.sub(lambda found: found[1] or "", line)
     colours = _COLOURS.findall(line)
     return line + _RESET if colours and colours[-1] not in _RESETS else line

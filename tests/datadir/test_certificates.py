@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.datadir.certificates import LOOK_AGAIN_S, Renewals, credentials_of
+from swarmtui.datadir.certificates import CHECK_INTERVAL_S, Renewals, credentials_of
 from swarmtui.datadir.layout import Layout
 from swarmtui.host.provision.create import create_cluster
 from swarmtui.objects.manifest import Manifest
@@ -46,22 +46,22 @@ def test_a_cluster_that_runs_for_a_year_always_has_certificates_for_a_month_at_l
     begun = cluster.manifest.created_at
     for hour in range(0, 365 * 24, 60):
         now = begun + hour * 3600
-        cluster.renewals.look(cluster.manifest, now)
+        cluster.renewals.renew_if_due(cluster.manifest, now)
         assert min(cluster.ends()) > hour / 24 + 30
     assert len(cluster.told) == 7 * (365 // (CERTIFICATE_VALIDITY_DAYS // 2))
 
 
 def test_files_are_looked_at_every_hour_and_when_the_clock_has_jumped(cluster: Cluster) -> None:
     begun = cluster.manifest.created_at
-    cluster.renewals.look(cluster.manifest, begun)
+    cluster.renewals.renew_if_due(cluster.manifest, begun)
     cluster.layout.certificate("observer").unlink()
-    cluster.renewals.look(cluster.manifest, begun + LOOK_AGAIN_S - 1)
+    cluster.renewals.renew_if_due(cluster.manifest, begun + CHECK_INTERVAL_S - 1)
     assert cluster.told == []
-    cluster.renewals.look(cluster.manifest, begun - 1)
+    cluster.renewals.renew_if_due(cluster.manifest, begun - 1)
     assert cluster.told == ["the certificate of observer was renewed"]
-    cluster.renewals.look(cluster.manifest, begun + 100 * DAY_S)  # the machine slept
+    cluster.renewals.renew_if_due(cluster.manifest, begun + 100 * DAY_S)  # the machine slept
     assert cluster.ends() == {190}
-    cluster.renewals.look(cluster.manifest, begun - 1000 * DAY_S)  # a board without a battery
+    cluster.renewals.renew_if_due(cluster.manifest, begun - 1000 * DAY_S)  # a board without a battery
     assert cluster.ends() == {-910}
 
 

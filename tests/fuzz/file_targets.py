@@ -14,7 +14,7 @@ from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.backup import BackupRefused, BackupWriter, Head, check_backup, read_state
 from swarmtui.storage.directory import open_node_directory
-from swarmtui.storage.directory_age import OlderDirectory, Seen, begin_start
+from swarmtui.storage.directory_age import OlderDirectory, Seen, record_start
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.snapshots import SnapshotFiles
 from tests.fuzz.bytes_targets import MEMBERS
@@ -85,7 +85,7 @@ def seen_file(data: bytes) -> None:
     with _file("seen.json", data) as path:
         now = Seen(member="a", term=3, commit=9)
         with suppress(OlderDirectory):
-            assert begin_start(path.parent / "n1", path.parent, now, 9).starts >= 1
+            assert record_start(path.parent / "n1", path.parent, now, 9).starts >= 1
 
 
 def seen_file_seeds() -> list[bytes]:

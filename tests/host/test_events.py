@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.datadir.files import LAST_WORDS_MAX, last_line
+from swarmtui.datadir.files import LAST_LINE_MAX, last_line
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import log as log_module
 from swarmtui.host.events import EVENTS_MAX, EventRing
@@ -83,9 +83,9 @@ def test_the_log_rotates(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
 def test_last_line_is_the_last_that_says_something(tmp_path: Path) -> None:
     path = tmp_path / "some.log"
     assert last_line(path) == ""
-    path.write_bytes(b"one\n\xff two " + b"x" * LAST_WORDS_MAX + b"\n\n  \n")
+    path.write_bytes(b"one\n\xff two " + b"x" * LAST_LINE_MAX + b"\n\n  \n")
     assert last_line(path).startswith("\ufffd two x")
-    assert len(last_line(path)) == LAST_WORDS_MAX
+    assert len(last_line(path)) == LAST_LINE_MAX
 
 
 def test_a_process_is_named_by_more_than_its_pid() -> None:

@@ -160,7 +160,7 @@ MUTATIONS = (
         name="S53-writes-after-a-failed-sync",
         rule="a failed write or sync is final, though the next one would succeed",
         file="swarmtui/storage/log.py",
-        old="                self.failure = blamed\n",
+        old="                self.failure = wrapped\n",
         new="                pass\n",
         tests=(f"{STORAGE}test_S53_disk_that_failed_once_is_never_written_again",),
     ),

@@ -134,7 +134,7 @@ MUTATIONS = (
         name="simulated-fsync-gate",
         rule="after a failed sync nothing is written by this process",
         file="swarmtui/storage/log.py",
-        old="                self.failure = blamed\n",
+        old="                self.failure = wrapped\n",
         new="                pass\n",
         tests=SIMULATOR,
     ),

@@ -11,7 +11,7 @@ import pytest
 
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
-from swarmtui.storage.backup import AlreadyThere, BackupRefused, BackupWriter, Head, check_backup, read_state
+from swarmtui.storage.backup import BackupExists, BackupRefused, BackupWriter, Head, check_backup, read_state
 
 N1 = NodeEntry(id="abc", name="n1", role=NodeRole.MANAGER, address="127.0.0.1:7101", labels={"zone": "a"})
 MANIFEST = Manifest(id="c", name="dev", profile="fast", created_at=1.5, nodes=(N1,))
@@ -102,7 +102,7 @@ def test_a_missing_file_or_a_directory_is_said(tmp_path: Path) -> None:
 
 def test_nothing_is_overwritten_unasked(path: Path) -> None:
     before = path.read_bytes()
-    with pytest.raises(AlreadyThere, match="already exists; choose another name, or replace it with --force"):
+    with pytest.raises(BackupExists, match="already exists; choose another name, or replace it with --force"):
         save(path)
     assert path.read_bytes() == before
     save(path, [b"other"], replace=True, head=attrs.evolve(HEAD, index=500))

@@ -100,10 +100,10 @@ def files_of(disk: SimulatedDisk, count: int) -> list[str]:
 
 
 def test_those_that_nobody_frees_are_few(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(discarded_module, "NAMELESS_MAX", 4)
+    monkeypatch.setattr(discarded_module, "UNLINKED_MAX", 4)
     disk = SimulatedDisk()
     deletion = Discarded(disk)
-    deletion.take(Path("/d"), files_of(disk, 10))
+    deletion.unlink_all(Path("/d"), files_of(disk, 10))
     assert len(deletion) == 4
     deletion.close()
     assert not deletion
@@ -123,7 +123,7 @@ def test_one_that_cannot_be_opened_goes_as_a_whole() -> None:
     names = files_of(disk, 3)
     failing(disk, "open")
     deletion = Discarded(disk)
-    deletion.take(Path("/d"), names)
+    deletion.unlink_all(Path("/d"), names)
     assert disk.names(Path("/d")) == []
     assert not deletion
 
@@ -131,7 +131,7 @@ def test_one_that_cannot_be_opened_goes_as_a_whole() -> None:
 def test_one_that_cannot_be_cut_goes_as_a_whole() -> None:
     disk = SimulatedDisk()
     deletion = Discarded(disk)
-    deletion.take(Path("/d"), files_of(disk, 3))
+    deletion.unlink_all(Path("/d"), files_of(disk, 3))
     failing(disk, "truncate")
     list(deletion.free())
     assert not deletion
@@ -165,7 +165,7 @@ def test_two_threads_on_a_real_disk(tmp_path: Path) -> None:
             names = [f"{turn}-{number}" for number in range(10)]
             for name in names:
                 (tmp_path / name).write_bytes(bytes(10 * STEP_BYTES))
-            deletion.take(tmp_path, names)
+            deletion.unlink_all(tmp_path, names)
     finally:
         over.set()
         thread.join()

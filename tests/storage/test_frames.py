@@ -15,8 +15,8 @@ from swarmtui.storage.frames import (
     Frame,
     Newer,
     encode_frame,
+    frame_size,
     read_frame,
-    space_of,
 )
 
 SEED = 77
@@ -33,7 +33,7 @@ def segment(some: list[bytes], start: int = 32) -> tuple[bytearray, list[int]]:
     for number, body in enumerate(some):
         frame, chain = encode_frame([body], number, chain, SEED)
         data[offsets[-1] : offsets[-1] + len(frame)] = frame
-        offsets.append(offsets[-1] + space_of(len(body)))
+        offsets.append(offsets[-1] + frame_size(len(body)))
     return data, offsets
 
 

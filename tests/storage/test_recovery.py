@@ -21,7 +21,7 @@ from swarmtui.raft.inputs import CampaignAsked, Received, Written
 from swarmtui.raft.log import Restored
 from swarmtui.raft.messages import VoteRequest
 from swarmtui.raft.options import RaftOptions
-from swarmtui.storage.recovery import INDEXES_SKIPPED, TERMS_SKIPPED, NoSurvivor, begin_epoch, epoch_of, holding_of
+from swarmtui.storage.recovery import INDEXES_SKIPPED, TERMS_SKIPPED, NoSurvivor, begin_epoch, epoch_of, summarize_log
 from tests.storage.test_crash import PowerCutError, cut_at
 
 if TYPE_CHECKING:
@@ -55,12 +55,12 @@ def core_of(restored: Restored) -> RaftCore:
 
 
 def test_what_a_disk_holds_is_told(survivor: Node) -> None:
-    holding = holding_of(survivor.storage.restored)
-    assert (holding.last_index, holding.last_term, holding.commit, holding.term) == (9, 2, 4, 2)
-    assert holding.configuration.voters == (N1, N2, N3)
-    assert holding.configuration.learners == (N4,)
-    assert holding.known == ("n1", "n2", "n3", "n4")
-    assert holding.rank == (2, 9)
+    summary = summarize_log(survivor.storage.restored)
+    assert (summary.last_index, summary.last_term, summary.commit, summary.term) == (9, 2, 4, 2)
+    assert summary.configuration.voters == (N1, N2, N3)
+    assert summary.configuration.learners == (N4,)
+    assert summary.known == ("n1", "n2", "n3", "n4")
+    assert summary.rank == (2, 9)
 
 
 def test_the_survivor_is_the_only_voter_and_everybody_else_is_removed(survivor: Node) -> None:
@@ -162,13 +162,13 @@ def test_a_second_epoch_follows_the_first(survivor: Node) -> None:
 
 
 def test_who_was_removed_or_never_was_a_member_cannot_begin(survivor: Node) -> None:
-    holding = holding_of(survivor.storage.restored)
+    summary = summarize_log(survivor.storage.restored)
     with pytest.raises(NoSurvivor, match="n0 was removed from the cluster"):
-        epoch_of(holding, Member("n0", "n0", "127.0.0.1:9"))
+        epoch_of(summary, Member("n0", "n0", "127.0.0.1:9"))
     with pytest.raises(
         NoSurvivor, match="n9 is not a member of the configuration in its own log: voters n1 n2 n3 learners n4"
     ):
-        epoch_of(holding, Member("n9", "n9", "127.0.0.1:9"))
+        epoch_of(summary, Member("n9", "n9", "127.0.0.1:9"))
 
 
 def test_a_full_disk_leaves_the_old_state(survivor: Node) -> None:

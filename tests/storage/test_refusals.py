@@ -141,7 +141,7 @@ def test_a_snapshot_or_a_deletion_that_is_refused_changes_nothing(node: Node, nu
         _refuse(node.disk, step, number)
         with pytest.raises(DiskRefuses):
             snapshots.save(40, 1, node.configuration, [STATE])
-    assert snapshots.standing_on == old.index
+    assert snapshots.base_index == old.index
     node.disk.on_step = None
     snapshots.save(41, 1, node.configuration, [STATE])
     _refuse(node.disk, "unlink", number)

@@ -33,7 +33,7 @@ from swarmtui.raft.log import Restored
 from swarmtui.raft.options import RaftOptions
 from swarmtui.sim.simulated_files import SimulatedDisk
 from swarmtui.storage.directory import BIRTH_FILE, open_node_directory
-from swarmtui.storage.directory_age import OlderDirectory, Seen, begin_start, beside, note_seen
+from swarmtui.storage.directory_age import OlderDirectory, Seen, outer_marker_path, record_progress, record_start
 from swarmtui.storage.errors import DamagedLog, DirectoryInUse, DiskFailure, DiskRefuses, ForeignDirectory
 from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.worker import DiskWorker
@@ -333,7 +333,7 @@ def test_S56_power_cut_of_everybody_at_once_loses_nothing_acknowledged(any_node:
 
 
 def started(disk: SimulatedDisk, term: int = 1, commit: int = 1, last: int = 1, member: str = "n1") -> Seen:
-    return begin_start(NODE, RAFT, Seen(member=member, term=term, commit=commit), last, disk)
+    return record_start(NODE, RAFT, Seen(member=member, term=term, commit=commit), last, disk)
 
 
 def images(disk: SimulatedDisk) -> Callable[[], None]:
@@ -375,7 +375,7 @@ def test_S57_copy_from_this_very_start_is_refused_by_what_was_noted_since(
     node: Node, term: int, last: int, reason: str
 ) -> None:
     seen = started(node.disk)
-    note_seen(NODE, Seen(member="n1", starts=seen.starts, term=5, commit=20), node.disk)
+    record_progress(NODE, Seen(member="n1", starts=seen.starts, term=5, commit=20), node.disk)
     with pytest.raises(OlderDirectory, match=reason):
         started(node.disk, term=term, last=last)
     assert started(node.disk, term=5, last=20).starts == 2
@@ -386,11 +386,11 @@ def test_S57_what_is_no_older_copy_is_believed(node: Node, any_node: type[Node])
     for _ in range(3):
         started(disk)
     moved = disk.copy()
-    moved.unlink(beside(NODE))
+    moved.unlink(outer_marker_path(NODE))
     assert started(moved).starts == 4  # to another machine, where nothing lies beside it
     assert started(disk, member="n1.1").starts == 1  # a new membership of the same node begins with an empty log
     rubbish = disk.copy()
-    rubbish.create(beside(NODE), 0).write_at(b"{rubbish", 0)
+    rubbish.create(outer_marker_path(NODE), 0).write_at(b"{rubbish", 0)
     assert started(rubbish, member="n1.1").starts == 2
 
 
@@ -401,7 +401,7 @@ def test_S57_power_cut_while_it_is_noted_how_far_it_came_forgets_no_start(node: 
         started(disk)
         put_back = images(disk)
         seen = started(disk)
-        note_seen(NODE, Seen(member="n1", starts=seen.starts, term=5, commit=20), disk)
+        record_progress(NODE, Seen(member="n1", starts=seen.starts, term=5, commit=20), disk)
         disk.lose_power(random.Random(fate).random)
         put_back()
         with pytest.raises(OlderDirectory):

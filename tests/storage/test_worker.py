@@ -12,7 +12,7 @@ import pytest
 import trio
 
 from swarmtui.storage import worker as worker_module
-from swarmtui.storage.worker import DiskOverloaded, DiskWorker, Meeting
+from swarmtui.storage.worker import DiskOverloaded, DiskWorker, Rendezvous
 
 
 async def test_work_is_done_in_order_on_one_thread() -> None:
@@ -208,21 +208,21 @@ async def test_whoever_comes_too_late_is_answered_once_all_the_same() -> None:
 
 
 def test_of_two_that_miss_each_other_both_know_it() -> None:
-    meeting = Meeting()
-    assert meeting.wait(0.0) is None
-    assert not meeting.bring(outcome.Value(1))
-    meeting = Meeting()
-    assert meeting.bring(outcome.Value(1))
-    assert meeting.wait(0.0) == outcome.Value(1)
+    rendezvous = Rendezvous()
+    assert rendezvous.wait(0.0) is None
+    assert not rendezvous.deliver(outcome.Value(1))
+    rendezvous = Rendezvous()
+    assert rendezvous.deliver(outcome.Value(1))
+    assert rendezvous.wait(0.0) == outcome.Value(1)
 
 
 def test_whoever_gives_up_in_the_moment_in_which_the_other_comes_takes_what_it_brings() -> None:
     """The thread has taken the token and has not yet come."""
-    meeting = Meeting()
-    meeting._token.clear()
-    meeting._result = outcome.Value(1)
-    threading.Timer(0.01, meeting._came.release).start()
-    assert meeting.wait(0.0) == outcome.Value(1)
+    rendezvous = Rendezvous()
+    rendezvous._token.clear()
+    rendezvous._result = outcome.Value(1)
+    threading.Timer(0.01, rendezvous._delivered.release).start()
+    assert rendezvous.wait(0.0) == outcome.Value(1)
 
 
 async def test_a_refused_thread_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -236,7 +236,7 @@ async def test_a_refused_thread_is_waited_for(monkeypatch: pytest.MonkeyPatch) -
         start(thread)
 
     monkeypatch.setattr(threading.Thread, "start", refuse)
-    monkeypatch.setattr("swarmtui.storage.worker.THREAD_AGAIN_S", 0.001)
+    monkeypatch.setattr("swarmtui.storage.worker.THREAD_RETRY_S", 0.001)
     async with DiskWorker() as worker:
         assert await worker.run(len, "abc") == 3
     assert not refusals

@@ -9,7 +9,7 @@ from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.records import KeyValue
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store, ordered
-from swarmtui.store.ordered import FrozenTexts, OrderedTexts
+from swarmtui.store.ordered import FrozenKeys, SortedKeys
 from swarmtui.store.snapshot import read_snapshot
 
 TEXTS = st.text(alphabet="ab\U0010ffff", max_size=4)
@@ -21,20 +21,20 @@ def test_it_is_a_sorted_set(steps, prefix, block_max):
     before, ordered.BLOCK_MAX = ordered.BLOCK_MAX, block_max
     try:
         here: set[str] = set()
-        texts = OrderedTexts()
-        frozen: list[tuple[FrozenTexts, list[str]]] = []
+        texts = SortedKeys()
+        frozen: list[tuple[FrozenKeys, list[str]]] = []
         for number, (add, text) in enumerate(steps):
             if number % 7 == 0:
                 frozen.append((texts.freeze(), sorted(here)))
-                texts = OrderedTexts(frozen[-1][0]) if number % 2 else texts
+                texts = SortedKeys(frozen[-1][0]) if number % 2 else texts
             if add and text not in here:
                 here.add(text)
                 texts.add(text)
             elif not add and text in here:
                 here.remove(text)
                 texts.remove(text)
-        assert list(texts.beginning_with("")) == sorted(here)
-        assert list(texts.beginning_with(prefix)) == sorted(text for text in here if text.startswith(prefix))
+        assert list(texts.with_prefix("")) == sorted(here)
+        assert list(texts.with_prefix(prefix)) == sorted(text for text in here if text.startswith(prefix))
         assert all(0 < len(block) <= block_max for block in texts._blocks)
         for copy, then in frozen:
             assert [text for block in copy.blocks for text in block] == then
@@ -61,7 +61,7 @@ def test_a_snapshot_is_written_in_order_and_read_without_sorting(monkeypatch):
     """Reading a snapshot of a million keys took five seconds: each found its place in the order by itself."""
     store = filled(3_000)
     chunks = list(store.freeze().chunks())
-    monkeypatch.setattr(OrderedTexts, "add", None)
+    monkeypatch.setattr(SortedKeys, "add", None)
     read = read_snapshot(chunks)
     assert list(read.tables["kv"]) == [pair.id for pair in store.keys("")]
     full = {len(block) for block in read.tables["kv"].order.blocks[:-1]}

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from swarmtui.objects.operations import Put, Remove, Transaction
 from swarmtui.objects.records import KeyValue
-from swarmtui.store.shards import PARTS, ROWS_AT_ONCE, FrozenShards, Shards
+from swarmtui.store.shards import PARTS, ROWS_PER_STEP, FrozenShards, Shards
 
 if TYPE_CHECKING:
     import pytest
@@ -93,7 +93,7 @@ def test_only_the_first_row_that_was_replaced_is_put_aside_and_only_while_somebo
     assert list(frozen) == ["key-00000", "key-00001", "key-00002"]
     assert "new" not in frozen
     assert [frozen[key].version for key in frozen] == [1, 1, 1]
-    next(frozen.let_go())
+    next(frozen.release_incrementally())
     shards.remove("key-00002")
     assert not any(part.get("key-00002") for part in frozen.aside)
     assert other["key-00002"].version == 1
@@ -153,7 +153,7 @@ def test_a_view_may_be_let_go_at_any_moment_of_a_write(log: Log, monkeypatch: py
     names = [f"key-{number}" for number in range(50)]
     log.entry(*[Transaction((Put(name, b"1"),)) for name in names])
     frozen = log.store.freeze()
-    put_aside, letting_go, steps = Shards.put_aside, frozen.let_go(), []
+    put_aside, letting_go, steps = Shards.put_aside, frozen.release_incrementally(), []
 
     def beside_the_thread(self: Shards, row: KeyValue) -> None:
         steps.append(list(letting_go) if len(steps) == 10 else [])
@@ -170,12 +170,12 @@ def test_what_is_let_go_is_still_there_for_the_others() -> None:
     shards = filled(2_000)
     frozen, other = shards.freeze(1), shards.freeze(1)
     shards.put("key-00007", row("key-00007", 2))
-    list(frozen.let_go())
+    list(frozen.release_incrementally())
     assert not any((*frozen.parts, *frozen.aside))
     assert not frozen.order.blocks
     shards.put("key-02000", row("key-02000", 2))
     assert [each.id for each in chain(*other.rows())] == [f"key-{number:05}" for number in range(2_000)]
-    assert shards.beginning_with("key-02") == ["key-02000"]
+    assert shards.with_prefix("key-02") == ["key-02000"]
 
 
 def test_a_million_rows_end_a_few_thousand_at_a_time() -> None:
@@ -186,8 +186,8 @@ def test_a_million_rows_end_a_few_thousand_at_a_time() -> None:
     assert len(sizes) == PARTS
     assert max(sizes) < 2 * 20_000 / PARTS
     del shards
-    left = [sum(map(len, frozen.parts)) for _ in frozen.let_go()]
-    assert max(before - after for before, after in pairwise(left)) < ROWS_AT_ONCE + max(sizes)
+    left = [sum(map(len, frozen.parts)) for _ in frozen.release_incrementally()]
+    assert max(before - after for before, after in pairwise(left)) < ROWS_PER_STEP + max(sizes)
     assert left[-1] == 0
     assert len(left) < 20  # for after each of them who lets go rests
 
@@ -208,6 +208,6 @@ def test_rows_that_are_here_just_the_same_take_the_place_of_others() -> None:
     shards = filled(3)
     own = shards.freeze(1)
     theirs = [row("key-00000", 1), row("key-00001", 2), row("key-9", 1)]
-    taken = own.in_place_of([each.id for each in theirs], theirs)
+    taken = own.share_equal_rows([each.id for each in theirs], theirs)
     assert taken == theirs
     assert [mine is not other for mine, other in zip(taken, theirs, strict=True)] == [True, False, False]

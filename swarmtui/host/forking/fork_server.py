@@ -36,7 +36,7 @@ from typing import Any, NamedTuple, NoReturn
 from swarmtui.host.forking.command_socket import CommandSocket
 from swarmtui.host.forking.forks import ENDING_SIGNALS, close_files, reset_signals, set_title, tidy_memory
 from swarmtui.util.descriptors import nonblocking_pipe
-from swarmtui.util.local_sockets import fingerprint, remove_abandoned, runs_commands
+from swarmtui.util.local_sockets import fingerprint, is_warm_enabled, remove_abandoned
 
 MESSAGE_BYTES_MAX = 64 * 1024
 NODE_PROGRAM = "swarmtui.node.__main__"
@@ -57,7 +57,7 @@ class Prepared(NamedTuple):
 
 def prepare(program: str, warm: tuple[str, ...]) -> Prepared:
     """Import `program`, a module with `main(arguments) -> status`, and the `warm` modules that it will need."""
-    imported = fingerprint() if runs_commands() else ""  # taken before the imports, to detect an upgrade during them
+    imported = fingerprint() if is_warm_enabled() else ""  # taken before the imports, to detect an upgrade during them
     thresholds = gc.get_threshold()
     gc.set_threshold(*thresholds[:2], 1_000_000)  # imports leave only young garbage, so full collections are wasted
     run = importlib.import_module(program).main

@@ -23,7 +23,7 @@ from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.forking.fork_server import MESSAGE_BYTES_MAX
 from swarmtui.platforms.linux_calls import open_process
 from swarmtui.util.descriptors import as_given
-from swarmtui.util.local_sockets import runs_commands, warm_socket_path
+from swarmtui.util.local_sockets import is_warm_enabled, warm_socket_path
 
 FORK_TIMEOUT_S = 15.0  # the fork server may still be importing on a slow machine
 POLL_INTERVAL_S = 0.05  # for processes whose exit cannot be awaited with a pidfd
@@ -182,7 +182,7 @@ class ForkServer:
     async def listen_for_commands(self, directory: Path, cluster_id: str) -> str:
         """Have the fork server listen for commands. Return the socket's path, or "" if that is disabled or fails."""
         with contextlib.suppress(OSError):
-            if runs_commands():
+            if is_warm_enabled():
                 path = warm_socket_path(cluster_id, os.getpid())
                 await self._send({"commands": path, "directory": str(directory)})
                 return path

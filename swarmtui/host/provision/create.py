@@ -28,8 +28,8 @@ from time import time as wall_time
 from typing import TYPE_CHECKING
 
 from swarmtui.agent.task.ports import is_free
-from swarmtui.datadir.certificates import CLIENT_ROLES, peerage_of, read_authority
-from swarmtui.datadir.directory_identity import is_ours_alone
+from swarmtui.datadir.certificates import CLIENT_ROLES, certificate_role, read_authority
+from swarmtui.datadir.directory_identity import only_we_can_write
 from swarmtui.datadir.files import PRIVATE_DIRECTORY, sync_directories, write_new
 from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
@@ -125,7 +125,7 @@ def create_cluster(
 
 def _refuse_without_permissions(directory: Path) -> None:
     """Refuse a file system without permissions: the directory holds keys, and is trusted only if it is private."""
-    if not is_ours_alone(directory):
+    if not only_we_can_write(directory):
         raise CreationFailed(
             f"the file system of {directory.parent} does not support owners and permissions, "
             "so any user could control a cluster there; "
@@ -191,7 +191,7 @@ def write_node(
     layout.tasks.mkdir(mode=PRIVATE_DIRECTORY)
     write_new(layout.birth, encode_json(NodeBirth(node_id=node.id, manifest=manifest)).encode())
     write_new(layout.authority_certificate, authority.certificate_pem)
-    write_new(layout.certificate, authority.issue(peerage_of(node), node.id, node.name).pem)
+    write_new(layout.certificate, authority.issue(certificate_role(node), node.id, node.name).pem)
     write_new(layout.task_certificate, authority.issue(PeerRole.TASK, node.id, node.name).pem)
     if node.role is NodeRole.MANAGER:
         RaftStorage.create(

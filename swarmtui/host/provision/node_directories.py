@@ -21,7 +21,7 @@ from contextlib import contextmanager
 
 import attrs
 
-from swarmtui.datadir.certificates import peerage_of, read_authority
+from swarmtui.datadir.certificates import certificate_role, read_authority
 from swarmtui.datadir.files import sync_directories
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
@@ -110,7 +110,7 @@ def change_role(
                 _make_empty_log(own, changed)
             if own.directory.is_dir():  # a lost directory is recreated or refused when the node starts
                 replace_file(
-                    own.certificate, read_authority(layout).issue(peerage_of(changed), entry.id, entry.name).pem
+                    own.certificate, read_authority(layout).issue(certificate_role(changed), entry.id, entry.name).pem
                 )
             share_key(layout, manifest.with_node(changed))
             if role is NodeRole.WORKER:

@@ -1,7 +1,7 @@
 """Inspects the local managers' data, and starts a new cluster from one of them after the majority is lost.
 
 `survey` reads the directory of every manager that is not running. `force_new_cluster` makes one manager the only voter
-of a new epoch (`storage.recovery`). The host then refuses to start the managers that this removed (`why_out`).
+of a new epoch (`storage.recovery`). The host then refuses to start the managers that this removed (`why_removed`).
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
-from swarmtui.datadir.members import why_out
+from swarmtui.datadir.members import why_removed
 from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
@@ -24,7 +24,7 @@ from swarmtui.storage.directory import open_node_directory
 from swarmtui.storage.directory_age import OlderDirectory, Seen, accept_as_current, check_age
 from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, StorageError
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.recovery import Holding, NoSurvivor, begin_epoch, epoch_of, holding_of
+from swarmtui.storage.recovery import Holding, NoSurvivor, begin_epoch, epoch_of, summarize_log
 from swarmtui.store import Frozen, MalformedSnapshot, Store
 
 
@@ -77,7 +77,7 @@ def _inspect(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
     def found(condition: Condition, text: str = "") -> Survey:
         return Survey(name=node.name, id=node.member_id, condition=condition, text=text)
 
-    out = why_out(layout, manifest, node)
+    out = why_removed(layout, manifest, node)
     if out:
         return found(Condition.OUT, out)
     own = layout.node(node.name)
@@ -85,7 +85,7 @@ def _inspect(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
         with open_node_directory(own.directory):
             storage = RaftStorage.open(own.raft_of(node), node.member_id)
             storage.close()
-            holding = holding_of(storage.restored)
+            holding = summarize_log(storage.restored)
             return _to_survey(node, holding, _why_older(own.directory, own.raft_of(node), node, holding))
     except DirectoryInUse:
         return found(Condition.RUNNING)
@@ -130,7 +130,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
     node = manifest.node(name)
     if node is None or node.role is not NodeRole.MANAGER:
         raise RecoveryRefused(f"{name} is not a manager of {manifest.name}")
-    if out := why_out(layout, manifest, node):
+    if out := why_removed(layout, manifest, node):
         raise RecoveryRefused(f"cannot recover the cluster from {node.name}: {out}")
     own = layout.node(node.name)
     member = Member(node.member_id, node.name, node.address)
@@ -138,7 +138,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
         with open_node_directory(own.directory):
             storage = RaftStorage.open(own.raft_of(node), node.member_id)
             try:
-                epoch_of(holding_of(storage.restored), member)  # raises NoSurvivor before the costly replay
+                epoch_of(summarize_log(storage.restored), member)  # raises NoSurvivor before the costly replay
                 frozen = replay_log(storage)
 
                 def state(index: int, term: int) -> Iterable[bytes]:

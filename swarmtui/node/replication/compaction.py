@@ -94,7 +94,7 @@ class Compaction:
 
     def let_go(self, frozen: Frozen) -> None:
         """Nobody reads it any more: what nobody else holds ends beside the event loop, and leaves the process."""
-        self._worker.begin(_over, _forget, resting(frozen.let_go()))
+        self._worker.begin(_over, _forget, resting(frozen.release_incrementally()))
 
     def discarded(self, forgotten: list[Entry]) -> None:
         """Segments and snapshots have lost their names: what they take of the disk is freed beside its writes. So is what

@@ -110,16 +110,16 @@ def test_a_promoted_worker_gets_a_log_of_a_new_member_and_a_demoted_one_forgets_
     assert identity_of_pem(own.certificate.read_bytes()).role is PeerRole.MANAGER
     with open_node_directory(own.directory) as opened:
         assert opened.raft == own.directory / "raft-1"
-        assert opened.forgotten() == []
+        assert opened.obsolete_raft_directories() == []
 
     manifest = change_role(layout, manifest, manager, NodeRole.WORKER, 1, 20)
     assert identity_of_pem(own.certificate.read_bytes()).role is PeerRole.WORKER
     with open_node_directory(own.directory) as opened:
-        assert opened.forgotten() == [own.directory / "raft-1"]
+        assert opened.obsolete_raft_directories() == [own.directory / "raft-1"]
     manifest = change_role(layout, manifest, manifest.nodes[2], NodeRole.MANAGER, 2, 30)
     with open_node_directory(own.directory) as opened:
         assert opened.raft == own.directory / "raft-2"
-        assert opened.forgotten() == [own.directory / "raft-1"]
+        assert opened.obsolete_raft_directories() == [own.directory / "raft-1"]
 
 
 def test_a_role_for_a_node_whose_directory_is_lost_is_noted_and_its_start_says_the_rest(born: tuple[Layout, Manifest]):

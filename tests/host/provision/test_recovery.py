@@ -10,7 +10,7 @@ import attrs
 import pytest
 
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.members import why_out
+from swarmtui.datadir.members import why_removed
 from swarmtui.host.provision.create import create_cluster
 from swarmtui.host.provision.recovery import RecoveryRefused, force_new_cluster, lost_managers, replay_log, survey
 from swarmtui.host.provision.survey import Condition
@@ -21,7 +21,7 @@ from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.storage.directory import open_node_directory
-from swarmtui.storage.directory_age import Seen, begin_start
+from swarmtui.storage.directory_age import Seen, record_start
 from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.recovery import INDEXES_SKIPPED, TERMS_SKIPPED, reached_by
 from tests.host.helpers import small_file
@@ -121,12 +121,12 @@ def test_of_two_epochs_begun_with_the_same_entries_the_later_is_above(
 def test_who_was_put_out_is_not_started_and_cannot_begin_anew(cluster: Cluster, clock: Callable[[float], None]) -> None:
     clock(0.0)
     nodes = {node.name: node for node in cluster.manifest.nodes}
-    assert why_out(cluster.layout, cluster.manifest, nodes["n2"]) == ""
+    assert why_removed(cluster.layout, cluster.manifest, nodes["n2"]) == ""
     force_new_cluster(cluster.layout.directory, "n1")
-    why = why_out(cluster.layout, cluster.manifest, nodes["n2"])
+    why = why_removed(cluster.layout, cluster.manifest, nodes["n2"])
     assert why.startswith(f"it was removed from the cluster: n1 continued without it at index {1 + INDEXES_SKIPPED}")
     assert "swarmtui node demote n2" in why
-    assert why_out(cluster.layout, cluster.manifest, nodes["n1"]) == ""
+    assert why_removed(cluster.layout, cluster.manifest, nodes["n1"]) == ""
     assert survey(cluster.layout.directory)[1].condition is Condition.OUT
     with pytest.raises(RecoveryRefused, match="cannot recover the cluster from n2: it was removed"):
         force_new_cluster(cluster.layout.directory, "n2")
@@ -158,7 +158,7 @@ def begin_start_of(cluster: Cluster, name: str) -> None:
     """As a manager does when it starts."""
     own, node = cluster.layout.node(name), cluster.manifest.node(name)
     assert node is not None
-    begin_start(own.directory, own.raft_of(node), Seen(member=node.member_id), 1)
+    record_start(own.directory, own.raft_of(node), Seen(member=node.member_id), 1)
 
 
 def test_a_copy_that_was_put_back_is_no_manager_that_can_be_started(cluster: Cluster, tmp_path: Path) -> None:
