@@ -11,13 +11,15 @@ import shutil
 import signal
 import sys
 import tempfile
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
+
+from tests.container_engine import OwnEngine, own_engine, why_none
 
 pytest_plugins = ["tests.required", "tests.docker_swarm.fake_engine", "tests.docker_swarm.real_swarm"]
 
@@ -70,8 +72,9 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Files that wait much run beside files that compute, so that no core is idle, and the short rest comes last, so that
-    all workers end together. The tests of a file keep their order."""
+    """Files that wait much run beside files that compute, so that no core is idle, and the short rest comes last, so
+    that all workers end together. The tests of a file keep their order.
+    """
     files = dict.fromkeys(item.path for item in items)
     places: dict[Path, float] = {}
     for directories in (WAITING, COMPUTING):
@@ -85,3 +88,12 @@ def _old_objects_frozen() -> None:
     """Thousands of tests, their modules and what earlier files have cached are no garbage."""
     gc.collect()
     gc.freeze()
+
+
+@pytest.fixture(scope="module")
+def engine() -> Iterator[OwnEngine]:
+    """A private Docker engine that the tests of one module share."""
+    if reason := why_none():
+        pytest.skip(reason)
+    with own_engine() as engine:
+        yield engine

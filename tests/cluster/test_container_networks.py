@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator
 
 import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
-from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none
+from tests.container_engine import IMAGE, OwnEngine, why_none
 from tests.ports import free_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
@@ -24,12 +23,6 @@ x-server: &server
   environment: {{WORD: "${{WORD:-one}}"}}
   deploy: {{update_config: {{order: start-first, monitor: 0s}}}}
 """
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    with own_engine() as engine:
-        yield engine
 
 
 def write_project(cluster: RealCluster, engine: OwnEngine, text: str) -> None:

@@ -13,15 +13,9 @@ from contextlib import contextmanager
 import pytest
 
 from tests.cluster.conftest import PATIENCE_S, RealCluster
-from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none
+from tests.container_engine import IMAGE, OwnEngine, why_none
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    with own_engine() as engine:
-        yield engine
 
 
 @pytest.fixture

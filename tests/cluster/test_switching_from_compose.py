@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import shutil
 import subprocess
-from collections.abc import Iterator
 
 import pytest
 
@@ -12,19 +11,13 @@ from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import box, compose
 from tests.cluster.test_volumes import volumes
 from tests.compose.runner import why_no_compose
-from tests.container_engine import IMAGE, OwnEngine, own_engine
+from tests.container_engine import IMAGE, OwnEngine
 
 pytestmark = [
     pytest.mark.cluster,
     pytest.mark.slow,
     pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose()),
 ]
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    with own_engine() as engine:
-        yield engine
 
 
 @pytest.fixture

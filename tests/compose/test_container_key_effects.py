@@ -10,18 +10,12 @@ import pytest
 
 from tests.cluster.conftest import ended
 from tests.compose.runner import Project
-from tests.container_engine import OwnEngine, own_engine, why_none
+from tests.container_engine import OwnEngine, why_none
 from tests.container_registry import own_registry
 
 pytestmark = [pytest.mark.slow, pytest.mark.cluster, pytest.mark.skipif(bool(why_none()), reason=why_none())]
 
 BOX = {"image": "box:1", "command": "sleep 300", "stop_signal": "SIGKILL"}
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    with own_engine() as engine:
-        yield engine
 
 
 @pytest.fixture

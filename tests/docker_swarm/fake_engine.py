@@ -31,8 +31,8 @@ import pytest
 from tests.docker_swarm.fake_state import FakeState, Json
 
 NO_LEADER = (
-    "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too few managers are online. "
-    "Make sure more than half of the managers are online."
+    "rpc error: code = Unknown desc = The swarm does not have a leader. "
+    "It's possible that too few managers are online. Make sure more than half of the managers are online."
 )
 INCOMPLETE_LOGS = (
     "Error grabbing logs: rpc error: code = Unknown desc = warning: incomplete log stream. "
@@ -179,7 +179,8 @@ class FakeEngine(FakeState):
         is_rollback = request.query.get("rollback") == "previous"
         if is_rollback and "PreviousSpec" not in one:
             return 400, {
-                "message": f"rpc error: code = FailedPrecondition desc = service {one['ID']} does not have a previous spec"
+                "message": f"rpc error: code = FailedPrecondition desc = "
+                f"service {one['ID']} does not have a previous spec"
             }
         self.update_service(one, one["PreviousSpec"] if is_rollback else request.body, is_rollback)
         return 200, {"Warnings": None}

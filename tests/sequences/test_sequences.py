@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from collections.abc import Iterator
 
 import pytest
 
 from tests.compose.runner import why_no_compose
-from tests.container_engine import OwnEngine, own_engine, why_none
+from tests.container_engine import OwnEngine, why_none
 from tests.sequences.differences import DIFFERENCES, Difference
 from tests.sequences.generator import generate
 from tests.sequences.projects import Variant
@@ -21,12 +20,6 @@ from tests.tiers import linux_only
 SEEDS = {Variant.PROCESSES: (57,), Variant.CONTAINERS: (41,), Variant.COMPARED: (56,)}
 
 pytestmark = linux_only("/proc and /dev/shm")
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    with own_engine() as engine:
-        yield engine
 
 
 def passes(seed: int, variant: Variant, engine: OwnEngine | None) -> None:

@@ -159,7 +159,10 @@ version: "3.8"
 services:
   web:
     image: {IMAGE}
-    command: [sh, -c, "(busybox hostname; cat /run/secrets/word; touch /x || echo read-only) > /data/page; httpd -f -h /data"]
+    command:
+      - sh
+      - -c
+      - "(busybox hostname; cat /run/secrets/word; touch /x || echo read-only) > /data/page; httpd -f -h /data"
     hostname: "web-{{{{.Task.Slot}}}}"
     read_only: true
     volumes: ["data:/data"]

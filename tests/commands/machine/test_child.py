@@ -122,7 +122,8 @@ def test_the_exit_code_is_passed_on_if_sigchld_is_ignored():
 def test_a_program_runs_however_many_descriptors_are_open():
     """select() handles only descriptors below 1,024."""
     many = (
-        "import os, resource; resource.setrlimit(resource.RLIMIT_NOFILE, (2048, resource.getrlimit(resource.RLIMIT_NOFILE)[1])); "
+        "import os, resource; "
+        "resource.setrlimit(resource.RLIMIT_NOFILE, (2048, resource.getrlimit(resource.RLIMIT_NOFILE)[1])); "
         "held = [os.dup(0) for _ in range(1100)]"
     )
     assert start_parent("exit 7", before=many).wait(TIMEOUT_S) == 7

@@ -24,7 +24,8 @@ def test_the_hint_names_only_addressed_services_that_do_not_resolve(tmp_path: Pa
     services = parse_cluster_file(FILE, environment={}, name="x").services
     hosts = tmp_path / "hosts"
     assert hosts_hint(services, hosts) == (
-        "rabbit, redis are addressed by name; to resolve to this machine, run: echo '127.0.0.1 rabbit redis' | sudo tee -a /etc/hosts"
+        "rabbit, redis are addressed by name; to resolve to this machine, "
+        "run: echo '127.0.0.1 rabbit redis' | sudo tee -a /etc/hosts"
     )
     hosts.write_text("127.0.0.1 localhost redis # rabbit\n")
     assert hosts_hint(services, hosts).startswith("rabbit is addressed by name")

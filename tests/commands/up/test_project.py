@@ -10,15 +10,11 @@ import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Line, Note, Recorder
-from tests.commands.fake_machine import FakeMachine
 
-COMPOSE = "services: {web: {command: serve, depends_on: [db]}, db: {command: store}, look: {command: look, profiles: [debug]}}\n"
-
-
-@pytest.fixture
-def empty(machine: FakeMachine) -> FakeMachine:
-    machine.cluster = None
-    return machine
+COMPOSE = (
+    "services: {web: {command: serve, depends_on: [db]}, db: {command: store}, "
+    "look: {command: look, profiles: [debug]}}\n"
+)
 
 
 def first_line(out: Recorder) -> str:

@@ -40,12 +40,6 @@ scale = 2
 """
 
 
-@pytest.fixture
-def empty(machine: FakeMachine) -> FakeMachine:
-    machine.cluster = None
-    return machine
-
-
 def write(base: Path, text: str = FILE) -> Path:
     path = base / "cluster.toml"
     path.write_text(text)
@@ -263,8 +257,8 @@ async def test_node_differences_are_reported_with_their_commands(order, empty, t
 async def test_up_without_a_file_announces_the_packaged_default(order, empty, tmp_path, autojump_clock):
     out = await order("up")
     assert texts(out)[0] == (
-        f"no cluster.toml, Compose file or Procfile in this directory or its parents: using the built-in default cluster 'demo', "
-        f"with data in {tmp_path / 'state'}"
+        f"no cluster.toml, Compose file or Procfile in this directory or its parents: "
+        f"using the built-in default cluster 'demo', with data in {tmp_path / 'state'}"
     )
     assert not (tmp_path / ".swarmtui").exists()
 
