@@ -16,7 +16,7 @@ UPDATE = "in the file; run: swarmtui node update"
 
 
 @pytest.mark.parametrize(
-    ("of_nodes", "said"),
+    ("of_nodes", "expected"),
     [
         ("", []),
         ("[nodes.n2]\nrole = 'worker'", []),

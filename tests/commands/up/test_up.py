@@ -408,7 +408,7 @@ async def test_a_host_that_has_ended_is_not_waited_for(order, empty, tmp_path, a
 
 
 @pytest.mark.parametrize(
-    ("kind", "power", "since", "said"),
+    ("kind", "power", "since", "expected"),
     [
         ("pause", Power.PAUSED, 0.0, "n3 is paused; resume it with: swarmtui resume n3"),
         ("partition", Power.RUNNING, 0.0, "n3 is cut off (partition n3); reconnect it with: swarmtui heal"),
@@ -417,7 +417,7 @@ async def test_a_host_that_has_ended_is_not_waited_for(order, empty, tmp_path, a
     ],
 )
 async def test_a_node_with_a_lasting_fault_is_reported_without_waiting(
-    order, empty, tmp_path, autojump_clock, kind, power, since, messages
+    order, empty, tmp_path, autojump_clock, kind, power, since, expected
 ):
     write(tmp_path)
     await order("up -d")
@@ -430,7 +430,7 @@ async def test_a_node_with_a_lasting_fault_is_reported_without_waiting(
         await order("up -d")
     assert trio.current_time() - began < 5
     assert texts(order.out) == [
-        messages,
+        expected,
         "dev is running, but not on all nodes: leader n1, 3 of 4 nodes ready, 2 tasks running",
     ]
     host.faults = (attrs.evolve(host.faults[0], until=99.0),)
