@@ -32,7 +32,9 @@ class WatchCalls(Protocol):
     async def watch(
         self, node: NodeEntry, tables: tuple[str, ...], on_change: Callable[[RecordsChanged], None]
     ) -> None:
-        """Pass `on_change` all records (with `reset` set), then each change. Raises NotReached when the connection ends."""
+        """Pass `on_change` all records (with `reset` set), then each change. Raises NotReached when the connection
+        ends.
+        """
 
 
 @attrs.define

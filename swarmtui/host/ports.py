@@ -53,8 +53,8 @@ _TaskKey = tuple[str, str]  # node ID and task ID
 class _Published:
     """The state of one published port.
 
-    `problem` is why the host cannot listen on it, `full` is why new connections have to wait, and `unresponsive_task` is the ID of
-    a running task that accepted no connection.
+    `problem` is why the host cannot listen on it, `full` is why new connections have to wait, and `unresponsive_task`
+    is the ID of a running task that accepted no connection.
     """
 
     port: int

@@ -1,6 +1,6 @@
-"""Every command that a message proposes is one: read out of the source, and parsed as the shell's words would be.
+"""Every `swarmtui` command that a message in the source suggests can be parsed.
 
-That it also does what the message promises is shown by `tests/cluster/test_advice.py`.
+`tests/cluster/test_advice.py` checks that the suggestions also work.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ VALUES = {
 
 
 def texts(tree: ast.Module) -> Iterator[str]:
-    """Every text of a module but the docstrings, with something plausible in the place of each value."""
+    """Yield every string of a module except docstrings, with a plausible value for each placeholder."""
     docstrings = {
         id(node.body[0].value)
         for node in ast.walk(tree)
@@ -64,7 +64,7 @@ def proposals() -> Iterator[tuple[str, str]]:
                 end = ENDS.search(rest)
                 assert end is not None
                 words = rest[: end.start()].strip()
-                if words.partition(" ")[0] in COMMANDS:  # else a sentence about swarmtui itself
+                if words.partition(" ")[0] in COMMANDS:  # otherwise it is a sentence about swarmtui
                     yield f"{file.relative_to(SOURCE)}", words
 
 

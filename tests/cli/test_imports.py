@@ -1,4 +1,4 @@
-"""What a command imports is most of the time that it takes, and grows unseen. Nothing here watches a clock."""
+"""Limits on what a command imports, since imports take most of its time. No test here measures time."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 STATUS = "from swarmtui.cli.main import main; main(['status']); import swarmtui.client.cluster"
-"""Without a cluster it ends before it would connect to one."""
+"""Imports the client explicitly, because without a cluster the command exits before it connects."""
 
 PACKAGES = {"attr", "attrs", "cattrs", "click", "cryptography", "msgspec", "platformdirs", "psutil", "trio"}
 OF_THOSE = {"idna", "outcome", "sniffio", "sortedcontainers", "typing_extensions"}
@@ -21,7 +21,7 @@ SOME_WORK = {"collections", "enum", "json", "pathlib", "re", "signal", "socket",
 
 
 def imported(program: str, directory: Path) -> set[str]:
-    """All modules that this program has when it ends, but for those that Python itself begins with."""
+    """Return the modules that a program imports, apart from those that Python loads at startup."""
     begin = "import sys; before = set(sys.modules)"
     end = "print(*sorted(set(sys.modules) - before))"
     done = subprocess.run(

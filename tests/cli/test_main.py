@@ -1,4 +1,4 @@
-"""One order from words to exit code: what stands where, and that nothing ever prints a traceback."""
+"""A command line's exit code, standard output and standard error. No error ever prints a traceback."""
 
 from __future__ import annotations
 
@@ -126,7 +126,7 @@ def test_no_cluster_is_4(swarmtui, machine):
 
 def test_wrong_usage_is_2_even_when_found_later(swarmtui):
     assert swarmtui("service ls --filter x=y").code == 2
-    assert swarmtui("service ls --format {{.Nope}}").code == 0  # there is no row to ask for the field
+    assert swarmtui("service ls --format {{.Nope}}").code == 0  # without rows, the field is never evaluated
     swarmtui("service create -d --name web -- sleep 1")
     outcome = swarmtui("service ls --format {{.Nope}}")
     assert outcome.code == 2
@@ -231,7 +231,7 @@ def test_progress_is_wiped_before_anything_else_is_said():
 
 
 def test_what_a_task_said_last_sends_nothing_to_a_terminal_of_its_own():
-    """The last words of a failed task stand in notes, refusals and progress."""
+    """A failed task's last output appears in notes, errors and progress."""
     words = "web: non-zero exit (3): \x1b[31mred\ra"
     slots = (SlotProgress("1", SlotMark.FAILED, words, trouble=True),)
     for redraws in (False, True):
@@ -248,7 +248,7 @@ def test_what_a_task_said_last_sends_nothing_to_a_terminal_of_its_own():
 
 @pytest.mark.parametrize("line", ["events", "kv watch a"])
 def test_following_ends_when_nobody_reads_any_more(machine: FakeMachine, monkeypatch: pytest.MonkeyPatch, line: str):
-    """Though there is nothing to write: `| head -2` has had its two lines."""
+    """The command must notice this even when it has nothing to write."""
 
     async def silence(*_: object, **__: object) -> AsyncIterator[None]:
         await trio.sleep(5)
@@ -314,7 +314,7 @@ def test_a_value_gets_its_line_s_end_on_a_terminal_only():
 
 @pytest.mark.parametrize("form", [None, "json", "{{.text}}"])
 def test_of_what_programs_print_only_colours_reach_a_terminal(form: str | None):
-    """The window's title, a cleared screen, a carriage return and a colour without an end, wherever texts are shown."""
+    """The text sets the window title, clears the screen, returns the cursor and leaves a colour switched on."""
     words = "\x1b]0;mine\x07\x1b[2Jprefix\r\x1b[31mred"
     column = Column("TEXT", "text")
     items = (

@@ -1,4 +1,4 @@
-"""A command that a warm process runs is like an ordinary one, and whatever is in the way leaves it to an ordinary one."""
+"""A command behaves the same in a warm process as in an ordinary one, and falls back to an ordinary one if needed."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def wait(until: Callable[[], object]) -> None:
 
 
 def state_of(pid: int) -> str:
-    """As in proc(5): S sleeping, T stopped, Z ended; "" if it is gone."""
+    """Return a process's state as in proc(5): S sleeping, T stopped, Z zombie, or "" if it is gone."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
     except OSError:
@@ -70,7 +70,7 @@ def sockets(environment: dict[str, str]) -> list[Path]:
 @pytest.fixture
 def run(warm: subprocess.Popen[bytes], environment: dict[str, str], tmp_path: Path) -> Callable[..., tuple[int, bytes]]:
     def run(role: str, *words: str, before: str = "", after: str = "", **changes: str) -> tuple[int, bytes]:
-        """Exit code and everything that was printed, of this shell line."""
+        """Run a shell line around the helper program, and return its exit code and all its output."""
         line = f'{before} "$@" {after}'
         done = subprocess.run(
             ["bash", "-c", line, "bash", *PROGRAM, role, *words],
@@ -103,7 +103,7 @@ def test_a_copy_is_like_an_ordinary_process(run, before: str, changes: dict[str,
 
 @pytest.mark.parametrize("words", ["node ls", "--cluster nope node ls", "service ls --help", "--version"])
 def test_it_prints_and_ends_alike(run, tmp_path: Path, words: str) -> None:
-    (tmp_path / "cluster.toml").write_text("")  # whose directory is named
+    (tmp_path / "cluster.toml").write_text("")  # makes the error message name this directory
     ordinary = subprocess.run(
         [sys.executable, "-m", "swarmtui", *words.split()],
         capture_output=True,
@@ -148,7 +148,7 @@ def test_nothing_is_left_open(run) -> None:
 
 
 def test_a_command_that_has_ended_is_nowhere(run) -> None:
-    """What it stood in can be unmounted."""
+    """The caller must be able to unmount its working directory at once."""
     look = "; read copy < key; here=$PWD; cd /; [[ ! /proc/$copy/cwd -ef $here ]]"
     for _ in range(20):
         assert run("ask", "kv", "put", "key", "-", before="rm -f key;", after=look) == (0, b"")
@@ -184,13 +184,13 @@ def test_help_is_as_wide_as_the_terminal(warm: subprocess.Popen[bytes], environm
 def running(
     warm: subprocess.Popen[bytes], environment: dict[str, str], tmp_path: Path
 ) -> Iterator[tuple[subprocess.Popen[bytes], int]]:
-    """Somebody who waits for a command, and the pid of the copy that reads what never comes."""
+    """A waiting caller, and the pid of the fork that is blocked reading its input."""
     key = tmp_path / "pid"
     with subprocess.Popen(
         [*PROGRAM, "ask", "kv", "put", str(key), "-"],
         stdin=subprocess.PIPE,
         env=environment,
-        process_group=0,  # as a shell's job: ours may be orphaned, and there SIGTSTP stops nobody
+        process_group=0,  # like a shell job; SIGTSTP has no effect in an orphaned group, which ours may be
     ) as asker:
         wait(lambda: key.exists() and key.read_text())
         yield asker, int(key.read_text())
@@ -269,7 +269,7 @@ def test_nor_are_other_libraries(run) -> None:
 def test_a_directory_for_sockets_is_this_user_s_and_has_one_place(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The XDG base directory specification has it so; `sudo -E` keeps the variable of another user."""
+    """The XDG specification requires this, and `sudo -E` keeps another user's variable."""
     monkeypatch.setenv("TMPDIR", "/tmp")
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
     assert local_sockets.socket_directory() == f"{tmp_path}/swarmtui"
@@ -329,14 +329,14 @@ def test_it_survives_the_loss_of_the_copy_that_waits(run, warm: subprocess.Popen
 def test_lower_limits_of_the_cluster_matter_only_where_a_command_could_reach_them(
     run, warm: subprocess.Popen[bytes]
 ) -> None:
-    """`up` by ssh or a service often has fewer files than a shell on the desktop."""
+    """A cluster started over ssh or by a service often has a lower file limit than a desktop shell."""
     may_raise = subprocess.run(["bash", "-c", "ulimit -f 10; ulimit -f 20"], capture_output=True, check=False)
     for limit, code in (
         (resource.RLIMIT_NOFILE, 7),
         (resource.RLIMIT_FSIZE, NOBODY if may_raise.returncode else 7),
     ):
         resource.prlimit(warm.pid, limit, (200, 200))
-        run("ask", "ps")  # by the copy that was made before
+        run("ask", "ps")  # uses up the spare fork, which has the old limits
         assert run("ask", "ps")[0] == code
 
 

@@ -1,9 +1,8 @@
-"""Processes for `test_cli_warm`, each started as `python -m tests.cli.warm_process ROLE [WORD...]`.
+"""Helper processes for `test_warm`: `python -m tests.cli.warm_process ROLE [ARGUMENT...]`.
 
-serve     a warm process by itself, until its standard input ends or WORD idle seconds;
-          `ps` and `kv put` do there what `obey_for_tests` does
-ask       gives the words to a warm process: its exit code, or NOBODY
-alone     what `probe` says in an ordinary process
+serve [SECONDS]  run a warm process, with fake `ps` and `kv put`, until stdin closes or it is idle for SECONDS
+ask ARGUMENT...  hand a command to the warm process, and exit with its code, or NOBODY if it was not run
+alone            print the result of `probe` in an ordinary process
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ PATIENT_S = 60.0
 
 
 def probe() -> dict[str, Any]:
-    """Everything in which one process may differ from another without being another program."""
+    """Return the process attributes that a fork must take over from its caller."""
     mask = os.umask(0)
     os.umask(mask)
     streams = (sys.stdin, sys.stdout, sys.stderr)
@@ -49,7 +48,7 @@ def obey_for_tests(parsed: Any, when_done: Any = None) -> int:
     if parsed.help is not None or parsed.name not in (("ps",), ("kv", "put")):
         return run_parsed(parsed, when_done)
     try:
-        if parsed.name == ("kv", "put"):  # its key is a file that is told of us
+        if parsed.name == ("kv", "put"):  # the key names a file that receives our pid
             with open(parsed.values["key"], "a") as file:
                 print(os.getpid(), file=file)
             sys.stdout.buffer.write(sys.stdin.buffer.read())
@@ -80,7 +79,7 @@ def main(role: str, words: list[str]) -> int:
     handover.RESPONSE_TIMEOUT_S = float(os.environ.get("RESPONSE_TIMEOUT_S", PATIENT_S))
     code = handover.hand_over(words)
     if code is not None:
-        os._exit(code)  # at once, as `start`
+        os._exit(code)  # as `cli.start` does
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler, "the command would not be interrupted"
     assert signal.getsignal(signal.SIGTSTP) is signal.SIG_DFL
     return NOBODY

@@ -1,4 +1,4 @@
-"""Real clusters: real processes, real TCP and TLS, real disks, driven by the command line as a person would."""
+"""Fixtures for real clusters, with real processes, TCP, TLS and disks, driven through the command line."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ from tests.forked import forks
 T = TypeVar("T")
 ROOT = Path(__file__).parents[2]
 RESTLESS = Path(__file__).with_name("restless")
-PATIENCE_S = 30.0  # for anything that must come about; a slow machine gets its time, a wrong one does not pass
-LOOK_S, LOOK_MAX_S = 0.02, 0.3  # between two looks, twice as long each time: one may cost a handshake with every node
-GONE_S = 5.0  # for the last process to end once `down` has answered
+PATIENCE_S = 30.0  # the default timeout, generous for slow machines
+LOOK_S, LOOK_MAX_S = 0.02, 0.3  # the poll interval doubles, because a poll may contact every node
+GONE_S = 5.0  # for the last process to exit after `down` returns
 
 BARE = """
 [cluster]
@@ -39,7 +39,7 @@ workers = {workers}
 
 
 def wait_for(what: str, look: Callable[[], T], patience_s: float = PATIENCE_S) -> T:
-    """The first true thing that `look` returns; fails naming what did not come about, and what was seen last."""
+    """Poll until `look` returns something true, and return it. On a timeout, fail with the last value seen."""
     deadline = time.monotonic() + patience_s
     seen: Any = None
     pause_s = LOOK_S
@@ -60,7 +60,7 @@ def is_alive(process: psutil.Process) -> bool:
 
 
 class Run(subprocess.CompletedProcess[str]):
-    """How a command ended; `json` is its output, one object a line."""
+    """A finished command. `json` parses its output as one object per line."""
 
     @property
     def json(self) -> list[Any]:
@@ -75,7 +75,7 @@ class RunningTask(NamedTuple):
 
 
 class RealCluster:
-    """One cluster in a directory of its own. `command` is the product, as this interpreter has it."""
+    """One cluster in its own directory. `command` runs swarmtui with this interpreter."""
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
@@ -92,22 +92,22 @@ class RealCluster:
         self._preloaded: dict[str, str] = {}
 
     def _interpreter(self) -> tuple[str | None, ...]:
-        """What a command takes at its very start: a test that changes any of it gets fresh interpreters."""
+        """Return the settings that Python reads at startup. A test that changes one cannot use forked commands."""
         return (*self.command, *map(self.environment.get, ("PYTHONPATH", "LANG", "LC_ALL", "TZ")))
 
     def preload(self, library: Path, **settings: str) -> None:
-        """Whatever is started from now on loads this library, which reads these variables."""
+        """Load this library into every process started from now on, with these environment variables."""
         self._preloaded = {"LD_PRELOAD": str(library), **settings}
         self.environment |= self._preloaded
 
     def make_restless(self) -> None:
-        """The threads of whatever is started from now on take turns every few steps."""
+        """Make every process started from now on switch threads very often, to expose races."""
         self.environment["PYTHONPATH"] = os.pathsep.join((str(RESTLESS), self.environment["PYTHONPATH"]))
 
     # ------------------------------------------------------------------------------------------- the command line
 
     def run(self, *words: str, timeout_s: float = 90.0, expect: int | None = 0) -> Run:
-        """`swarmtui WORDS` in the cluster's directory."""
+        """Run `swarmtui` with these arguments in the cluster's directory, and check its exit code."""
         if self._interpreter() == self._plain_interpreter and self.environment.get("SWARMTUI_WARM") == "0":
             done = forks(**self._preloaded).run(words, self.directory, self.environment, timeout_s)
         else:
@@ -133,7 +133,7 @@ class RealCluster:
         return self.run("up", "-d", *words)
 
     def ask(self, question: Callable[[swarmtui.Cluster], Awaitable[T]]) -> T:
-        """Ask something of the cluster through a client of our own: what polls must be cheap."""
+        """Run `question` with a Python client, which is much cheaper to poll than a command."""
 
         async def ask() -> T:
             async with swarmtui.connect(self.directory) as cluster:
@@ -154,7 +154,7 @@ class RealCluster:
         return [node["name"] for node in self.status()["nodes"] if node["state"] == "follower"]
 
     def wait_leaderless(self, *names: str) -> None:
-        """Until none of these managers believes in a leader. One that does passes a write on: unknown, not refused."""
+        """Wait until none of these managers knows a leader, so that a write is refused instead of forwarded."""
 
         async def leaders(cluster: swarmtui.Cluster) -> list[str]:
             return [(await cluster.ask(name, GetStatus())).leader_id for name in names]
@@ -168,7 +168,7 @@ class RealCluster:
         return self.run("service", "ps", service, "--format", "json", "--no-trunc").json
 
     def running(self, service: str) -> dict[str, RunningTask]:
-        """The running tasks of a service by name."""
+        """Return the running tasks of a service, by name."""
 
         async def look(cluster: swarmtui.Cluster) -> dict[str, RunningTask]:
             records = await cluster.records("task", "node")
@@ -193,7 +193,7 @@ class RealCluster:
         return wait_for(f"{count} running tasks of {service}" + (f" on {sorted(on)}" if on else ""), look)
 
     def write_many(self, pairs: Sequence[tuple[str, str]]) -> None:
-        """Put all these keys, through one client."""
+        """Put all these keys through one client."""
 
         async def write() -> None:
             async with swarmtui.connect(self.directory) as cluster:
@@ -209,7 +209,7 @@ class RealCluster:
         return self.directory / ".swarmtui"
 
     def last_words(self) -> dict[str, str]:
-        """Of each node that ended by itself, now or before: why."""
+        """Return the non-empty node logs by node name. A node writes there only when it fails."""
         logs = {log.parent.name: log.read_text() for log in self.data.glob("nodes/*/node.log")}
         return {name: text for name, text in logs.items() if text}
 
@@ -217,7 +217,7 @@ class RealCluster:
         return int(json.loads((self.data / "host.json").read_text())["pid"])
 
     def everything(self) -> list[psutil.Process]:
-        """All processes of this cluster: the host, its descendants, and whatever carries the mark of its tasks."""
+        """Return all processes of this cluster: the host, its descendants, and every process with a task's mark."""
         found: dict[int, psutil.Process] = {}
         if (self.data / "cluster.json").exists():
             cluster_id = json.loads((self.data / "cluster.json").read_text())["id"]
@@ -239,7 +239,7 @@ class RealCluster:
         return list(filter(is_alive, (found | descendants).values()))
 
     def kill_everything(self) -> None:
-        """The power cut of the whole machine: SIGKILL, all at once."""
+        """Send SIGKILL to all processes of this cluster, like a power failure."""
         for process in self.everything():
             try:
                 process.send_signal(signal.SIGKILL)
@@ -262,7 +262,7 @@ restart_policy = {{ condition = "any", delay = "0s" }}
 
 
 def ended(real: RealCluster) -> None:
-    """Ends whatever runs in this directory; nothing may be left."""
+    """Shut the cluster down, and assert that no process remains."""
     for process in real.everything():
         try:
             process.send_signal(signal.SIGCONT)
@@ -279,7 +279,7 @@ def ended(real: RealCluster) -> None:
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[RealCluster]:
-    """A directory for one cluster of one test."""
+    """A cluster directory for one test."""
     real = RealCluster(tmp_path)
     yield real
     ended(real)
@@ -287,7 +287,7 @@ def cluster(tmp_path: Path) -> Iterator[RealCluster]:
 
 @pytest.fixture(scope="module")
 def five(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
-    """Five managers, two workers and a service of seven, shared by the tests of one file: each heals what it broke."""
+    """Five managers, two workers and a service with seven replicas, shared by the tests of a module."""
     real = RealCluster(tmp_path_factory.mktemp("five"))
     real.up(FILE.format(name="five", managers=5, workers=2, web=7))
     yield real
@@ -296,7 +296,7 @@ def five(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
 
 @pytest.fixture
 def healed(five: RealCluster) -> Iterator[RealCluster]:
-    """The shared cluster, whole before and after."""
+    """The shared cluster, healed after the test."""
     yield five
     five.run("heal")
     wait_for("a whole cluster", lambda: is_whole(five))

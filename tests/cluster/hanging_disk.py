@@ -1,7 +1,7 @@
-"""A real host whose real nodes' disks can be made to hang: `python -m tests.cluster.hanging_disk DIRECTORY`.
+"""A real host whose nodes' disks can be made to hang: `python -m tests.cluster.hanging_disk DIRECTORY`.
 
-While `nodes/NAME/disk hangs` exists, no sync of that node's log or snapshots returns, as with a dying drive or a frozen
-network file system. Everything else of the node is as it is.
+While `nodes/NAME/disk hangs` exists, every sync of that node blocks, as with a dying drive or a frozen network file
+system.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ LOOK_S = 0.005
 
 
 def main(arguments: list[str]) -> int:
-    """One node: what the host's fork server runs in place of `swarmtui.node`."""
+    """Run a node with a disk that can hang. The fork server calls this instead of `swarmtui.node`."""
     from swarmtui.node.__main__ import main as run_node
     from swarmtui.storage.files import RealFile
 
@@ -41,7 +41,7 @@ def main(arguments: list[str]) -> int:
 
 
 def node_command(directory: Path) -> Sequence[str]:
-    """Where there is no fork_server."""
+    """Return the command for such a node on a system without a fork server."""
     program = "import sys; from tests.cluster.hanging_disk import main; sys.exit(main(sys.argv[1:]))"
     return [sys.executable, "-c", program, str(directory)]
 

@@ -1,7 +1,7 @@
-"""Every command that a message proposes does what the message promises, as it stands, in the state in which it is said.
+"""The commands that error messages suggest work when they are run verbatim.
 
-Each test is one state of a real cluster: the message appears, the shell runs what it proposes, and `up` is content.
-That all proposals of the source are commands at all is checked by `tests/cli/test_advice.py`.
+Each test puts a real cluster into a bad state, runs the suggestion in a shell, and checks that `up` succeeds.
+`tests/cli/test_advice.py` checks that every suggestion in the source can be parsed.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ ANEW = "swarmtui swarm init --force-new-cluster"
 
 
 class Adviser:
-    """A cluster of three managers and a worker, and a shell that runs what its messages propose."""
+    """A cluster of three managers and a worker, and a shell that runs the suggested commands."""
 
     def __init__(self, cluster: RealCluster) -> None:
         self.cluster = cluster
@@ -38,12 +38,12 @@ class Adviser:
         self.environment = {**cluster.environment, "PATH": f"{program.parent}{os.pathsep}{os.environ['PATH']}"}
 
     def says(self, *words: str) -> str:
-        """All that this command says, however it ends."""
+        """Run a command and return all its output, whatever its exit code."""
         run = self.cluster.run(*words, expect=None)
         return run.stdout + run.stderr
 
     def follow(self, said: str, proposal: str) -> None:
-        """What is proposed by these words (a pattern) is run as it stands, and must succeed."""
+        """Find the pattern `proposal` in the output `said`, run the match in a shell, and assert that it succeeds."""
         found = re.search(proposal, said)
         assert found is not None, f"{proposal!r} is not proposed in: {said}"
         done = subprocess.run(
@@ -92,7 +92,7 @@ def test_a_lost_manager_and_a_lost_majority(adviser: Adviser) -> None:
     for words in commands:
         assert ANEW in (said := adviser.says(*words.split())), (words, said)
     begun = adviser.says("swarm", "init", "--force-new-cluster", "--yes")
-    for name in ("n2", "n3"):  # as status says it of each
+    for name in ("n2", "n3"):  # the advice matches that of `status`
         recipe = adviser.says("status").partition(f"NOTE: {name}: ")[2]
         assert recipe.partition("leaders: ")[2].partition("\n")[0] in begun
     adviser.follow(begun, r"swarmtui node rm --force n2 && .*")
@@ -101,7 +101,7 @@ def test_a_lost_manager_and_a_lost_majority(adviser: Adviser) -> None:
 
 @pytest.mark.soak
 def test_older_copies_of_managers(adviser: Adviser) -> None:
-    """A backup of single nodes is put back: of one, then of the majority."""
+    """Restores an old copy of one manager's directory, and then of a majority."""
     cluster = adviser.cluster
 
     def put_back(*names: str) -> None:

@@ -1,7 +1,7 @@
-"""Under seeded random faults, the rendered console, `status` and a replay tell the same story once the cluster has settled.
+"""Under seeded random faults, the console, `status` and a replay agree once the cluster has settled.
 
-The screens are read as text, and `status` is itself compared with what the test did to the nodes and services, so that three
-views with the same mistake do not pass.
+The screens are read as text. `status` is also compared with the injected faults, so that three views with the same
+mistake do not pass.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ CREATED = {
     "sick": (*ONCE, *ON_WORKER, *PASSES_ONCE, "--", "sleep", "3600"),
     "crashes": ("--restart-delay", "300ms", "--env", "FOR=never", *ON_WORKER, "--", "sh", "-c", "sleep $FOR"),
 }
-# By service: the headline's word, and words of the reason. The worst comes last.
+# The expected headline and part of the reason for each service, the most severe last.
 BROKEN = {
     "failed": ("FAILED", "tasks failed"),
     "nowhere": ("STUCK", "no suitable node"),
@@ -71,7 +71,7 @@ BROKEN = {
 
 @attrs.frozen
 class Story:
-    """What one view says. Without a quorum only the console knows which tasks are lost, so `tasks` is then empty."""
+    """What one view shows. Without a quorum only the console knows which tasks are lost, so `tasks` is then empty."""
 
     headline: str
     leader: tuple[str, int] | None
@@ -117,7 +117,7 @@ def story_on_screen(app: ConsoleApp) -> Story | None:
 
 
 class Trial:
-    """Breaks things, and keeps account of what is broken."""
+    """Injects faults and tracks what should be broken."""
 
     def __init__(self, cluster: RealCluster, app: ConsoleApp) -> None:
         self.cluster, self.app = cluster, app
@@ -157,7 +157,7 @@ class Trial:
         )
 
     async def settle(self) -> None:
-        """Waits until `status` is right and the console agrees, and records that moment."""
+        """Wait until `status` is right and the console agrees, and record that moment."""
         deadline = time.monotonic() + PATIENCE_S
         while True:
             told = await asyncio.to_thread(story_of_status, self.cluster)
@@ -180,7 +180,7 @@ async def break_things(cluster: RealCluster, chance: random.Random, rounds: int)
         for name in CREATED:
             await trial.break_service(name)
             await trial.settle()
-        # Only the value of a variable changes, which a recording does not hold.
+        # This changes only a variable's value, which recordings omit.
         await trial.run("service", "update", "--detach", "--env-add", "FOR=3600", "crashes")
         trial.broken.remove("crashes")
         await trial.settle()

@@ -1,4 +1,4 @@
-"""Real etcd members and Redis Sentinels experience a partition, or the command says why they do not."""
+"""A partition affects real etcd members and Redis Sentinels, or the command warns that it does not."""
 
 from __future__ import annotations
 
@@ -31,7 +31,8 @@ command = ["redis-server", "{name}.conf"{more}]
 ports = ["{published}:{own}"]
 """
 SYNCHRONIZED = 'healthcheck = { output = "Finished with success" }\n'
-AFTER_REPLICA = 'depends_on = { r2 = { condition = "service_healthy" } }\n'  # or they find it only after 10 s
+# Otherwise the Sentinels need 10 s to find the replica.
+AFTER_REPLICA = 'depends_on = { r2 = { condition = "service_healthy" } }\n'
 
 
 def needs(*programs: str) -> None:
@@ -47,7 +48,7 @@ def output_of(*command: object) -> str:
 @attrs.frozen
 class Etcd:
     real: RealCluster
-    ports: dict[str, int]  # for clients, by member
+    ports: dict[str, int]  # the client ports, by member
 
     def ask(self, member: str, *words: str) -> str:
         return output_of("etcdctl", f"--endpoints=127.0.0.1:{self.ports[member]}", "--command-timeout=1s", *words)
@@ -107,7 +108,7 @@ def test_a_partition_of_its_node_replaces_an_etcd_leader(etcd: Etcd) -> None:
 
 
 def start_sentinels(real: RealCluster, *, announce: bool) -> dict[str, int]:
-    """A master, a replica and three Sentinels that all know each other. Returns their published ports."""
+    """Start a master, a replica and three Sentinels that all know each other, and return their published ports."""
     published = {name: free_port() for name in ("r1", "r2", "s1", "s2", "s3")}
     file = "[cluster]\nmanagers = 1\nworkers = 0\n"
     for name, port in published.items():

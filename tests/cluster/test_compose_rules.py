@@ -1,4 +1,4 @@
-"""Containers of a Compose file restart, fail health checks and read secrets as in Compose. Runs against a real engine."""
+"""Containers of a Compose file restart, fail health checks and read secrets as in Compose, on a real engine."""
 
 from __future__ import annotations
 

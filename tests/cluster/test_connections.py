@@ -1,4 +1,4 @@
-"""Nobody is locked out: not by certificates that ended, not by clocks, not by programs that leak connections."""
+"""Expired certificates, clock changes and leaked connections do not lock users out of a cluster."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ DAY_S = 86_400.0
 
 
 class Clock:
-    """That of all processes of one cluster."""
+    """The wall clock of all processes of one cluster."""
 
     def __init__(self, cluster: RealCluster) -> None:
         self.file = cluster.directory / "clock"
@@ -58,7 +58,7 @@ command = ["python", "-m", "swarmtui.demo.ticker"]
 
 @pytest.mark.soak
 def test_a_cluster_outlives_its_certificates_and_any_clock(cluster: RealCluster) -> None:
-    """It slept for a quarter of a year; then its clock falls back to before it was made."""
+    """The clock jumps forward by 100 days, and then back to before the cluster was created."""
     clock = Clock(cluster)
     cluster.up(TICKER)
     cluster.wait_running("ticker", 1)
@@ -81,13 +81,13 @@ def test_a_cluster_outlives_its_certificates_and_any_clock(cluster: RealCluster)
     wait_for("the end of all", lambda: not cluster.everything())
 
 
-FILES_MAX = 250  # for each process, and no way to raise it
-LEAKED = 200  # more than that leaves room for
+FILES_MAX = 250  # the soft and hard limit of each process
+LEAKED = 200  # more connections than that limit allows
 
 
 @pytest.mark.soak
 def test_a_program_that_leaks_connections_locks_nobody_out(cluster: RealCluster) -> None:
-    """Of an admin, whose own commands must get through, and of a task."""
+    """The leaking program first has a task's certificate, and then an admin's."""
     (cluster.directory / "cluster.toml").write_text(BARE.format(name="test", managers=3, workers=0))
     limited = f'ulimit -n {FILES_MAX} && exec "$0" -m swarmtui up -d'
     up = ["/bin/sh", "-c", limited, sys.executable]
@@ -103,7 +103,7 @@ def test_a_program_that_leaks_connections_locks_nobody_out(cluster: RealCluster)
         held: list[Connection] = []
 
         async def hold(address: str, id: str) -> None:
-            with contextlib.suppress(TooManyConnections):  # it is quick, and none has been idle for a second yet
+            with contextlib.suppress(TooManyConnections):  # no connection has been idle long enough to be evicted
                 for _ in range(LEAKED):
                     held.append(await dial(address, credentials, id, timeout_s=30))  # noqa: PERF401
 

@@ -1,4 +1,4 @@
-"""Cuts between containers, on the tests' own engine. Its helper image is the tests' busybox under the helper's name."""
+"""Cuts between containers, on the tests' own engine. The tests' busybox image is tagged as the helper image."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from tests.ports import free_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
 
-ANSWERED, FAILED, SILENT = 0, 1, 143  # the exit codes of a request; `timeout` ends one that gets no answer
+ANSWERED, FAILED, SILENT = 0, 1, 143  # the exit codes of a request; `timeout` kills one that gets no response
 # A node that is marked down has its tasks replaced, which would take containers away from the next test.
 CLUSTER = {"managers": 1, "workers": 1, "node_timeout": "10m"}
 PREFIX = f"fd5a:{os.getpid() % 9999}:"
 
 
 class Shop:
-    """Three containers that serve a page, and a process. `db` has a node to itself, and shares two networks with `web`."""
+    """Three containers that serve a page, and a process. `db` has its own node, and shares two networks with `web`."""
 
     def __init__(self, cluster: RealCluster, engine: OwnEngine) -> None:
         self.cluster, self.engine, self.run = cluster, engine, cluster.run
@@ -67,7 +67,7 @@ class Shop:
         wait_for(f"{service} to reach {host}", lambda: self.get(service, host) == ANSWERED)
 
     def wait_cut(self, service: str, other: str) -> None:
-        """Until both drop what they send to each other. The other is known to listen."""
+        """Wait until the two services drop each other's packets, after checking that `other` is listening."""
         self.wait_reaches("third", other)
         for one in (service, other):
             wait_for(f"blocked peers in {one}", lambda one=one: self.inside(one, "grep", "de:ad", "/proc/net/arp") == 0)
@@ -86,7 +86,7 @@ def running_shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shop]:
         try:
             shop.up()
             yield shop
-            shop.run("cut", "web", "db")  # `down` must leave nothing even then
+            shop.run("cut", "web", "db")  # `down` must clean up even during a cut
         finally:
             ended(shop.cluster)
         assert engine.names() == []

@@ -1,4 +1,4 @@
-"""A project with containers, from `up` to `down`, with a real engine of the tests' own."""
+"""A project with containers, from `up` to `down`, on the tests' own engine."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ services:
         == "hello1\n"
     )
 
-    project.run("kill", "n1")  # nobody but its launcher is there now
+    project.run("kill", "n1")  # only the launcher is left to clean up
     wait_for("the containers to be removed", lambda: engine.names() == [])
     project.run("start", "n1")
     project.wait_running("web", 2)
@@ -221,7 +221,7 @@ def test_volumes_outlive_a_killed_host_and_an_engine_that_is_away(project: RealC
 
 @pytest.mark.soak
 def test_an_engine_with_a_full_disk_says_so_and_the_next_up_succeeds(project: RealCluster, engine: OwnEngine) -> None:
-    """Method: a small tmpfs where the engine keeps its containers."""
+    """A small tmpfs replaces the engine's container directory."""
     compose(project, {"db": box()})
     place = engine.directory / "data" / "containers"
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", place], check=True)

@@ -1,4 +1,4 @@
-"""A manager whose disk lies: it is refused in one line that says what to do, and the others go on."""
+"""A manager with damaged files refuses to start, with one line of advice, while the others keep running."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Stored paths follow the project, and `down --volumes` asks before it deletes what no file brings back."""
+"""Stored paths follow a moved project, and `down --volumes` asks before deleting data that no file can recreate."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_tasks_write_into_the_project_where_it_is_now(cluster: RealCluster) -> N
 
 
 def decline_down(cluster: RealCluster) -> str:
-    """Types `down --volumes` and "n" at a terminal, and returns the screen's text."""
+    """Run `down --volumes` on a terminal, answer "n", and return the screen's text."""
     ours, theirs = pty.openpty()
     try:
         os.write(ours, b"n\n")
@@ -82,5 +82,5 @@ def test_down_volumes_asks_only_about_what_no_file_brings_back(cluster: RealClus
     subprocess.run(["cp", "-a", first, cluster.directory], check=True)
     assert question in decline_down(cluster)
     assert cluster.data.exists()
-    cluster.run("down", "--volumes")  # a script is not asked
+    cluster.run("down", "--volumes")  # without a terminal there is no prompt
     assert not cluster.data.exists()

@@ -1,4 +1,4 @@
-"""What went wrong when real projects were first put on a cluster, each as a user meets it: real processes, one manager."""
+"""Problems that developers commonly meet when they first run a project, with real processes and one manager."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A cluster's directory, copied, moved and robbed: each cluster keeps to itself, and keeps its data."""
+"""A copied or moved cluster directory keeps its data and stays separate from the original."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.cluster
 
 @pytest.fixture
 def others(cluster: RealCluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """Where copies of the cluster's directory may be made; what runs there is ended."""
+    """A directory for copies of the cluster, which are shut down after the test."""
     place = tmp_path_factory.mktemp("others")
     yield place
     for directory in place.iterdir():

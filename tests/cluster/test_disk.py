@@ -1,4 +1,4 @@
-"""S59 with real processes: a leader whose disk hangs stops leading within two election timeouts, though everybody hears it."""
+"""S59 with real processes: a leader whose disk hangs steps down within two election timeouts."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from tests.cluster.hanging_disk import FILE
 
 pytestmark = pytest.mark.cluster
 
-ELECTION_TIMEOUT_S = 0.5  # of the fast profile, drawn up to twice that
-SLACK_S = 5.0  # of a machine that has other things to do
+ELECTION_TIMEOUT_S = 0.5  # the fast profile's; the random timeout is up to twice this
+SLACK_S = 5.0  # for a busy machine
 
 
 @pytest.fixture
@@ -46,7 +46,7 @@ def test_S59_leader_whose_disk_hangs_loses_leadership(hanging: RealCluster):
     hung_at = time.time()
 
     async def write_on(cluster: swarmtui.Cluster) -> str:
-        """Writes until somebody else leads, and one write beyond."""
+        """Write until another node leads, and return its name."""
         number = 0
         with trio.fail_after(20):
             while True:
@@ -60,7 +60,7 @@ def test_S59_leader_whose_disk_hangs_loses_leadership(hanging: RealCluster):
     (hanging.data / "nodes" / leader / FILE).touch()
     heir = hanging.ask(write_on)
     assert heir != leader
-    # The word of the old leader itself: its own events need no disk.
+    # The old leader still reports its own events, because they need no disk.
     events = hanging.run("events", "--since", "1m", "--no-follow", "--filter", "kind=election", "--format", "json").json
     stepped_down = [
         event for event in events if event["node"] == leader and event["time"] > hung_at and "disk" in event["text"]

@@ -1,4 +1,4 @@
-"""What the `docker` command, or a container itself, does to a cluster's containers and files. Runs against a real engine."""
+"""What the `docker` command, or a container itself, can do to a cluster's containers and files, on a real engine."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def project(cluster: RealCluster, engine: OwnEngine) -> RealCluster:
 
 
 def wait_starts(project: RealCluster, count: int) -> None:
-    """The count is kept in the container's own files, and each start's line is in the cluster's logs once."""
+    """Wait until the same container has started `count` times, and the logs show each start exactly once."""
     expected = ["s" * number for number in range(1, count + 1)]
 
     def lines() -> list[str]:

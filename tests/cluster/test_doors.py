@@ -1,4 +1,4 @@
-"""Rubbish and strangers at every port: refused, told with a reason, and the node unharmed."""
+"""Every port refuses invalid data and unauthorized callers, reports the reason, and keeps working."""
 
 import contextlib
 import socket
@@ -39,8 +39,10 @@ def guarded(tmp_path_factory: pytest.TempPathFactory):
 
 @pytest.fixture(scope="module")
 def worker(guarded: RealCluster, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The certificate of a worker of its own. With that of n4, which lives, a call is raced by n4: a manager keeps one
-    connection to each node, and ends ours as soon as n4 has dialled again."""
+    """A certificate for a worker that does not exist.
+
+    n4's would not work: a manager keeps one connection per node, and would close ours whenever n4 reconnects.
+    """
     path = tmp_path_factory.mktemp("worker") / "node.pem"
     path.write_bytes(read_authority(Layout(guarded.data)).issue(PeerRole.WORKER, new_id(), "n9").pem)
     return path
@@ -105,7 +107,7 @@ def test_a_stranger_without_a_certificate_is_refused(guarded: RealCluster):
 
 
 def call_with(real: RealCluster, certificate: Path, call, node: str = "n1"):
-    """One call to a node with this certificate."""
+    """Make one call to a node with this certificate, and return the response or the refusal."""
     credentials: Credentials = load_credentials(certificate, real.data / "ca" / "ca.pem")
     entry = real.node(node)
 

@@ -1,6 +1,4 @@
-"""Small projects as people have them come up at the first `up`, with real frameworks and servers. What is not installed
-here is skipped by name.
-"""
+"""Small projects with real frameworks and servers work after the first `up`. Missing programs skip their tests."""
 
 from __future__ import annotations
 
@@ -102,7 +100,7 @@ def need(programs: tuple[str, ...], modules: tuple[str, ...] = ()) -> None:
 
 
 def greeting(cluster: RealCluster, port: int, files: dict[str, str]) -> str:
-    """What the page says as soon as the first `up` has returned."""
+    """Write the files, run `up`, and return the page that is served immediately afterwards."""
     for name, text in files.items():
         (cluster.directory / name).write_text(text)
     activated = (str(Path(sys.executable).parent), cluster.environment["PATH"])  # the frameworks are installed there
@@ -129,7 +127,7 @@ def test_flask_with_redis_and_a_worker(cluster: RealCluster) -> None:
 
 @pytest.fixture
 def open_cluster() -> Iterator[RealCluster]:
-    """In a directory that other users may enter, as most projects' are."""
+    """A cluster in a directory that other users may enter, like most projects."""
     with TemporaryDirectory(prefix="swarmtui-test-") as name:
         real = RealCluster(Path(name))
         real.directory.chmod(0o755)
@@ -139,7 +137,7 @@ def open_cluster() -> Iterator[RealCluster]:
 
 @pytest.mark.slow
 def test_fastapi_with_postgres(open_cluster: RealCluster) -> None:
-    """Postgres refuses to be root."""
+    """Postgres refuses to run as root."""
     need(("postgres", "pg_isready"), ("fastapi", "uvicorn", "psycopg"))
     web, db = free_port(), free_port()
     postgres = shutil.which("postgres")

@@ -1,4 +1,4 @@
-"""A running cluster changes no file of the project, so a task that watches them is not restarted. Real processes."""
+"""A running cluster changes no file of the project, so it does not trigger programs that watch files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""An accident on a real cluster, looked at afterwards: from the journals, and from a recording."""
+"""A failure on a real cluster can be examined afterwards, from the journals and from a recording."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A service stays on the image that it ran although the image's name moves. Runs against a real engine."""
+"""A service keeps its image when the image's tag moves to a newer one, on a real engine."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def test_restarts_and_rollbacks_keep_the_image_and_only_an_update_takes_a_newer_
     cluster: RealCluster, engine: OwnEngine
 ) -> None:
     def move_name(word: str) -> None:
-        """As a pull does."""
+        """Point app:latest at a new image, as a pull would."""
         container = engine.docker("create", IMAGE, "true").stdout.decode().strip()
         engine.docker("commit", "--change", f"ENV WORD={word}", container, "app:latest")
         engine.docker("rm", container)

@@ -1,4 +1,4 @@
-"""What gets into images and containers from the project's directory, with a real engine of the tests' own."""
+"""Which files of the project get into images and containers, on the tests' own engine."""
 
 from __future__ import annotations
 

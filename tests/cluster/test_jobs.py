@@ -1,4 +1,4 @@
-"""Jobs of real processes, with the leader killed in the midst of them."""
+"""Jobs of real processes continue across a leader failure and across `down`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Compare-and-swap among many, and a log that stays short."""
+"""Concurrent compare-and-swap, and catching up after log compaction."""
 
 import concurrent.futures
 

@@ -1,4 +1,4 @@
-"""A leader that dies is replaced, its tasks run elsewhere, and nobody else notices."""
+"""A failed leader is replaced and its tasks are rescheduled, without disturbing the other tasks."""
 
 import os
 import signal

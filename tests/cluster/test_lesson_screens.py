@@ -1,4 +1,4 @@
-"""What a lesson's text points at is on the screen: each lesson on a real cluster, in a terminal of 80x24."""
+"""The screen shows what each lesson's text describes, on a real cluster and an 80x24 terminal."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def logs_end_with(box: str, managers: int) -> str:
     return rf"(?s)(n\d  [^\n]*{box} [ a-z]*│.*){{{{{managers}}}}}"
 
 
-# For each lesson: a pattern in its text, and patterns that the console around it must show. {0} is the text's first group.
+# For each lesson: a pattern in its text, and the patterns that the console must then show. {0} is the first group.
 CLAIMS = {
     "first-election": {
         "restarted as followers": ["(follower.*){{3}}", "( ▮.*){{3}}", "TIMERS STOPPED", NO_ALARMS],
@@ -142,7 +142,7 @@ class Student:
         self._wait(repr(pattern), lambda: re.search(pattern, self._caption.sub("", self.terminal.read())))
 
     def _page(self) -> str:
-        """The lesson's text, or "" while a step runs or the panel is being redrawn."""
+        """Return the lesson's text, or "" while a step runs or the panel is being redrawn."""
         screens = [self.terminal.read() for _ in range(2)]
         first, second = ("".join(self._caption.findall(screen)) for screen in screens)
         text = re.split("type .* here", first)[0].replace("│", "")

@@ -1,4 +1,4 @@
-"""`lesson run --check`. What the lessons show is tested in `test_cluster_lesson_screens`."""
+"""`lesson run --check`. What the lessons show is tested in `test_lesson_screens`."""
 
 from __future__ import annotations
 

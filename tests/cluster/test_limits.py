@@ -1,4 +1,4 @@
-"""A limit from the command line to the task's error."""
+"""A resource limit, from the command line to the task's error message."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""`swarmtui lock` by real processes: two contenders, a holder that is killed, a leader that dies, a quorum that is lost."""
+"""`swarmtui lock` with real processes, when the holder is killed, the leader dies or the quorum is lost."""
 
 import os
 import signal
@@ -15,8 +15,7 @@ pytestmark = pytest.mark.cluster
 
 
 class Holder:
-    """`swarmtui lock deploy -- COMMAND` in the background. The command says its pid and version in a file, and stays until
-    it is ended."""
+    """`swarmtui lock deploy` in the background. Its command writes its pid and lock version to a file, then sleeps."""
 
     def __init__(self, cluster: RealCluster, name: str) -> None:
         self.said = Path(cluster.directory) / name

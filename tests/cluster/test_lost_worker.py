@@ -1,4 +1,4 @@
-"""A worker that was away while all managers were replaced is back at once, and its tasks that were replaced end."""
+"""A worker that was cut off while all managers were replaced rejoins quickly, and stops its outdated tasks."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ pytestmark = pytest.mark.cluster
 @pytest.mark.parametrize("former", ["lives on as a worker", "is gone"])
 @pytest.mark.soak
 def test_a_worker_that_was_away_while_the_managers_were_replaced_comes_back(cluster: RealCluster, former: str):
-    """Who managed before passes on who does now; where nobody of them is left, the leader finds the worker."""
+    """A former manager redirects the worker; if there is none, the new leader contacts it."""
     cluster.up(FILE.format(name="lost", managers=1, workers=2, web=0))
-    cluster.run("service", "scale", "web=6")  # now that every node is there
+    cluster.run("service", "scale", "web=6")  # scaled only now, so that every node gets tasks
     lost = [task for task in cluster.wait_running("web", 6).values() if task.node == "n3"]
     assert lost
     cluster.run("partition", "n3")

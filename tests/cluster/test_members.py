@@ -1,4 +1,4 @@
-"""Members of a running cluster come, go, change their role and move, under writes and under kill -9."""
+"""Nodes join, leave, change roles and change addresses in a running cluster, during writes and leader failures."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.cluster
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
-    """Three managers, a worker and a service of four, shared by the tests of this file in their order."""
+    """Three managers, a worker and a service with four replicas, shared by this module's tests."""
     real = RealCluster(tmp_path_factory.mktemp("members"))
     real.up(FILE.format(name="members", managers=3, workers=1, web=4))
     yield real
@@ -37,7 +37,7 @@ def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
 
 @contextmanager
 def writing(real: RealCluster) -> Iterator[list[str]]:
-    """Writes all the while, a key after the other; every acknowledged one is checked at the end."""
+    """Write keys continuously while the body runs, then check that every acknowledged write is present."""
     acknowledged: list[str] = []
     stop = threading.Event()
     failures: list[BaseException] = []
@@ -74,7 +74,7 @@ def writing(real: RealCluster) -> Iterator[list[str]]:
 
 
 def voters(real: RealCluster) -> set[str]:
-    """By name, as the leader has them; none while nobody can be asked who that is, as for a moment on a busy machine."""
+    """Return the names of the leader's voters, or an empty set if no leader can be reached."""
 
     async def ask(cluster: swarmtui.Cluster) -> set[str]:
         try:
@@ -95,7 +95,7 @@ def record(real: RealCluster, name: str) -> Node:
 
 
 def enough(real: RealCluster, count: int) -> None:
-    """At least so many managers, whatever earlier tests left."""
+    """Add managers until there are at least `count`."""
     for _ in range(count - len(wait_for("a leader's voters", lambda: voters(real)))):
         real.run("swarm", "join", "--role", "manager")
     wait_for("a whole cluster", lambda: is_whole(real))
@@ -160,7 +160,7 @@ def test_the_leader_is_demoted_under_writes_and_removed(shared: RealCluster):
 
 @pytest.mark.slow
 def test_kill_9_of_the_leader_in_the_middle_of_a_demotion(shared: RealCluster):
-    """The next leader goes on with what was wished."""
+    """The next leader completes the demotion."""
     enough(shared, 4)
     leader = shared.leader()
     victim = shared.followers()[0]
@@ -221,7 +221,7 @@ def test_a_change_that_would_lose_the_quorum_is_refused_with_the_arithmetic(clus
     refused = cluster.run("node", "demote", up, expect=1).stderr
     assert "after this change a majority is 2 of 2 voters" in refused
     assert record(cluster, up).spec.role == "manager"
-    cluster.run("node", "rm", "--force", down)  # the one that is down may go
+    cluster.run("node", "rm", "--force", down)  # removing the dead manager is allowed
     cluster.run("node", "demote", up)
     alone = cluster.leader()
     assert "is the last manager of the swarm" in cluster.run("node", "demote", alone, expect=1).stderr
@@ -241,7 +241,7 @@ def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealClu
     wait_for("a whole cluster", lambda: is_whole(cluster))
     wait_for("its seat moved", lambda: address in _member_addresses(cluster))
 
-    # All of them at once, by hand, with the whole cluster down: no log knows where anybody is.
+    # Edit all addresses while the cluster is down, so that no log has a valid one.
     cluster.run("down")
     for name in ("n1", "n2", "n3"):
         path = cluster.data / "nodes" / name / "node.json"
@@ -259,7 +259,7 @@ def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealClu
 
 @pytest.mark.soak
 def test_a_manager_whose_port_is_taken_finds_another_without_a_quorum(cluster: RealCluster):
-    """The way out that `up` names must not need the very quorum that the taken port keeps away."""
+    """The fix that `up` suggests must not need the quorum that the taken port prevents."""
     with socket.socket() as other:
         other.bind(("127.0.0.1", free_port()))
         other.listen()
@@ -275,7 +275,7 @@ def test_a_manager_whose_port_is_taken_finds_another_without_a_quorum(cluster: R
 
 
 def _member_addresses(real: RealCluster) -> list[str]:
-    """Out of the newest configuration entry in the leader's files, read while it runs: what is synced is whole."""
+    """Return the addresses in the latest configuration entry, read from a copy of the running leader's log."""
     leader = real.leader()
     copied = real.directory / "copied"
     shutil.rmtree(copied, ignore_errors=True)

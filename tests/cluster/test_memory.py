@@ -1,4 +1,4 @@
-"""A cluster outlives the package that it was started from: `pip install -U` and `uv sync` take away what it runs."""
+"""A running cluster keeps working after its package is removed, as by `pip install -U` or `uv sync`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def test_a_running_cluster_needs_its_package_no_more(cluster: RealCluster):
     path = os.pathsep.join((str(REMOVED), own["PYTHONPATH"]))
     cluster.environment |= {"PYTHONPATH": path, "SWARMTUI_REMOVED": str(gone)}
     cluster.up(FILE.format(name="test", managers=3, workers=1, web=3))
-    cluster.environment = own  # whoever gives orders has the new package
+    cluster.environment = own  # later commands have the package
     log = cluster.data / "host.log"
     wait_for("the host to have all in memory", lambda: "the package may be replaced" in log.read_text())
     gone.touch()

@@ -44,8 +44,11 @@ class Mixed:
 
 @pytest.fixture(scope="module")
 def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mixed]:
-    """The process `site` listens on its own port on loopback, and `wide` on all addresses. `app` stays connected to `wide`, and
-    `feed` to a port of `db` that the engine publishes."""
+    """A project of processes and containers.
+
+    The process `site` listens on loopback, and `wide` on all addresses. `app` stays connected to `wide`, and `feed` to
+    a port of `db` that the engine publishes.
+    """
     ports = {name: free_port() for name in ("site", "wide", "db", "engine")}
     site, wide, db, engine_port = ports.values()
     services = {

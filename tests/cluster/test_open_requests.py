@@ -1,4 +1,4 @@
-"""A request that a task is working on is answered, whichever command stops the task. Real processes."""
+"""A request in progress is answered, whichever command stops its task."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Health and order with real processes: who starts after whom, who ends before whom, and what `ps` says meanwhile."""
+"""Real processes start and stop in dependency order, and `ps` shows what they are waiting for."""
 
 from __future__ import annotations
 

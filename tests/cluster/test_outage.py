@@ -1,4 +1,4 @@
-"""Connections that have gone silent are dialled again. `tests.bench.bench_outage` measures how soon."""
+"""Silent connections are closed and reopened after an outage. `tests.bench.bench_outage` measures how soon."""
 
 from __future__ import annotations
 

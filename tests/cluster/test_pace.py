@@ -1,4 +1,4 @@
-"""Slow motion in a real cluster. The lesson on split votes is its test in the default run."""
+"""Slow motion in a real cluster. The split-vote lesson also covers it."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_clients_outwait_a_slow_election_and_a_lock_has_one_holder(cluster):
         await client.kv.put("before", "1")
         async with trio.open_nursery() as nursery:
             first = await nursery.start(hold)
-            await client.host.pace(30)  # no timer runs out within the 10 s that a write waits at full speed
+            await client.host.pace(30)  # so slow that the election outlasts a write's normal 10 s timeout
             await client.host.power(leader, "kill")
             nursery.start_soon(client.kv.get, "before")
             nursery.start_soon(trio.to_thread.run_sync, cluster.run, "kv", "get", "before")
@@ -78,7 +78,7 @@ def test_a_node_starts_at_the_pace_of_the_others_which_ends_with_its_holder(clus
 def test_a_leader_that_is_stopped_still_hands_over(cluster):
     cluster.up()
     before = cluster.leader()
-    cluster.run("pace", "100")  # no timer runs out while the test waits
+    cluster.run("pace", "100")  # no timer expires during the test
     cluster.run("stop", before)
     assert cluster.leader() != before
 

@@ -1,4 +1,4 @@
-"""A power cut of the whole machine, a directory that was lost, and a machine that slept."""
+"""A cluster survives a power failure, a lost manager directory and a suspended machine."""
 
 import random
 import shutil
@@ -65,7 +65,7 @@ def test_a_machine_that_slept_restarts_no_task_and_holds_at_most_one_election(cl
         process.send_signal(signal.SIGSTOP)
     stopped = wait_for("all stopped", lambda: all(one.status() == psutil.STATUS_STOPPED for one in processes))
     assert stopped
-    slept_s = 8.0  # longer than any timeout of the profile: three times the node timeout
+    slept_s = 8.0  # three times the node timeout, the profile's longest
     _let_time_pass(slept_s)
     random.Random(slept_s).shuffle(processes)
     for process in processes:
@@ -76,7 +76,7 @@ def test_a_machine_that_slept_restarts_no_task_and_holds_at_most_one_election(cl
 
 
 def _let_time_pass(seconds: float) -> None:
-    """Nothing is waited for here: sleeping is what the machine does."""
+    """Sleep for the time that the machine is suspended."""
     psutil.cpu_percent(interval=seconds)
 
 

@@ -1,4 +1,4 @@
-"""A project as it lies there, from `up` to its page to `down`, with real processes."""
+"""An unmodified Compose file or Procfile runs with real processes, from `up` to `down`."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def page(port: int) -> str:
 
 
 def heard(port: int) -> str:
-    """ "" as long as nobody listens."""
+    """Return the page, or "" if nothing listens yet."""
     try:
         return page(port)
     except OSError:
@@ -29,7 +29,7 @@ def heard(port: int) -> str:
 
 
 def test_a_compose_file_comes_up_and_is_changed_by_the_next_up(cluster: RealCluster) -> None:
-    """The program listens on its published port itself, and answers as soon as `up` returns."""
+    """The program listens on its published port itself, and responds as soon as `up` returns."""
     port = free_port()
     (cluster.directory / "page.txt").write_text("hello")
     compose = cluster.directory / "compose.yaml"

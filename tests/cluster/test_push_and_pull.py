@@ -33,7 +33,7 @@ def test_a_pushed_image_is_pulled_and_run(cluster, registry):
     image = f"{registry}/web:latest"
 
     def publish(version):
-        """Leaves this version in the registry only, and a project that uses it."""
+        """Push this version, remove the local image, and write a project that uses it."""
         (cluster.directory / "Dockerfile").write_text(f"FROM {IMAGE}\nENV VERSION={version}\n")
         compose(cluster, {"web": {"build": ".", "image": image}})
         cluster.run("build", "--push")

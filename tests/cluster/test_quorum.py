@@ -1,4 +1,4 @@
-"""Of five managers with three gone nothing is scheduled, and what runs goes on."""
+"""A cluster of five managers that loses its quorum, or whose leader is partitioned."""
 
 import json
 
@@ -14,7 +14,7 @@ def test_without_a_quorum_nothing_is_scheduled_and_running_tasks_go_on(healed: R
     leader = healed.leader()
     followers = wait_for("four followers", lambda: len(names := healed.followers()) == 4 and names)
     gone = [leader, *followers[:2]]
-    healed.run("kill", *gone[1:])  # first: else they may elect a successor, which takes a write that it cannot commit
+    healed.run("kill", *gone[1:])  # followers first, or they could elect a leader that accepts a write
     healed.run("kill", leader)
     healed.wait_leaderless(*followers[2:])
 

@@ -1,4 +1,4 @@
-"""Reads that ask a quorum by themselves, of real managers: fresh from everyone, whoever is paused, and never stale."""
+"""Quorum reads from real managers are never stale, whichever manager is asked or paused."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ WORD_PATIENCE_S = 0.25
 
 @pytest.fixture
 def counted(monkeypatch: pytest.MonkeyPatch) -> dict[str, int]:
-    """How many calls of each kind leave this process, which has more patience with a word: the machine may be busy."""
+    """Count this process's reads by kind, and allow attestations more time because the machine may be busy."""
     counts = {"confirmed": 0, "attested": 0}
     ask = Caller.ask
 
@@ -44,7 +44,7 @@ def connected(real: RealCluster, use: Callable[[swarmtui.Cluster], Awaitable[T]]
 
 
 async def warm(cluster: swarmtui.Cluster, *managers: str) -> None:
-    """Until every manager is connected, and who leads is known."""
+    """Read until the client is connected to every manager and knows the leader."""
     await cluster.kv.put("warm", "yes")
     for manager in managers or ("",):
         for _ in range(WARM_READS):
@@ -113,7 +113,7 @@ def test_a_paused_peer_costs_a_moment_and_no_more(cluster: RealCluster, counted:
             assert time.monotonic() - began < QUICKLY_S
             await client.kv.put("k", paused)
             attested = counted["attested"]
-            with trio.fail_after(PATIENCE_S):  # the other follower may have to be dialled, or rest from its own pause
+            with trio.fail_after(PATIENCE_S):  # the other follower may need dialling, or still be suspected
                 while counted["attested"] < attested + 2:
                     assert (await client.kv.get("k")).value == paused.encode()
             before = counted["confirmed"]
@@ -127,7 +127,7 @@ def test_a_paused_peer_costs_a_moment_and_no_more(cluster: RealCluster, counted:
 
 
 def test_a_client_that_still_believes_in_a_deposed_leader_reads_nothing_stale(cluster: RealCluster):
-    """It was paused, is deposed, goes on, and for a moment thinks that it leads; so does this client, which asks it."""
+    """The leader is paused, deposed and resumed. For a moment, both it and the client believe that it still leads."""
     cluster.up(managers=3)
     old = cluster.leader()
 

@@ -1,4 +1,4 @@
-"""A majority that is lost for good, and a backup that becomes a new cluster, with real processes."""
+"""Recovery from a permanently lost majority and from a backup, with real processes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def get(cluster: RealCluster) -> str:
 
 @pytest.mark.soak
 def test_a_survivor_begins_anew_twice_and_those_put_out_stay_out(cluster: RealCluster):
-    """swarmkit#2670: recovery worked once. n1 is gone with its disk; n3 goes on alone, is lost in its turn, and again."""
+    """In swarmkit#2670, recovery worked only once."""
     cluster.up(FILE.format(name="lost", managers=3, workers=1, web=3))
     version = put(cluster, "green")
     assert "there is a quorum" in cluster.run("swarm", "init", "--force-new-cluster", "--yes", expect=1).stderr

@@ -1,4 +1,4 @@
-"""A service that has left the project's file does not start again, and keeps its data."""
+"""A service that was removed from the project's file does not start again, and keeps its data."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def service(name: str, **more: object) -> dict[str, object]:
-    """It adds its name to the file `begun` each time it starts."""
+    """Return a service that appends its name to the file `begun` at each start."""
     command = ["sh", "-c", f"echo {name} >> begun; exec sleep 300"]
     return {"command": command, "restart": "always", "healthcheck": {"test": f"grep -qx {name} begun"}, **more}
 

@@ -1,4 +1,4 @@
-"""A restored cluster resumes where its backup was saved: what had finished does not run again."""
+"""A restored cluster resumes where its backup was saved, without repeating finished work."""
 
 from __future__ import annotations
 

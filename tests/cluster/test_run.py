@@ -1,4 +1,4 @@
-"""A developer's day with one service: stopped, run by hand, looked at."""
+"""Stopping a service, attaching to it, and running commands in its environment."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ ports = ["{port}:auto"]
 
 
 def test_a_stopped_service_leaves_its_port_and_comes_back_after_down(cluster: RealCluster) -> None:
-    """`stop web`, to run it in a debugger: it was back after a second."""
+    """A developer stops a service to run it in a debugger on the same port."""
     port = free_port()
     cluster.up(PROJECT.format(port=port))
     cluster.run("stop", "web")

@@ -1,4 +1,4 @@
-"""Secrets on real processes: a value is found where a task was given it, and nowhere else."""
+"""With real processes, a secret's value is on disk only in the directories of the tasks that use it."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ configs: {site: {content: listen}}
 
 
 def holders(real: RealCluster, value: str) -> set[Path]:
-    """The files of the cluster that hold it, as it is or as JSON would carry it."""
+    """Return the cluster's files that contain the value, as plain text, base64 or hex."""
     forms = (value.encode(), base64.b64encode(value.encode())[:-4], value.encode().hex().encode())
     found = set()
     for directory, _, names in (*os.walk(real.data), *os.walk(find_output(real.data))):
@@ -273,7 +273,7 @@ def memory_of(pid: int) -> bytes:
     parts = []
     with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
         for start, end in re.findall(r"^(\w+)-(\w+) rw", Path(f"/proc/{pid}/maps").read_text(), flags=re.MULTILINE):
-            with suppress(OSError):  # unmapped meanwhile
+            with suppress(OSError):  # the region was unmapped meanwhile
                 parts.append(os.pread(memory.fileno(), int(end, 16) - int(start, 16), int(start, 16)))
     return b"".join(parts)
 
@@ -289,7 +289,7 @@ def test_the_console_that_up_becomes_has_forgotten_the_file(cluster: RealCluster
     with subprocess.Popen([*cluster.command, "up"], cwd=cluster.directory, env=environment, **streams) as console:
         try:
             screen = b""
-            while b"\x1b[?1049h" not in screen or not holders(cluster, FIRST):  # the console's own screen
+            while b"\x1b[?1049h" not in screen or not holders(cluster, FIRST):  # the escape opens the alternate screen
                 screen += os.read(ours, 65536)
             memory = memory_of(console.pid)
         finally:

@@ -1,4 +1,7 @@
-"""A request that is sent again is applied once: over deaths of leaders, snapshots and a power cut (docs/internals/raft-tests.md, S51 and S52)."""
+"""A resent request is applied only once, across leader failures, snapshots and a power failure.
+
+These are S51 and S52 of docs/internals/raft-tests.md.
+"""
 
 import os
 import signal
@@ -16,13 +19,13 @@ pytestmark = pytest.mark.cluster
 
 SESSION = 2**62 + 7
 WRITERS = 40
-WRITES = 20  # each
-STRANGER = Transaction((Put("lock", b"stolen"),), SESSION + 1, 1, 1, 0)  # of a session that nobody opened
+WRITES = 20  # per writer
+STRANGER = Transaction((Put("lock", b"stolen"),), SESSION + 1, 1, 1, 0)  # from a session that was never opened
 SHORT = '[cluster]\nname = "short"\nmanagers = 3\n[raft]\nkeep_entries = 10\n'
 
 
 def send(cluster: RealCluster, request: Transaction) -> Outcome:
-    """This very copy of the request to whoever takes it."""
+    """Send exactly this request to each manager in turn, until one returns a result."""
 
     async def ask(client: swarmtui.Cluster) -> Outcome:
         with trio.fail_after(PATIENCE_S):
@@ -42,7 +45,7 @@ def send(cluster: RealCluster, request: Transaction) -> Outcome:
 
 
 def snapshots(cluster: RealCluster) -> list[tuple[str, int, int]]:
-    """(node, index of its snapshot, index applied)"""
+    """Return each manager's name, snapshot index and applied index."""
 
     async def ask(client: swarmtui.Cluster) -> list[tuple[str, int, int]]:
         reports = [await client.ask(node.name, GetStatus()) for node in client.manifest.managers]
@@ -88,7 +91,7 @@ def test_S51_a_repeat_over_a_leader_change_a_snapshot_and_a_restart_is_applied_o
 
     forgotten = Transaction((Put("lock", b"again"),), SESSION, 1, 2, 0)
     send(cluster, Transaction((Put("other", b""),), SESSION, 2, 2, 0))
-    for _ in range(2):  # S52: refused wherever it is asked, and not applied
+    for _ in range(2):  # S52: an expired request is always refused
         refused = send(cluster, forgotten).result
         assert isinstance(refused, Result)
         assert refused.verdict is Verdict.EXPIRED
@@ -97,7 +100,7 @@ def test_S51_a_repeat_over_a_leader_change_a_snapshot_and_a_restart_is_applied_o
 
 
 def test_no_write_is_lost_or_applied_twice_while_leaders_die(cluster: RealCluster):
-    """Each key is created once: a writer whose own first copy was applied would meet a conflict with itself."""
+    """Each key is created with compare-and-swap, so a write that was applied twice would conflict with itself."""
     cluster.up(managers=3)
     created: dict[str, int] = {}
 

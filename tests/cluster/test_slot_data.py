@@ -1,4 +1,4 @@
-"""A replacement does not start on a volume that the old task still uses. Real processes, and containers on a real engine."""
+"""A replacement task does not start on a volume that the old task still uses, for processes and for containers."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 ON_WORKERS = {"placement": {"constraints": ["node.role==worker"]}}
 
-# Like a database, it locks its directory. It records a start on a directory that is locked, instead of failing.
+# Like a database, this program locks its directory. If the directory is already locked, it records that in a file.
 DATABASE = """
 import fcntl, os, sys, time
 os.makedirs(sys.argv[1], exist_ok=True)
@@ -37,7 +37,7 @@ def process(directory: str, **deploy: object) -> dict[str, object]:
 
 
 def wait_for_reason(project: RealCluster, service: str, node: str) -> str:
-    """Returns what `service ps` says about the task that waits for this node."""
+    """Wait until a task of the service is waiting for this node, and return the reason that `service ps` shows."""
 
     def look() -> str:
         waiting = [task["Error"] for task in project.tasks(service) if task["CurrentState"].startswith("Ready")]
@@ -56,7 +56,7 @@ def shared_by(project: RealCluster) -> set[str]:
 
 
 def node_of(project: RealCluster, service: str) -> tuple[str, str]:
-    """The worker that runs the service's one task, and the other worker."""
+    """Return the worker that runs the service's only task, and the other worker."""
     (task,) = project.wait_running(service, 1).values()
     return task.node, "n2" if task.node == "n3" else "n3"
 
@@ -88,8 +88,8 @@ def test_killing_a_partitioned_node_lets_the_replacement_start(processes: RealCl
     old, other = node_of(processes, "db")
     processes.run("partition", old)
     wait_for_reason(processes, "db", old)
-    processes.run("restart", "n1")  # the wait outlasts the leader
-    processes.run("restart", other)  # and the node on which it began
+    processes.run("restart", "n1")  # the wait survives a restart of the leader
+    processes.run("restart", other)  # and of the waiting task's node
     wait_for_reason(processes, "db", old)
     processes.run("kill", old)
     wait_started(processes, "db", on={other})
@@ -156,7 +156,7 @@ def running(engine: OwnEngine, service: str) -> list[str]:
 
 
 def crash_with_launcher(data: Path, node: str) -> None:
-    """Nothing is left that would remove the node's containers."""
+    """Kill a node together with its launcher, so that nothing removes its containers."""
     node_id = next(one["id"] for one in json.loads((data / "cluster.json").read_text())["nodes"] if one["name"] == node)
     root = psutil.Process(json.loads((data / "processes.json").read_text())[node_id]["pid"])
     for one in (*root.children(recursive=True), root):

@@ -1,4 +1,4 @@
-"""Orders that mean a part of a project: `run` with what it needs, `up SERVICE`, `start` of what has failed."""
+"""Commands that start only part of a project: `run` with its dependencies, `up SERVICE` and `start`."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.cluster
 
 
 def describe(cluster: RealCluster, migration: str = "true", *, required: bool = True) -> None:
-    """Each service writes its name into `begun`."""
+    """Write a project in which each service appends its name to the file `begun` when it starts."""
 
     def service(name: str, then: str, **more: object) -> dict[str, object]:
         command = ["sh", "-c", f"echo {name} >> begun; {then}"]
@@ -30,7 +30,7 @@ def describe(cluster: RealCluster, migration: str = "true", *, required: bool = 
 
 
 def begun(cluster: RealCluster) -> list[str]:
-    """Since the last look."""
+    """Return the services that have started since the last call."""
     file = cluster.directory / "begun"
     names = file.read_text().split()
     file.write_text("")
@@ -94,7 +94,7 @@ def test_after_down_only_what_is_needed_starts(cluster: RealCluster) -> None:
     ]:
         cluster.run(*words.split())
         assert begun(cluster) == expected, words
-    assert "UpdateStatus" not in cluster.run("service", "inspect", "web").stdout  # which could pause or roll back
+    assert "UpdateStatus" not in cluster.run("service", "inspect", "web").stdout  # an update could pause or roll back
 
 
 @pytest.mark.soak

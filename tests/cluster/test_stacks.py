@@ -1,4 +1,4 @@
-"""Stacks of real processes and containers, and the way out to a real swarm."""
+"""Stacks of real processes and containers, and exporting one to a real Docker swarm."""
 
 from __future__ import annotations
 
@@ -117,7 +117,7 @@ configs: {{motd: {{file: key.txt}}}}
 
 
 def test_dockers_own_swarm_runs_what_stack_config_prints(cluster: RealCluster, one_node_swarm: RealSwarm):
-    """The network called host is that of the engine's own namespace."""
+    """The network `host` is the engine's own network namespace."""
     out = cluster.directory / "out"
     out.mkdir()
     (cluster.directory / "key.txt").write_text("file\n")
@@ -126,7 +126,7 @@ def test_dockers_own_swarm_runs_what_stack_config_prints(cluster: RealCluster, o
     assert "docker secret create token -" in printed.stderr
     deploy = ("stack", "deploy", "--detach=true", "--resolve-image", "never", "-c", "-", "shop")
     engine = one_node_swarm.nodes[0]
-    assert engine.run(*deploy, stdin=FOR_DOCKER.encode()).returncode  # not as it was written
+    assert engine.run(*deploy, stdin=FOR_DOCKER.encode()).returncode  # Docker rejects the original file
     engine.docker("secret", "create", "token", "-", stdin=b"variable\n")
     assert b"Ignoring" not in engine.run(*deploy, stdin=printed.stdout.encode()).stderr
     wanted = {"migrate": "", **dict.fromkeys(("web1", "web2"), "file variable file no\n")}

@@ -1,4 +1,4 @@
-"""`swarmtui.start` runs a project on a temporary cluster, and removes it however the caller ends."""
+"""`swarmtui.start` runs a project on a temporary cluster, and removes the cluster however the caller exits."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ services:
 
 @pytest.fixture
 def project(cluster: RealCluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[RealCluster]:
-    """The current directory. No test may leave a temporary cluster."""
+    """Write a project into the current directory, and afterwards assert that no temporary cluster remains."""
     monkeypatch.setenv("XDG_STATE_HOME", cluster.environment["XDG_STATE_HOME"])
     monkeypatch.chdir(cluster.directory)
     Path("compose.yaml").write_text(WEB)
@@ -65,7 +65,7 @@ def temporary_directories(project: RealCluster) -> list[Path]:
 
 
 def temporary_processes(project: RealCluster) -> list[psutil.Process]:
-    """Their hosts, nodes and tasks."""
+    """Return the hosts, nodes and tasks of all temporary clusters."""
     found = []
     for process in psutil.process_iter():
         with suppress(psutil.Error):
@@ -124,7 +124,7 @@ def test_cancelling_an_asyncio_task_removes_the_cluster(project: RealCluster, fi
 
 
 def start_caller(project: RealCluster) -> subprocess.Popen[bytes]:
-    """A program that stays in `start` or in its block. Returns when a task runs."""
+    """Start a program that blocks inside `swarmtui.start`, and wait until one of its tasks runs."""
     script = "import swarmtui, time\nwith swarmtui.start():\n open('started', 'w').close(); time.sleep(100)"
     caller = subprocess.Popen([sys.executable, "-c", script], env=project.environment, start_new_session=True)
     wait_for("the start", Path("started").exists)

@@ -1,4 +1,4 @@
-"""Services as a user keeps them: drained, scaled, published, updated, removed; and every process of a task ends with it."""
+"""Draining, scaling, publishing, updating and removing services on a real cluster."""
 
 import contextlib
 import threading
@@ -106,7 +106,7 @@ WEB = (
 
 
 class Curl(threading.Thread):
-    """`curl` of a published port in a loop; counts what failed."""
+    """Requests a published port in a loop, and records the failures."""
 
     def __init__(self, port: int) -> None:
         super().__init__(daemon=True)

@@ -64,7 +64,7 @@ SILENCE_S = 0.5
 
 @attrs.frozen
 class Shop:
-    """`web` on n2 and `worker` on n1 call `db` on n3 whenever they are asked to."""
+    """`web` on n2 and `worker` on n1 call `db` on n3 whenever they receive a request."""
 
     real: RealCluster
     ports: dict[str, int]

@@ -1,4 +1,4 @@
-"""A task reaches kv with a certificate of its own, and nothing else."""
+"""A task's certificate gives access to keys and locks, and to nothing else."""
 
 import json
 import shlex

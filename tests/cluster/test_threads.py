@@ -1,5 +1,4 @@
-"""What a manager's threads do beside its event loop never harms it: snapshots and backups without end, amid many writes of
-keys that are there, while the threads take turns every few steps."""
+"""A manager's snapshot and backup threads do not race with its event loop, even under frequent thread switches."""
 
 from __future__ import annotations
 
@@ -22,7 +21,7 @@ PATIENCE_S = 90.0
 
 
 async def write_and_save(cluster: swarmtui.Cluster, directory: Path) -> dict[str, int]:
-    """All the writes, and all the time a backup of each manager. The index of the last write to each key."""
+    """Overwrite keys while continuously backing up every manager. Return the index of each key's last write."""
     written: dict[str, int] = {}
     saved = 0
 
@@ -54,7 +53,7 @@ async def write_and_save(cluster: swarmtui.Cluster, directory: Path) -> dict[str
 
 
 async def versions(cluster: swarmtui.Cluster, node: str) -> dict[str, int]:
-    """What this manager has, by its own store."""
+    """Return the version of each key in this manager's own store."""
     answer = await cluster.ask(node, ListRecords((KeyValue.TABLE,), Consistency.STALE))
     assert isinstance(answer, Records)
     return {record.id: record.version for record in answer.records if isinstance(record, KeyValue)}

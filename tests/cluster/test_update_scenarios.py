@@ -1,4 +1,4 @@
-"""Rolling updates as people meet them, on three real managers and a worker, whose tasks outlive every leader."""
+"""Rolling updates on three real managers and a worker. The tasks run on the worker, so they outlive every leader."""
 
 import json
 from collections.abc import Iterator
@@ -96,7 +96,7 @@ def test_the_leader_is_killed_in_an_update_and_again_in_its_rollback(real: RealC
 
 
 class Through:
-    """A person whose writes go to one manager."""
+    """A client that sends all its writes to one manager."""
 
     def __init__(self, cluster: swarmtui.Cluster, manager: str) -> None:
         self._cluster, self._manager, self.records = cluster, manager, cluster.records
@@ -108,7 +108,7 @@ class Through:
 
 
 def at_once(real: RealCluster, *changes) -> int:
-    """Each from the same version, on a manager of its own. Returns how many were refused."""
+    """Submit the changes concurrently from one version, each through another manager. Return the number refused."""
     found, conflicts = shop(real), []
 
     async def person(manager: Through, change) -> None:
@@ -163,7 +163,7 @@ def test_the_file_and_changes_by_hand(real: RealCluster):
     real.run("service", "scale", "shop=2")
     assert "shop differs from the file: replicas 2 (the file says 1)" in up("V=2")
     wait_state(real, "completed")
-    for _ in range(2):  # what was rolled back is tried again
+    for _ in range(2):  # a version that was rolled back is tried again
         assert "no database" in up("BAD=1", expect=1)
         wait_state(real, "rollback_completed")
     real.wait_running("shop", 2)

@@ -1,4 +1,4 @@
-"""A new version that fails, on real processes, with the leader killed in the midst of it."""
+"""A failing update of real processes, with the leader killed in the middle."""
 
 import json
 
@@ -14,8 +14,7 @@ POLICY = ("--update-failure-action", "rollback", "--update-max-failure-ratio", "
 
 
 def test_the_next_leader_counts_on_and_brings_the_version_before_back(cluster: RealCluster):
-    """One failure of three is allowed. The leader dies after the first; with the second its successor has seen enough, and the
-    third task was never touched."""
+    """One failure in three is allowed. The leader dies after the first, and its successor rolls back at the second."""
     cluster.up(managers=3, workers=1)
     where = ("--constraint", "node.role==worker")
     cluster.run("service", "create", "--name", "shop", "--replicas", "3", *where, *POLICY, "--", "python", "-c", GOOD)

@@ -1,4 +1,4 @@
-"""This version's commands against a running cluster of each earlier release, taken from the repository's history."""
+"""This version's commands against running clusters of earlier releases, taken from the repository's history."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What containers write to volumes survives everything but `down --volumes`. Runs against a real engine."""
+"""What containers write to volumes survives everything but `down --volumes`, on a real engine."""
 
 from __future__ import annotations
 
@@ -107,7 +107,7 @@ def test_the_volumes_of_a_container_of_0_5_0_go_to_its_slot(project: RealCluster
     engine.docker("run", "--name=shop.db.1.old", "--network=none", *labels, *mounts, DATABASE, "sh", "-c", script)
     with patch.object(held_volumes, "running_host", return_value=Mock(version="0.5.0")):
         assert trio.run(held_volumes.hold_anonymous_volumes, project.data) == []
-    engine.docker("rm", "--volumes", "shop.db.1.old")  # as its node does
+    engine.docker("rm", "--volumes", "shop.db.1.old")  # as a 0.5.0 node would
     project.run("down")
     assert engine.names() == []
     project.run("up", "-d")

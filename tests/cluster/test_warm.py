@@ -1,4 +1,4 @@
-"""A running cluster's warm process runs commands, and goes with it, however it goes."""
+"""A running cluster's warm process runs commands, and exits with the cluster however that ends."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ pytestmark = [
 
 @pytest.fixture
 def runtime() -> Iterator[Path]:
-    """Shorter than `tmp_path`: the path of a socket holds 107 bytes."""
+    """A runtime directory with a shorter path than `tmp_path`, because a socket's path is limited to 107 bytes."""
     with tempfile.TemporaryDirectory() as directory:
         yield Path(directory)
 
 
 def up(cluster: RealCluster, runtime: Path, workers: int = 0) -> tuple[Path, psutil.Process]:
-    """The socket for commands, and the fork server."""
+    """Start a cluster, and return its command socket and its fork server."""
     cluster.environment |= {"SWARMTUI_WARM": "1", "XDG_RUNTIME_DIR": str(runtime)}
     cluster.run("up", "-d", "--managers", "1", "--workers", str(workers))
     socket = Path(json.loads((cluster.data / "host.json").read_text())["command_socket"])
@@ -51,7 +51,7 @@ def warm_of(fork_server: psutil.Process) -> psutil.Process | None:
 
 
 def warm_after_command(cluster: RealCluster, fork_server: psutil.Process) -> psutil.Process:
-    """On a busy machine a command may have lost its patience before it was heard."""
+    """Run commands until a warm process exists, since on a busy machine a command may time out before starting one."""
     return wait_for("a warm process", lambda: cluster.run("kv", "put", "color", "green") and warm_of(fork_server))
 
 
@@ -83,5 +83,5 @@ def test_a_larger_cluster_has_one_unasked_and_another_after_its_loss(runtime: Pa
 
 
 def copies_faults(pid: int) -> int:
-    """The page faults of its children that have ended (proc(5), 11)."""
+    """Return the page faults of a process's reaped children (field 11 in proc(5))."""
     return int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[8])

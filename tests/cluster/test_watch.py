@@ -1,4 +1,4 @@
-"""Who watches keys is told every change, in order, though the manager that tells them is cut off and comes back."""
+"""A watch delivers every change in order, even if its manager is cut off and comes back."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ KEYS = 100
 
 
 def test_a_watch_of_a_leader_that_is_cut_off_has_no_hole(cluster):
-    """It went on with what was newest when the cut was healed: 98, 110, 111."""
     cluster.up(managers=3)
 
     async def watch(client: swarmtui.Cluster) -> None:
@@ -33,7 +32,7 @@ def test_a_watch_of_a_leader_that_is_cut_off_has_no_hole(cluster):
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(hear)
-            while not told:  # it watches
+            while not told:  # until the watch has started
                 await client.kv.put("q/begin", "")
                 await trio.sleep(0.05)
             expected = await write(0, 3)

@@ -1,4 +1,4 @@
-"""What is asked of a container engine, and which one. Method: a small fake on a socket of the test's own; no engine runs."""
+"""Finding the engine and sending it requests, against a fake engine on the test's own socket."""
 
 from __future__ import annotations
 
@@ -189,7 +189,7 @@ async def test_a_request_that_is_cancelled_leaves_the_next_one_alone(tmp_path: P
 
 
 async def test_down_removes_what_a_cluster_left_whose_host_was_killed(tmp_path: Path) -> None:
-    """Once the engine has done it nobody asks it again."""
+    """After a successful removal, the engine is not contacted again."""
     node = tmp_path / ".swarmtui" / "nodes" / "n1"
     node.mkdir(parents=True)
     async with fake_engine(tmp_path) as (fake, address):
@@ -230,7 +230,7 @@ async def test_signals_as_images_and_events_write_them(tmp_path: Path) -> None:
 
 
 async def test_a_volume_is_made_with_its_labels_before_its_container(tmp_path: Path) -> None:
-    """Podman makes it without them, and `down --volumes` did not find it."""
+    """Podman would create the volume without labels, and `down --volumes` could not find it."""
     mounts = [{"Source": "theirs"}, {"Source": "data", "VolumeOptions": {"Labels": {"cluster": "x"}}}]
     async with fake_engine(tmp_path) as (fake, address):
         fake.answers |= {"POST /volumes/create": said({}), "POST /containers/create": said({"Id": "c1"})}

@@ -1,4 +1,4 @@
-"""An image is looked up for the service's `platform`, so that a variant that the engine has is not pulled again."""
+"""An image is looked up for the service's `platform`, so that a variant that is present is not pulled again."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Fixtures of the host's tests: a created cluster whose host and nodes are gone when the test ends."""
+"""Fixtures that create a cluster, and kill its host and nodes when the test ends."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ from swarmtui.host.leftovers import read_processes
 from swarmtui.host.provision.create import create_cluster
 from tests.host.helpers import Machine, marked, small_file
 
-ENDING_S = 5.0  # of a killed process
+ENDING_S = 5.0  # how long to wait for a killed process
 
 
 @pytest.fixture
 def machine(tmp_path: Path) -> Iterator[Machine]:
-    """A cluster of one test: two managers and a worker, not started."""
+    """A cluster of two managers and a worker for one test, not yet started."""
     yield from _machine(tmp_path)
 
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machine]:
-    """A cluster of all tests of a module, each of which begins with `up`."""
+    """A cluster that all tests of a module share."""
     yield from _machine(tmp_path_factory.mktemp("shared"))
 
 
@@ -44,7 +44,7 @@ def _machine(base: Path) -> Iterator[Machine]:
         if process is not None:
             process.kill()
     _end_all_in(base)
-    while left := marked(manifest.id):  # one of them may have started another since it was looked for
+    while left := marked(manifest.id):  # a process may have forked since the last search
         for process in left:
             with contextlib.suppress(psutil.NoSuchProcess):
                 process.kill()
@@ -52,7 +52,7 @@ def _machine(base: Path) -> Iterator[Machine]:
 
 
 def _end_all_in(base: Path) -> None:
-    """Hosts and nodes of this directory that no file names: one of several hosts started at once may have come late."""
+    """Kill all processes of this directory, including an unrecorded host that lost a race to start."""
     for process in psutil.process_iter():
         with contextlib.suppress(psutil.Error):
             if any(word.startswith(f"{base}/") for word in process.cmdline()):

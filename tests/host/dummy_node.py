@@ -1,8 +1,8 @@
-"""A node as the host sees one, and nothing behind it: `python -m tests.host.dummy_node DIRECTORY`.
+"""A fake node for the host's tests: `python -m tests.host.dummy_node DIRECTORY`.
 
-It reads the handover, answers StopNode, SetLinkFaults and WatchRecords, holds one task with a child that left its session,
-and ends at the end of the power pipe. What it was told lies in its directory: handover.json, links.json, pids.json.
-A file `behave` there makes it misbehave: refuse, crash, deaf (StopNode is not answered).
+It reads its startup line, answers StopNode, SetLinkFaults and WatchRecords, runs one task with a child in a new
+session, and exits when the power pipe closes. It records what it receives in handover.json, links.json and asked.json.
+A file `behave` in its directory makes it misbehave: refuse, crash, or deaf (it never answers StopNode).
 """
 
 from __future__ import annotations
@@ -115,7 +115,7 @@ def main(arguments: list[str]) -> int:
         while not line.endswith(b"\n"):
             byte = stdin.read(1)
             if not byte:
-                return 1  # the host died before it handed anything over
+                return 1  # the host died before it sent the startup line
             line += byte
     (directory / "links.json").unlink(missing_ok=True)
     node.write("handover.json", json.loads(line))

@@ -1,4 +1,4 @@
-"""What the host's tests share: small cluster files, waiting with a limit, looking at processes."""
+"""Helpers for the host's tests: small cluster files, process checks and a driver for a host with dummy nodes."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def dummy_host_command(directory: Path) -> Sequence[str]:
 
 
 def fresh_host_command(directory: Path) -> Sequence[str]:
-    """A host whose nodes are fresh interpreters, as where there is no fork_server."""
+    """Return the command for a host that starts its nodes as fresh interpreters, without a fork server."""
     return program_command("tests.host.dummy_host", "--fresh", str(directory))
 
 
@@ -46,7 +46,7 @@ def small_file(managers: int = 3, workers: int = 1) -> ClusterFile:
 
 
 async def until(condition: Callable[[], object], what: str, limit_s: float = LIMIT_S) -> None:
-    """Returns when the condition holds; fails the test after the limit."""
+    """Wait until the condition holds, or fail the test after `limit_s`."""
     with trio.move_on_after(limit_s):
         while True:
             if condition():
@@ -75,34 +75,34 @@ def marked(cluster_id: str) -> list[psutil.Process]:
 
 @attrs.define
 class Machine:
-    """A cluster directory, and the orders that an admin gives to its host."""
+    """A cluster directory, and an admin's client for its host."""
 
     layout: Layout
     manifest: Manifest
-    forks_hosts: bool = FORKS_HOSTS  # else they are started as the product does it
+    forks_hosts: bool = FORKS_HOSTS  # if false, hosts start as in production
 
     async def host(self) -> HostInfo:
-        """The one that runs, or a new one."""
+        """Return the running host, starting one if needed."""
         with pytest.MonkeyPatch.context() as patch:
             if self.forks_hosts:
                 patch.setattr("swarmtui.commands.machine.start_host._spawn", forks().spawn_host)
             return await ensure_host(self.layout.directory, command=dummy_host_command)
 
     async def up(self) -> HostInfo:
-        """The host runs, and every node that can has its port open."""
+        """Start the host and wait until every node listens."""
         info = await self.host()
         await self.until_power("running")
         return info
 
     async def whole(self) -> None:
-        """Nothing that an earlier test broke is broken any more."""
+        """Start the host and heal whatever an earlier test broke."""
         await self.host()
         await self.ask(Heal())
         await self.until_power("running")
 
     @asynccontextmanager
     async def calling(self, role: str = "admin") -> AsyncIterator[Caller]:
-        """A connection to the host."""
+        """Open a connection to the host."""
         info = running_host(self.layout.directory)
         assert info is not None
         credentials = load_credentials(self.layout.certificate(role), self.layout.authority_certificate)
@@ -118,14 +118,13 @@ class Machine:
             return await caller.call(call, timeout_s)
 
     async def order(self, call: Call) -> str:
-        """The order was obeyed."""
+        """Send a call, assert that it was not refused, and return the response's text."""
         answer = await self.ask(call)
         assert isinstance(answer, Done)
         assert not answer.refused, answer.refused
         return answer.text
 
     async def start(self, name: str) -> None:
-        """This node alone."""
         await self.order(PowerNode(name, "start"))
         await self.until_power("running", name)
 
@@ -143,7 +142,7 @@ class Machine:
         return next(node for node in (await self.report()).nodes if node.name == name)
 
     async def until_power(self, power: str, *names: str) -> None:
-        """Until these nodes (or all) have this power, and those that run are ready."""
+        """Wait until these nodes (or all) have this power state, and those that run are ready."""
         with trio.move_on_after(LIMIT_S):
             while True:
                 nodes = [node for node in (await self.report()).nodes if not names or node.name in names]
@@ -156,14 +155,14 @@ class Machine:
         return self.told(node.name, "ready.json") == node.pid
 
     def told(self, name: str, file: str) -> Any:
-        """What the dummy node wrote into this file of its directory; None if it has not."""
+        """Return the JSON that the dummy node wrote to this file, or None if there is no such file."""
         try:
             return json.loads((self.layout.node(name).directory / file).read_text())
         except FileNotFoundError:
             return None
 
     def tasks(self, name: str) -> list[psutil.Process]:
-        """The processes of the node's tasks, wherever they went."""
+        """Return the processes of the node's tasks, including those that left its process tree."""
         node = self.manifest.node(name)
         assert node is not None
         return find_marked(self.manifest.id, node.id)

@@ -1,4 +1,4 @@
-"""Containers reach processes. Method: 127.0.0.2/31 stands for the bridge and its network, so nothing leaves loopback."""
+"""Containers reach processes. 127.0.0.2/31 stands in for the bridge and its network, so nothing leaves loopback."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A process, and how long a fault lasts, whatever is done to the clock; and which host is this directory's."""
+"""Process identities and fault durations survive a change of the clock, and the lock identifies a directory's host."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def own_name() -> ProcessName:
 
 @pytest.fixture
 def clock_set(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The clock has been put forward by an hour since anybody named a process: so does the start that is reckoned from it."""
+    """Shift psutil's process start times as if the clock had been set forward by an hour."""
     true = psutil.Process.create_time
     monkeypatch.setattr(psutil.Process, "create_time", lambda process: true(process) + HOUR_S)
 
@@ -130,12 +130,12 @@ async def test_a_host_whose_lock_was_deleted_takes_it_again(machine: Machine) ->
 
 @pytest.mark.cluster
 async def test_what_a_restarted_node_makes_is_spared(machine: Machine) -> None:
-    """What its former life left is looked for a second after its end, when the next has begun its tasks already."""
+    """The sweep for leftovers runs a second after a node exits, when its successor has already started tasks."""
     await machine.up()
     node = await machine.node("n1")
     await until(lambda: len(machine.tasks("n1")) == 2, "the task and its child")
     before = [process.pid for process in machine.tasks("n1")]
-    os.kill(node.pid, signal.SIGKILL)  # a dummy has no launcher: its tasks are left over
+    os.kill(node.pid, signal.SIGKILL)  # a dummy node has no launcher, so its tasks survive
     await machine.until_power("exited", "n1")
     await machine.start("n1")
     await until(lambda: len({p.pid for p in machine.tasks("n1")} - set(before)) == 2, "the next has tasks")

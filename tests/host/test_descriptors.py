@@ -1,4 +1,4 @@
-"""The limit of open files: raised for ourselves, and what we start finds the user's own."""
+"""swarmtui raises its own limit of open files, and its child processes get the user's original limit."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ print(int(pid) == child.pid, soft, hard, *found)
 
 
 def limited(soft: int, hard: int) -> list[str]:
-    """What PROGRAM prints when it is started with these limits."""
+    """Return the output of PROGRAM when it starts with these limits."""
     script = f'ulimit -S -n {soft} && ulimit -H -n {hard} && exec "$0" -c "$1"'
     done = subprocess.run(
         ["/bin/sh", "-c", script, sys.executable, PROGRAM], capture_output=True, text=True, check=True

@@ -1,4 +1,4 @@
-"""What depends on others ends before them: a view that the test changes, and who was told to stop meanwhile."""
+"""During `down`, services stop before their dependencies."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarmtui.objects.states import TaskState
 
 
 class Scene:
-    """proxy needs api, api needs db; one task each. `hanging` end by nobody's word."""
+    """Services with one task each: proxy depends on api, and api on db. The `hanging` ones ignore the stop request."""
 
     def __init__(self, *hanging: str, **more: tuple[str, ...]) -> None:
         needs = {"db": (), "api": ("db",), "proxy": ("api",), "alone": (), **more}

@@ -1,4 +1,4 @@
-"""The host's ring of events, its log, and files that are whole or not there."""
+"""The host's event ring, its log file and process identities."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ async def test_readers_begin_where_they_say() -> None:
         ring.emit("host", f"event {number}", data={"number": number})
     assert [event.seq for event in await take(ring, -1, 5)] == [1, 2, 3, 4, 5]
     assert [event.seq for event in await take(ring, 3, 2)] == [4, 5]
-    assert [event.seq for event in await take(ring, 77, 1)] == [1]  # an earlier host's number
+    assert [event.seq for event in await take(ring, 77, 1)] == [1]  # a number from an earlier host
     assert (await take(ring, 4, 1))[0] == Event(7.0, "host", 5, "host", "event 4", data={"number": 4})
 
 

@@ -1,4 +1,4 @@
-"""The table of faults, by examples and by its laws: what is undone or healed was never there."""
+"""The fault table, tested with examples and with properties."""
 
 from __future__ import annotations
 
@@ -147,7 +147,7 @@ def test_healing_one_node_leaves_the_partition_between_the_others() -> None:
 
 
 def cut_pairs(table: FaultTable) -> set[str]:
-    """The links on which nothing passes, as both ends enforce them."""
+    """Return the links that are cut in both directions."""
     names = (*NODES, "n9")
     links = table.links({name: name for name in names if name in table.nodes})
     return {

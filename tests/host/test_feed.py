@@ -1,4 +1,4 @@
-"""What one manager has told the host of its records."""
+"""The host's view of one manager's records."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ def service(name: str) -> Service:
 
 
 def test_of_a_long_list_the_first_part_is_not_all_there_is() -> None:
-    """The view with the highest index counts: published ports were shut while the rest was on its way."""
+    """A partial list would close the published ports of the services that had not arrived yet."""
     view = View()
     view.apply(RecordsChanged(5, True, (service("a"), service("b"))))
     view.apply(RecordsChanged(9, True, (service("a"),), more=True))
     assert (view.index, set(view.services)) == (5, {"a", "b"})
     view.apply(RecordsChanged(9, False, (service("b"), service("c"))))
     assert (view.index, set(view.services)) == (9, {"a", "b", "c"})
-    view.apply(RecordsChanged(10, True, (service("a"),), more=True))  # its stream is lost, and another one begins
+    view.apply(RecordsChanged(10, True, (service("a"),), more=True))  # the stream breaks, and a new one starts
     view.apply(RecordsChanged(11, True, (service("c"),)))
     assert (view.index, set(view.services)) == (11, {"c"})

@@ -1,4 +1,4 @@
-"""`down` finds what runs of a cluster in every state that it can be in."""
+"""`down` finds a cluster's processes whatever state its host is in."""
 
 from __future__ import annotations
 

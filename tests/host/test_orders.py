@@ -1,5 +1,4 @@
-"""Orders to a host with dummy nodes, and what they do to processes and links. One cluster for all of these tests: each
-begins with every node running and nothing broken."""
+"""Calls to a host with dummy nodes, and their effects on processes and links. All tests share one cluster."""
 
 from __future__ import annotations
 
@@ -68,7 +67,7 @@ async def test_healing_one_node_of_a_partition_says_so(shared: Machine) -> None:
 
 @pytest.mark.parametrize(("order", "word"), [(Heal(), "healed"), (Undo(), "undone")])
 async def test_a_node_that_does_not_come_back_is_told_of(shared: Machine, order: Heal | Undo, word: str) -> None:
-    """Its fault is over, and its directory was lost meanwhile."""
+    """The node's directory is lost while it is killed."""
     await shared.whole()
     await shared.order(PowerNode("n2", "kill"))
     directory = shared.layout.node("n2").directory
@@ -214,7 +213,6 @@ async def test_faults_are_events_with_an_actor(shared: Machine) -> None:
 
 
 async def test_nodes_need_no_host_while_it_is_stopped(shared: Machine) -> None:
-    """With the host SIGSTOPped nothing changes for the nodes, and what was ordered meanwhile is done afterwards."""
     await shared.whole()
     info = running_host(shared.layout.directory)
     assert info is not None

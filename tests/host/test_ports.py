@@ -1,4 +1,4 @@
-"""Published ports: connections reach a task that runs, whatever happens to the others."""
+"""Connections to a published port reach a running task, whatever happens to the other tasks."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ async def free_port() -> int:
 
 @attrs.define
 class World:
-    """A service `web` with tasks that are listeners of this process, and the ports published for it."""
+    """A service `web` whose tasks are listeners in this process, and its published ports."""
 
     port: int
     nursery: trio.Nursery
@@ -70,7 +70,7 @@ class World:
         self.ports.changed()
 
     async def task(self, slot: int, serve: Serve, *, node: str = "") -> None:
-        """A task of `web` in this slot, on node `N<slot>` unless another is named."""
+        """Start a task of `web` in this slot, by default on the node `N<slot>`."""
         scope = trio.CancelScope()
         self.scopes[slot] = scope
         port = await self.nursery.start(self._listen, serve, scope)
@@ -94,7 +94,7 @@ class World:
                 task_status.started(listeners[0].socket.getsockname()[1])
 
     def crash(self, slot: int) -> None:
-        """The task's process is gone, and nobody knows yet."""
+        """Close a task's listener without updating the view."""
         self.scopes[slot].cancel()
 
     async def listening(self, port: int | None = None) -> None:
@@ -104,7 +104,7 @@ class World:
         return next((one for one in self.ports.report() if one.port == port), PublishedPort(port, ""))
 
     async def get(self, request: bytes = b"hello") -> bytes:
-        """One request on a connection of its own; b"" if it broke."""
+        """Send one request on a new connection and return the response, or b"" if the connection breaks."""
         try:
             async with await trio.open_tcp_stream("127.0.0.1", self.port) as stream:
                 await stream.send_all(request)
@@ -125,7 +125,7 @@ async def world() -> AsyncIterator[World]:
 
 
 def named(name: bytes) -> Serve:
-    """Reads to the end, then answers with its name."""
+    """Return a handler that reads until end-of-file and then sends `name`."""
 
     async def serve(stream: trio.SocketStream) -> None:
         async for _ in stream:
@@ -196,7 +196,7 @@ async def test_tasks_that_are_being_stopped_or_not_running_yet_get_nothing() -> 
 
 @asynccontextmanager
 async def open_request(some: World) -> AsyncIterator[trio.SocketStream]:
-    """A connection that has reached task 1, which answers when the client has sent all."""
+    """Open a connection to task 1, which responds once the client half-closes."""
 
     async def serve(stream: trio.SocketStream) -> None:
         await stream.send_all(b"ready")
@@ -258,7 +258,7 @@ async def test_a_connection_waits_until_a_starting_container_listens() -> None:
         attempts += 1
         if attempts == 2:
             await trio.sleep(0.3)  # the engine is still dialling the container
-        if attempts > 2:  # until then it hangs up, as an engine does
+        if attempts > 2:  # the first two attempts are closed, as an engine would
             await stream.send_all(b"banner ")
             await named(b"answer")(stream)
 
@@ -288,7 +288,7 @@ async def test_a_connection_waits_for_the_task_that_replaces_the_only_one() -> N
 
 
 async def test_a_task_that_never_listens_is_told_of_once_until_one_does(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Clients of a program that knows nothing of `$PORT` were sent away, and nothing said why."""
+    """This is how a user learns that a program ignores `$PORT`."""
     monkeypatch.setattr(ports_module, "TARGET_TIMEOUT_S", 0.1)
     async with world() as some:
         await some.task(1, named(b"1"))
@@ -333,7 +333,6 @@ async def test_what_is_under_way_to_a_node_breaks_when_its_power_goes() -> None:
 
 
 async def test_half_closed_connections_carry_the_answer() -> None:
-    """The client says that it has said all; the task hears that, and answers a megabyte."""
     body = b"x" * 1_000_000
 
     async def echo_length(stream: trio.SocketStream) -> None:
@@ -445,7 +444,7 @@ async def test_the_first_service_keeps_a_port_and_udp_is_not_forwarded() -> None
 
 @attrs.define
 class Managers:
-    """Managers whose records a test tells change by change; None ends the watch."""
+    """Fake managers that send the changes which a test supplies. None ends a watch."""
 
     channels: dict[str, trio.MemorySendChannel[RecordsChanged | None]] = attrs.field(factory=dict)
 

@@ -1,4 +1,4 @@
-"""The host as a process, with dummy nodes: it starts once, supplies power, and everything ends with it."""
+"""The host as a real process with dummy nodes: it starts only once, and its nodes never outlive it."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ async def power_cut(machine: Machine, pid: int) -> None:
 
 
 def signals_of(pid: int, field: str) -> set[int]:
-    """Which signals the system names in this field of the process."""
+    """Return the signals in a mask of /proc/PID/status, such as SigBlk."""
     status = Path(f"/proc/{pid}/status").read_text()
     mask = int(status.partition(f"{field}:")[2].split()[0], 16)
     return {number for number in range(1, 65) if mask >> number - 1 & 1}
@@ -70,17 +70,16 @@ async def test_host_json_of_a_dead_or_another_process_is_not_believed(machine: M
 
 
 async def test_a_running_host_is_found_again_when_its_host_json_was_damaged_or_deleted(machine: Machine) -> None:
-    """Until then `down` said that nothing was running, and `up` gave up after 20 s."""
     info = await machine.up()
     for what, harm in (("damaged", lambda path: path.write_text("{")), ("deleted", lambda path: path.unlink())):
         harm(machine.layout.host_info)
         assert await ensure_host(machine.layout.directory, command=dummy_host_command) == info
         said = f"host.json was {what} and has been restored"
-        await until(lambda said=said: said in machine.layout.host_log.read_text(), said)  # a moment after it is
+        # Logged just after the file is restored.
+        await until(lambda said=said: said in machine.layout.host_log.read_text(), said)
 
 
 async def test_who_deletes_the_lock_of_a_running_host_hides_it_from_nobody(machine: Machine) -> None:
-    """`down` killed its nodes, and said that it had ended before."""
     info = await machine.up()
     (machine.layout.directory / LOCK_NAME).unlink()
     assert running_host(machine.layout.directory) is not None
@@ -118,7 +117,7 @@ async def test_host_and_nodes_killed_together_leave_tasks_that_the_next_up_sweep
     for pid in [info.pid, *(node.pid for node in (await machine.report()).nodes)]:
         os.kill(pid, signal.SIGKILL)
     await until(lambda: running_host(machine.layout.directory) is None, "the host is gone")
-    assert all(alive(pid) for pid in strays)  # a dummy has no launcher
+    assert all(alive(pid) for pid in strays)  # a dummy node has no launcher
     await machine.host()
     assert not any(alive(pid) for pid in strays)
 
@@ -196,7 +195,7 @@ async def test_no_cluster_there(machine: Machine) -> None:
 
 async def test_a_host_that_cannot_read_its_cluster_says_why(machine: Machine) -> None:
     machine.layout.manifest.write_text("{}")
-    for birth in machine.layout.nodes.glob("*/node.json"):  # else it is made anew of what these say
+    for birth in machine.layout.nodes.glob("*/node.json"):  # otherwise cluster.json is rebuilt from these files
         birth.unlink()
     with pytest.raises(HostFailed) as failed:
         await ensure_host(machine.layout.directory, command=dummy_host_command)
@@ -227,7 +226,7 @@ async def test_stop_is_in_order_and_a_deaf_node_is_killed(machine: Machine) -> N
     async with trio.open_nursery() as nursery:
         nursery.start_soon(machine.order, PowerNode("n2", "stop"))
         await until(lambda: machine.told("n2", "asked.json"), "n2 is asked to stop")
-        await machine.order(PowerNode("n2", "kill"))  # does not wait for the grace
+        await machine.order(PowerNode("n2", "kill"))  # a kill does not wait for the grace period
     assert (await machine.node("n2")).power == "killed"
 
 

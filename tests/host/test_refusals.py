@@ -1,4 +1,4 @@
-"""What the system refuses (a process, a thread, a descriptor, room on the disk) harms nobody but who asked."""
+"""The host survives running out of processes, threads, descriptors or disk space."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ async def refused(host: ForkServer, directory: Path) -> None:
 async def test_a_node_that_ends_at_once_is_not_reaped_before_it_is_waited_for(
     tmp_path: Path, nursery: trio.Nursery
 ) -> None:
-    """Else the host finds no process to name, and why it ended is lost."""
+    """Otherwise the host could not identify the process, and its exit status would be lost."""
     ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     host = ForkServer(ours)
     nursery.start_soon(host.run)
@@ -125,7 +125,7 @@ async def test_the_end_of_a_node_is_noticed_without_pidfds(tmp_path: Path, monke
 
 
 class Deaf:
-    """A node's calls, which no test here makes."""
+    """A NodeCalls that fails the test if it is used."""
 
     async def stop_node(self, node: object, call: object, timeout_s: float) -> None:
         raise AssertionError

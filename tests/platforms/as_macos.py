@@ -1,10 +1,11 @@
 """Runs tests on Linux with the macOS code path: `python -m tests.platforms.as_macos PYTEST_ARGUMENTS`.
 
-In a copy of the project, `sys.platform` is "darwin", /proc is missing and so is every call that only Linux has. Rewriting the
-source also reaches the launcher, which loads no site customization, and leaves trio and psutil working.
+In a copy of the project, `sys.platform` is "darwin", /proc is missing and so is every call that only Linux has.
+Rewriting the source also reaches the launcher, which loads no site customization, and leaves trio and psutil working.
 The kernel is still Linux, so F_FULLFSYNC and F_GETPATH (which follows a renamed directory) cannot be tested here.
 
-The tests get their own process and network namespaces, so a bug cannot kill other programs and the default ports are free.
+The tests get their own process and network namespaces, so a bug cannot kill other programs and the default ports are
+free.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""A day with the demo cluster on the macOS code path: directly on a Mac, simulated on Linux."""
+"""A typical session with the demo cluster on the macOS code path: directly on a Mac, simulated on Linux."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The wall clock of every process that finds this on its path, moved by the seconds that a file says at the moment."""
+"""Shifts `time.time` by the number of seconds in the file $MOVED_CLOCK, in every process that has this on its path."""
 
 import os
 import time

@@ -1,5 +1,4 @@
-"""Every installed package is gone, for each process that finds this on its path, from the moment at which the file that
-SWARMTUI_REMOVED names is there. What was asked for all the same is written into it."""
+"""Makes every import of an installed package fail once the file $SWARMTUI_REMOVED exists, and logs it in that file."""
 
 import os
 import sys
@@ -7,8 +6,8 @@ import sys
 REMOVED = os.environ["SWARMTUI_REMOVED"]
 
 
-ASKED_BY_PYTHON = ("usercustomize",)  # at the start of each interpreter, of tasks too, whatever is installed
-OPTIONAL = ("bcrypt",)  # cryptography tries it, and does without
+ASKED_BY_PYTHON = ("usercustomize",)  # every interpreter tries this at startup, including those of tasks
+OPTIONAL = ("bcrypt",)  # cryptography works without it
 
 
 class Removed:

@@ -1,7 +1,4 @@
-"""Python's threads take turns every few steps instead of every 5 ms, in every process that finds this on its path.
-
-What two threads must not do at once comes about within seconds; with turns as they are it took minutes of full load.
-"""
+"""Makes Python switch threads every few instructions instead of every 5 ms, so that races show within seconds."""
 
 import sys
 

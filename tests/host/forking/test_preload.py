@@ -1,4 +1,4 @@
-"""Host, nodes and the launcher's program need no package on the disk."""
+"""A running host, node or launcher does not need the package on disk."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def test_a_launcher_starts_from_memory(tmp_path: Path, monkeypatch: pytest.Monke
     monkeypatch.setattr(launcher_program, "PACKAGE_PARENT", tmp_path)
     ours, theirs = socket.socketpair()
     with ours, theirs, program() as (command, descriptors):
-        # -S and -I: it finds nothing of what is installed.
+        # With -S and -I, the launcher cannot import any installed package.
         launcher = subprocess.Popen([*command, "n1"], stdin=theirs.fileno(), pass_fds=descriptors, cwd="/")
         theirs.close()
         ours.settimeout(20)

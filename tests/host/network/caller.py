@@ -1,4 +1,4 @@
-"""A program that stands for a task. It evaluates each line of its input, and prints the result."""
+"""A stand-in for a task. It evaluates each line of its input and prints the result."""
 
 import socket
 import sys

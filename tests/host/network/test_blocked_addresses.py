@@ -1,4 +1,4 @@
-"""Which container blocks which address as containers and cuts come and go. The engine is a dictionary; time is virtual."""
+"""The addresses that containers block as containers and cuts come and go, with a fake engine and virtual time."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def cut(*sides: str, **more: object) -> TrafficRule:
 
 
 class World:
-    """A container's ID is its service's name and a number. `blocked` is what the helpers have set, by ID."""
+    """Fake containers, whose IDs are a service name and a number. `blocked` holds each one's blocked addresses."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.containers: dict[str, Container] = {}

@@ -1,4 +1,4 @@
-"""Faults between services in the fault table, and what faults between nodes mean for tasks."""
+"""Faults between services in the fault table, and how faults between nodes apply to tasks."""
 
 from __future__ import annotations
 

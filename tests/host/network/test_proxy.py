@@ -1,5 +1,8 @@
-"""Published ports obey faults. The callers are real processes, found with `sock_diag` and with psutil; `web` is in this process,
-which is also the caller from outside."""
+"""Network faults apply to published ports.
+
+The callers are real processes, found with `sock_diag` and with psutil. The test process itself serves `web`, and also
+acts as the caller from outside the cluster.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,7 @@ from tests.host.test_ports import CLUSTER_ID, World, world
 from tests.objects.test_traffic import sides
 
 CALLER = Path(__file__).with_name("caller.py")
-QUIET_S = 0.1  # within which loopback would deliver
+QUIET_S = 0.1  # long enough for a delivery on loopback
 
 
 @attrs.frozen
@@ -48,7 +51,7 @@ class Program:
 @attrs.define
 class Scene:
     world: World
-    received: list[tuple[int, bytes]] = attrs.field(factory=list)  # by the slots of web
+    received: list[tuple[int, bytes]] = attrs.field(factory=list)  # the slot of web, and the data that it received
     table: FaultTable = FaultTable(("N1", "N2"))
 
     async def serve(self, slot: int) -> None:
@@ -59,7 +62,7 @@ class Scene:
         await self.world.task(slot, note)
 
     async def start(self, service: str, sign: str = "mark") -> Program:
-        """A task on N2 that shows only one of the signs by which a task is known."""
+        """Start a task on N2 that can be identified only by `sign`: its mark, its session or its label."""
         mark = mark_for(CLUSTER_ID, "N2", service)
         start = partial(
             trio.run_process,
@@ -133,7 +136,7 @@ async def test_a_cut_holds_open_and_new_connections_of_its_end_and_spares_others
     await scene.until_held(2)
     await scene.call(worker, "worker")
     await scene.until_received(b"before", b"worker")
-    await scene.world.get(b"outside")  # which closes its sending side at once
+    await scene.world.get(b"outside")  # this caller half-closes at once
     await scene.until_received(b"before", b"worker", b"outside")
 
     await scene.heal()

@@ -18,7 +18,7 @@ from swarmtui.objects.traffic import Conditions, Delay
 
 CUT = Conditions(is_cut=True)
 MEGABYTE = 1024 * 1024
-QUIET_S = 0.1  # within which loopback would deliver
+QUIET_S = 0.1  # long enough for a delivery on loopback
 linux_only = pytest.mark.skipif(sys.platform != "linux", reason="only Linux can ignore the packets of a connection")
 
 
@@ -102,7 +102,7 @@ async def test_a_reset_does_not_overtake_delayed_data(relayed: Relayed) -> None:
     assert await is_quiet(relayed.client)
     reset(relayed.server)
     assert await is_quiet(relayed.client)
-    relayed.relay.set_conditions(UNAFFECTED)  # which also releases what is queued
+    relayed.relay.set_conditions(UNAFFECTED)  # this also releases the queued data
     assert await read_all(relayed.client) == b"last words"
 
 

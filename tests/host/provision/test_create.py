@@ -1,4 +1,4 @@
-"""A cluster is created whole or not at all, once, and a manager's directory never again."""
+"""A cluster is created atomically and only once, and a manager's directory is never recreated."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ DAY_S = 86_400.0
 
 
 class Crashed(BaseException):
-    """The machine lost its power."""
+    """A simulated power failure."""
 
 
 def test_a_new_cluster_has_everything_its_start_needs(tmp_path: Path) -> None:
@@ -68,7 +68,7 @@ def test_nobody_else_can_read_it(tmp_path: Path) -> None:
 def test_the_directory_can_be_moved(tmp_path: Path) -> None:
     manifest = create_cluster(small_file(), tmp_path, files=[tmp_path / "cluster.toml"])
     assert manifest.home == str(tmp_path / ".swarmtui")
-    home = f'"home": "{manifest.home}"'.encode()  # by which a copy is known
+    home = f'"home": "{manifest.home}"'.encode()  # the one absolute path, used to detect a copy
     for path in (tmp_path / ".swarmtui").rglob("*"):
         if path.is_file():
             said = path.read_bytes().replace(home, b"")
@@ -156,7 +156,7 @@ def test_no_directory(tmp_path: Path) -> None:
 
 
 def test_a_file_system_without_permissions_is_refused_at_once(tmp_path: Path) -> None:
-    """exFAT, SMB, /mnt/c: `up` worked, and every later command said that there is no cluster."""
+    """Examples are exFAT, SMB and WSL's /mnt/c, where later commands would not trust the cluster."""
 
     def as_there(step: str) -> None:
         if step == "sync":
@@ -182,7 +182,6 @@ def test_unreadable_clusters_are_named(tmp_path: Path) -> None:
 def test_a_lost_cluster_json_is_written_again_from_what_the_nodes_know(
     tmp_path: Path, harm: Callable[[Path], object]
 ) -> None:
-    """`up` offered to create a cluster, and `down` could not stop the one that ran."""
     manifest = create_cluster(small_file(4, 1), tmp_path)
     layout = Layout(tmp_path / ".swarmtui")
     manifest, _ = make_node(layout, manifest, NodeEntry(id="late", name="n10b", role=NodeRole.WORKER, address=""))
@@ -232,7 +231,7 @@ def test_a_manager_that_lost_its_log_is_not_started(tmp_path: Path) -> None:
 
 
 def test_another_nodes_directory_is_not_run_under_this_ones_name(tmp_path: Path) -> None:
-    """Two directories that had changed places ran, and `kill n1` killed n2; one of another cluster ran as its node there."""
+    """If two swapped directories were started, `kill n1` would kill n2."""
     manifest = create_cluster(small_file(3, 1), tmp_path)
     layout = Layout(tmp_path / ".swarmtui")
     (tmp_path / "other").mkdir()

@@ -1,4 +1,4 @@
-"""Nodes that are made, moved, forgotten and given another role on the disk, and what a crash in the middle leaves."""
+"""Adding, readdressing, removing and promoting nodes on disk, including crashes between the steps."""
 
 import json
 import shutil
@@ -67,7 +67,7 @@ def test_a_name_and_an_address_belong_to_one_node(born: tuple[Layout, Manifest])
 
 @pytest.mark.parametrize("address", ["0.0.0.0:7199", "10.0.0.1:7199", "n9.example:7199", "127.0.0.1:0"])
 def test_nothing_listens_but_on_loopback(born: tuple[Layout, Manifest], address: str):
-    """Whoever may speak with the host may be a program of one's own: the command line's check is not the last one."""
+    """The host must check this itself, because any program can call it without the command line."""
     layout, manifest = born
     with pytest.raises(NodeChangeRefused, match="expected a loopback address"):
         make_node(layout, manifest, entry("n9", address=address))
@@ -147,7 +147,7 @@ def test_a_full_disk_or_a_broken_authority_is_a_reason_and_not_the_end_of_the_ho
 
 
 def test_a_log_that_node_json_names_is_never_made_again(born: tuple[Layout, Manifest]):
-    """The host died after node.json and before cluster.json; meanwhile the node had voted, and lost its log."""
+    """The host died between writing node.json and cluster.json, and the node has since voted and lost its log."""
     layout, manifest = born
     worker = manifest.nodes[2]
     change_role(layout, manifest, worker, NodeRole.MANAGER, 1, 10)
@@ -164,7 +164,7 @@ def test_cluster_json_follows_what_the_nodes_themselves_say(born: tuple[Layout, 
     layout, manifest = born
     moved, n1 = move_node(layout, manifest, manifest.nodes[0], "127.0.0.1:9")
     assert n1.address == "127.0.0.1:9"
-    node_directories.write_manifest(layout, manifest)  # as if the crash had come before
+    node_directories.write_manifest(layout, manifest)  # as if the host had crashed before updating it
     assert adopt_own(layout, read_manifest(layout.directory)) == moved
     assert read_manifest(layout.directory) == moved
 
@@ -181,6 +181,6 @@ def test_the_format_is_written_so_that_the_first_release_refuses_the_directory(b
     layout, _ = born
     written = json.loads(layout.manifest.read_text())
     written.pop("format", None)
-    layout.manifest.write_text(json.dumps(written))  # as that release wrote it
+    layout.manifest.write_text(json.dumps(written))  # as the first release wrote it
     adopt_own(layout, read_manifest(layout.directory))
     assert json.loads(layout.manifest.read_text())["format"] > 1

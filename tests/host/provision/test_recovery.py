@@ -1,4 +1,4 @@
-"""Beginning anew from one manager's directory: what it holds is kept, and those put out are not started any more."""
+"""`force_new_cluster` keeps one manager's data, and the managers that it removes can no longer start."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Cluster:
         return RaftStorage.open(self.layout.node(name).directory / "raft", node.id)
 
     def put(self, name: str, last: int, commit: int, term: int = 2) -> None:
-        """Keys k2..k<last> in this manager's log, known to be committed up to `commit`."""
+        """Write the keys k2..k<last> to this manager's log, committed up to `commit`."""
         storage = self.storage(name)
         entries = tuple(
             Entry(
@@ -81,7 +81,7 @@ def test_every_manager_is_looked_at_without_running_it(cluster: Cluster) -> None
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Callable[[float], None]:
-    """Sets the wall clock of new epochs."""
+    """Return a function that sets the wall clock used for new epochs."""
     return lambda now: monkeypatch.setattr("swarmtui.host.provision.recovery.wall_time", lambda: now)
 
 
@@ -97,7 +97,7 @@ def test_what_the_log_holds_is_kept_committed_or_not(cluster: Cluster, clock: Ca
     storage.close()
     assert (frozen.index, frozen.term) == (epoch.index, epoch.term)
     assert sorted(frozen.tables["kv"]) == ["k2", "k3", "k4", "k5", "k6"]
-    assert {row.version for row in frozen.tables["kv"].values()} == {2, 3, 4, 5, 6}  # versions as they were
+    assert {row.version for row in frozen.tables["kv"].values()} == {2, 3, 4, 5, 6}  # the versions are unchanged
     again = force_new_cluster(cluster.layout.directory, "n1")
     assert again.index == epoch.index + INDEXES_SKIPPED
 
@@ -105,7 +105,7 @@ def test_what_the_log_holds_is_kept_committed_or_not(cluster: Cluster, clock: Ca
 def test_of_two_epochs_begun_with_the_same_entries_the_later_is_above(
     cluster: Cluster, clock: Callable[[float], None]
 ) -> None:
-    """n1 begins anew, is lost too, and then n2: agents had seen n1's terms and would have ignored n2 for ever."""
+    """Otherwise agents that had seen n1's terms would ignore n2 forever."""
     now = cluster.manifest.created_at
     for name, last in (("n1", 9), ("n2", 5)):
         cluster.put(name, last, last)
@@ -155,14 +155,14 @@ def test_what_cannot_begin_anew_is_refused_and_nothing_changes(cluster: Cluster,
 
 
 def begin_start_of(cluster: Cluster, name: str) -> None:
-    """As a manager does when it starts."""
+    """Record a start in the manager's directory, as a starting manager does."""
     own, node = cluster.layout.node(name), cluster.manifest.node(name)
     assert node is not None
     record_start(own.directory, own.raft_of(node), Seen(member=node.member_id), 1)
 
 
 def test_a_copy_that_was_put_back_is_no_manager_that_can_be_started(cluster: Cluster, tmp_path: Path) -> None:
-    """It is refused at its start, and yet counted: the way out of a lost majority was refused for its sake."""
+    """Counting such a manager as recoverable would wrongly block `--force-new-cluster`."""
     own = cluster.layout.node("n2").directory
     cluster.put("n2", 5, 4)
     begin_start_of(cluster, "n2")
@@ -177,6 +177,6 @@ def test_a_copy_that_was_put_back_is_no_manager_that_can_be_started(cluster: Clu
     cluster.lose("n3")
     lost = lost_managers(cluster.layout.directory, off=["n1", "n3"], refused=["n2"])
     assert [(one.name, one.condition) for one in lost] == [("n2", Condition.OLDER), ("n3", Condition.LOST)]
-    force_new_cluster(cluster.layout.directory, "n2")  # where nothing better is left
+    force_new_cluster(cluster.layout.directory, "n2")  # allowed as a last resort
     begin_start_of(cluster, "n2")
     assert survey(cluster.layout.directory)[1].condition is Condition.INTACT

@@ -1,4 +1,4 @@
-"""A backup becomes a new cluster: the same services and keys under new ids, and versions that go on above the old."""
+"""A backup becomes a new cluster with the same services and keys, new IDs, and higher versions."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ OLD_INDEX = 40
 
 
 class Crashed(BaseException):
-    """The machine lost its power."""
+    """A simulated power failure."""
 
 
 def saved_store() -> Store:
@@ -112,7 +112,7 @@ def test_every_manager_is_born_with_the_same_state(backup: Path, tmp_path: Path)
 
 
 def test_a_backup_restored_twice_gives_no_version_twice(backup: Path, tmp_path: Path) -> None:
-    """Fencing numbers are versions: the second cluster gave those of the first, and late writes of its holders were let in."""
+    """Versions serve as fencing tokens, so a repeated version would admit a late write from the other cluster."""
     read = read_backup(backup)
     state, old = read.state, read.head.manifest
     manifest = create_cluster(small_file(1, 0), _directory(tmp_path / "new"))
@@ -129,7 +129,7 @@ def test_a_backup_restored_twice_gives_no_version_twice(backup: Path, tmp_path: 
 
 
 def test_locks_of_the_old_cluster_are_free_in_the_new_one(backup: Path, tmp_path: Path) -> None:
-    """Their holders cannot renew them there: they had to be waited for."""
+    """Their holders cannot renew them in the new cluster, so waiting for them would be pointless."""
     read = read_backup(backup)
     assert read.state.leased == ("locks/deploy",)
     base = _directory(tmp_path / "new")
@@ -151,7 +151,6 @@ def test_without_a_file_nodes_and_settings_are_as_they_were(backup: Path) -> Non
 
 
 def test_what_was_changed_of_a_node_since_it_was_made_is_kept(backup: Path, tmp_path: Path) -> None:
-    """A drained node took tasks again in the restored cluster."""
     read = read_backup(backup)
     old = read.head.manifest
     changed = {
@@ -203,7 +202,7 @@ def test_a_state_that_is_none_is_refused(backup: Path, tmp_path: Path) -> None:
 
 
 def put(layout: Layout, manifest: Manifest, name: str, last: int) -> None:
-    """Keys k2..k<last> in this manager's log."""
+    """Write the keys k2..k<last> to this manager's log."""
     node = manifest.node(name)
     assert node is not None
     storage = RaftStorage.open(layout.node(name).raft_of(node), node.member_id)
@@ -217,7 +216,7 @@ def put(layout: Layout, manifest: Manifest, name: str, last: int) -> None:
 
 @pytest.fixture
 def copied(tmp_path: Path) -> tuple[Layout, Manifest]:
-    """Three managers, of which n2 knows most; its log is damaged half way."""
+    """A cluster of three managers, of which n2 has the longest log."""
     base = _directory(tmp_path / "copied")
     manifest, layout = create_cluster(small_file(3, 1), base), Layout(base / ".swarmtui")
     for name, last in (("n1", 5), ("n2", 9), ("n3", 7)):
@@ -270,7 +269,7 @@ def test_a_copy_gives_way_to_what_is_made_of_it_and_a_crash_loses_neither(
         with pytest.raises(Crashed):
             separate(step)
         with pytest.raises(ClusterExists):
-            create_cluster(small_file(1, 0), base)  # finds one of the two in its place
+            create_cluster(small_file(1, 0), base)  # recovers either the old or the new cluster
     if crash_at != "sync the name":
         separate(lambda name: None)
     new = read_manifest(layout.directory)
