@@ -30,7 +30,7 @@ def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]
     values, arguments = dict(parsed.project), parsed.arguments
     if parsed.command is not None and reads_project(parsed.command):
         for option in FILE_OPTIONS:
-            if own := arguments.get(option.name):
+            if own := arguments.get(option):
                 values[option.name] = (*values.get(option.name, ()), *own) if option.repeated else own
         arguments = Arguments({**arguments.values, **values})
     project = ProjectOptions(

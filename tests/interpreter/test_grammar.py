@@ -160,7 +160,7 @@ def test_a_service_s_command_keeps_its_own_options():
     parsed = parse(["service", "create", "--name", "x", "--", "prog", "--help", "-d", "--", "y"])
     assert parsed.help is None
     assert parsed.arguments.texts("command") == ("prog", "--help", "-d", "--", "y")
-    assert parsed.arguments.get("image") is None
+    assert parsed.arguments.by_name("image") is None
 
 
 def test_global_options_stand_before_or_after():

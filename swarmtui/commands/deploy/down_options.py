@@ -12,6 +12,7 @@ from swarmtui.commands.deploy.plan import read_project
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.transfer import local_images, missing_images, run_for_images, used_images
+from swarmtui.commands.options.compose import TIMEOUT
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.all_services import for_all_services
@@ -33,8 +34,8 @@ async def before_shutdown(context: Context, arguments: Arguments, directory: Pat
     try:
         async with context.machine.connect(directory) as cluster:
             connected = attrs.evolve(context, found=cluster)
-            if arguments.get("timeout") is not None:
-                await _stop_services(connected, arguments.get("timeout"))
+            if (timeout_s := arguments.get(TIMEOUT)) is not None:
+                await _stop_services(connected, timeout_s)
             if arguments.flag("remove_orphans"):
                 await remove_orphans(
                     connected, _project(context, arguments, directory), UpOptions.from_arguments(arguments)

@@ -32,6 +32,7 @@ from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage
 from swarmtui.commands.framework.output import Document, Failure, Line, Note
+from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
 from swarmtui.commands.selection.files import PIPED_NAME
 from swarmtui.docker_swarm import credentials
 from swarmtui.docker_swarm.errors import SwarmError
@@ -90,7 +91,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
         see = f"swarmtui --docker {context.swarm.context} stack ps {stack}"
         context.interrupted = f"Docker continues the deploy; see: {see}"
         names = [ready.plan.name_of(key) for key in ready.plan.tables["services"]]
-        await watch.wait(names, arguments.get("timeout") or DEFAULT_TIMEOUT_S)
+        await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S)
 
 
 def _diff_text(context: Context, ready: _Deploy) -> str:
@@ -168,7 +169,7 @@ async def _make_plan(
     values = plan_values(plan, file.sources, reader, swarm.cluster_id, prune=prune)
     logins = [await registries.login(service.get("image", "")) for service in plan.tables["services"].values()]
     plan.sends_logins = any(login.header for login in logins)
-    if arguments.get("resolve_image") != "never":
+    if arguments.text("resolve_image") != "never":
         await check_images(plan, swarm, file.built, registries)
     if built := ", ".join(sorted(file.built - file.left_out)):
         plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")

@@ -18,6 +18,7 @@ from swarmtui.commands.framework.effects import View, draining, joining, leaving
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
+from swarmtui.commands.options import node as node_options
 from swarmtui.commands.query.drain_losses import losses_by_drain
 from swarmtui.commands.query.targets import resolve_node
 from swarmtui.docker_swarm.changes import Change, begin_change
@@ -33,7 +34,7 @@ Values = Mapping[Field, str]
 
 
 async def drain(context: Context, arguments: Arguments) -> None:
-    if arguments.get("order") is UpdateOrder.START_FIRST:
+    if arguments.get(node_options.DRAIN_ORDER) is UpdateOrder.START_FIRST:
         raise CommandFailed("--order start-first is not available on a Docker swarm, where a drain stops tasks first")
     await _change(context, arguments, "drain", {AVAILABILITY: Availability.DRAIN})
 
@@ -51,9 +52,10 @@ async def demote(context: Context, arguments: Arguments) -> None:
 
 
 async def update(context: Context, arguments: Arguments) -> None:
-    if arguments.get("address") is not None:
+    if arguments.get(node_options.ADDRESS) is not None:
         raise CommandFailed("--address is not available on a Docker swarm, where a node must leave and join again")
-    values: Values = {field: value for field in (ROLE, AVAILABILITY) if (value := arguments.get(field[0].lower()))}
+    given = {ROLE: arguments.get(node_options.ROLE), AVAILABILITY: arguments.get(node_options.AVAILABILITY)}
+    values: Values = {field: value for field, value in given.items() if value}
     await _change(context, arguments, "update", values)
 
 
@@ -89,7 +91,8 @@ async def _change(
         if change.is_needed:
             await write(context, change)
         if ROLE in values and not arguments.flag("detach"):
-            await _wait_for_role(context, change, arguments.values.get("timeout", ROLE_TIMEOUT_S))
+            timeout_s = arguments.get(node_options.ROLE_TIMEOUT)
+            await _wait_for_role(context, change, ROLE_TIMEOUT_S if timeout_s is None else timeout_s)
         context.out.show(Line(result(name, change.is_needed)))
 
     await for_each(context, list(changes), change_one)

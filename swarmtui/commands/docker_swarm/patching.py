@@ -5,6 +5,7 @@ from __future__ import annotations
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.options.node import LABEL_ADD
 from swarmtui.docker_swarm.changes import Change, apply_change
 
 
@@ -13,7 +14,7 @@ def with_labels(change: Change, arguments: Arguments) -> Change:
     for key in arguments.texts("label_rm"):
         if change.before(("Labels", key)) is None:
             raise CommandFailed(f"{change.name} has no label {key!r} to remove")
-    labels = dict.fromkeys(arguments.texts("label_rm")) | dict(arguments.get("label_add") or ())
+    labels = dict.fromkeys(arguments.texts("label_rm")) | dict(arguments.repeated(LABEL_ADD))
     return change.setting({("Labels", key): value for key, value in labels.items()})
 
 

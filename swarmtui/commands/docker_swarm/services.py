@@ -19,6 +19,7 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.options.scale import REPLICAS, SCALES
 from swarmtui.commands.options.update import changed_options, refuse_besides_rollback
 from swarmtui.commands.query.target_effects import rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import ServiceTarget, find_service, resolve
@@ -36,7 +37,7 @@ HANDED_OVER = {"image", "env_add", "env_rm", "container_label_add", "container_l
 
 async def scale(context: Context, arguments: Arguments) -> None:
     services = (await fetch(context, "service")).services
-    counts = dict(arguments.values["services"])
+    counts = dict(arguments.repeated(SCALES))
     changes = {
         word: _scaled(await _begin_change(context, find_service(word, services)), counts[word]) for word in counts
     }
@@ -104,7 +105,7 @@ async def update(context: Context, arguments: Arguments) -> None:
         raise CommandFailed(f"service update {flag} is not available with --docker; use: {instead}")
     service = await _find_named_service(context, arguments)
     change = with_labels(await _begin_change(context, service), arguments)
-    if (replicas := arguments.get("replicas")) is not None:
+    if (replicas := arguments.get(REPLICAS)) is not None:
         change = _scaled(change, replicas)
     if arguments.flag("force"):
         change = _forced(change)
@@ -117,7 +118,7 @@ async def update(context: Context, arguments: Arguments) -> None:
         await confirm(context, arguments, f"update {service.name}", details, with_effect(update_effect, arguments))
         if handed_over:
             words = _docker_options(arguments, options)
-            if (image := arguments.get("image")) and (await find_login(image, context.place.environment)).header:
+            if (image := arguments.text("image")) and (await find_login(image, context.place.environment)).header:
                 words.append("--with-registry-auth")
             specs = [change.seen, {"Env": _option_values(arguments, "env_add")}]
             await run_docker(context, ("service", "update", "--detach", *words, service.id), specs=specs, quiet=True)
@@ -136,7 +137,7 @@ def _docker_options(arguments: Arguments, names: Sequence[str], *, hide_values: 
 
 
 def _option_values(arguments: Arguments, name: str) -> list[str]:
-    given = arguments.get(name)
+    given = arguments.by_name(name)
     values = () if given is None else given if isinstance(given, tuple) else (given,)
     return ["=".join(value) if isinstance(value, tuple) else str(value) for value in values]
 

@@ -6,9 +6,8 @@ import enum
 import os
 import time
 from collections.abc import Awaitable, Callable, Mapping
-from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
 
 import attrs
 
@@ -24,8 +23,12 @@ if TYPE_CHECKING:
     from swarmtui.docker_swarm.client import DockerSwarm
     from swarmtui.wire.node_calls import Consistency, Records
 
-Reader = Callable[[str], Any]
-"""Parses an argument. Raises ValueError with a message that describes the valid values."""
+if TYPE_CHECKING:
+    import typing_extensions
+
+    T = typing_extensions.TypeVar("T", default=Any)  # `typing` supports defaults only from Python 3.13
+else:
+    T = TypeVar("T")
 
 
 class Risk(enum.StrEnum):
@@ -60,15 +63,18 @@ class Completes(enum.StrEnum):
 
 
 @attrs.frozen(kw_only=True)
-class Parameter:
-    """A command's option, or without `flags` a positional parameter. A `rest` parameter takes all that follows `--`."""
+class Parameter(Generic[T]):
+    """A command's option, or without `flags` a positional parameter. A `rest` parameter takes all that follows `--`.
+
+    `reader` parses an argument, or raises ValueError with a message that describes the valid values.
+    """
 
     name: str
     help: str = ""
     flags: tuple[str, ...] = ()
     is_flag: bool = False
     metavar: str = ""
-    reader: Reader | None = None
+    reader: Callable[[str], T] | None = None
     default: Any = None
     required: bool = True  # positional parameters only
     repeated: bool = False
@@ -84,11 +90,11 @@ def positional(
     *,
     required: bool = True,
     repeated: bool = False,
-    reader: Reader | None = None,
+    reader: Callable[[str], T] | None = None,
     completes: Completes = Completes.NOTHING,
     metavar: str = "",
     is_bytes: bool = False,
-) -> Parameter:
+) -> Parameter[T]:
     return Parameter(
         name=name,
         help=text,
@@ -108,10 +114,10 @@ def option(
     metavar: str = "TEXT",
     default: Any = None,
     repeated: bool = False,
-    reader: Reader | None = None,
+    reader: Callable[[str], T] | None = None,
     completes: Completes = Completes.NOTHING,
     name: str = "",
-) -> Parameter:
+) -> Parameter[T]:
     """Define an option, as in `option("-f --filter", …)`. `name` defaults to the long flag."""
     words = tuple(flags.split())
     return Parameter(
@@ -156,8 +162,21 @@ class Arguments:
     def flag(self, name: str) -> bool:
         return bool(self.values.get(name))
 
-    def get(self, name: str) -> Any:
+    def get(self, parameter: Parameter[T]) -> T | None:
         """Return the value, or None if the parameter was omitted."""
+        value: T | None = self.values.get(parameter.name)
+        return value
+
+    def value(self, parameter: Parameter[T]) -> T:
+        """Return the value of a parameter that is required or has a default."""
+        value: T = self.values[parameter.name]
+        return value
+
+    def repeated(self, parameter: Parameter[T]) -> tuple[T, ...]:
+        return tuple(self.values.get(parameter.name) or ())
+
+    def by_name(self, name: str) -> Any:
+        """Return the untyped value, or None if it was omitted, for code that handles a whole table of options."""
         value = self.values.get(name)
         return None if value == () else value
 
@@ -259,16 +278,6 @@ class Context:
 
 Run = Callable[[Context, Arguments], Awaitable[None]]
 QuorumEffect = Callable[["View", Arguments], "Effect"]
-
-
-def docker_handler(name: str) -> Run:
-    """Return the handler MODULE.FUNCTION of `commands.docker_swarm`, which is imported only when it runs."""
-    module, function = name.split(".")
-
-    async def run(context: Context, arguments: Arguments) -> None:
-        await getattr(import_module(f"swarmtui.commands.docker_swarm.{module}"), function)(context, arguments)
-
-    return run
 
 
 @attrs.frozen(kw_only=True)

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import attrs
 import trio
 
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.command import Arguments, Context, option
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.logs.sources import Source
 from swarmtui.commands.query.time_span import Span, asked_span
@@ -15,6 +15,23 @@ from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine
 
 PREVIEW_S = 0.25  # how long an unfinished line must stay unchanged before `-f` shows it
 JOINED_CHARACTERS_MAX = 1024 * 1024  # longest line that is reassembled from its parts
+
+
+def parse_tail(text: str) -> int:
+    if text == "all":
+        return OUTPUT_TAIL_MAX
+    if not text.isdecimal():
+        raise ValueError(f'invalid number of lines {text!r}: expected "all" or a whole number')
+    return min(int(text), OUTPUT_TAIL_MAX)
+
+
+TAIL = option(
+    "-n --tail",
+    "Number of lines to show from the end of each task's log",
+    metavar="N",
+    default="all",
+    reader=parse_tail,
+)
 
 
 @attrs.frozen
@@ -31,10 +48,10 @@ class LogRequest:
     @classmethod
     def of(cls, arguments: Arguments, now: float, apart: bool) -> LogRequest:
         span = asked_span(arguments, now)
-        tail = arguments.get("tail")
+        tail = arguments.get(TAIL)
         return cls(
             span,
-            OUTPUT_TAIL_MAX if tail in (None, "all") else int(tail),
+            OUTPUT_TAIL_MAX if tail is None else tail,
             arguments.flag("follow") and (span.until is None or span.until > now),
             arguments.flag("timestamps"),
             arguments.flag("raw"),

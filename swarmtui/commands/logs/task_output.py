@@ -14,11 +14,11 @@ import attrs
 import trio
 
 from swarmtui.client.errors import NoCluster, NoHost
-from swarmtui.commands.framework.command import Arguments, Context, flag, option
+from swarmtui.commands.framework.command import Arguments, Context, flag
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.logs.lines import LinePrinter, LogRequest
+from swarmtui.commands.logs.lines import TAIL, LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import Live, Past, Show
 from swarmtui.commands.logs.place import Place
 from swarmtui.commands.logs.sources import Source, as_sources, sources_of
@@ -40,25 +40,11 @@ Stream = Callable[[str, TaskOutput], AsyncIterator[OutputLines]]
 """Streams a task's output from the named node."""
 
 
-def parse_tail(text: str) -> int:
-    if text == "all":
-        return OUTPUT_TAIL_MAX
-    if not text.isdecimal():
-        raise ValueError(f'invalid number of lines {text!r}: expected "all" or a whole number')
-    return min(int(text), OUTPUT_TAIL_MAX)
-
-
 LOG_OPTIONS = (
     flag("-f --follow", "Follow the output, including that of replacement tasks"),
     SINCE,
     UNTIL,
-    option(
-        "-n --tail",
-        "Number of lines to show from the end of each task's log",
-        metavar="N",
-        default="all",
-        reader=parse_tail,
-    ),
+    TAIL,
     flag("-t --timestamps", "Show timestamps"),
     flag("--raw --no-log-prefix", "Do not prefix lines with the task name", name="raw"),
     NO_COLOR,

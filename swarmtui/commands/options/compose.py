@@ -7,6 +7,12 @@ from swarmtui.objects.notations import parse_count
 from swarmtui.objects.quantities import parse_duration_s
 
 PULL_POLICIES = ("always", "missing", "never")
+DEPLOY_TIMEOUT = option(
+    "--timeout",
+    "With --docker: maximum time to wait (default: 10m)",
+    metavar="DURATION",
+    reader=parse_duration_s,
+)
 
 
 def parse_seconds(text: str) -> float:

@@ -6,6 +6,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments, Parameter, option
 from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.options.scale import REPLICAS
 from swarmtui.objects.jobs import check_job
 from swarmtui.objects.notations import parse_replicas
 from swarmtui.objects.schedules import check_schedule, check_timezone
@@ -18,22 +19,23 @@ MODE = option(
     metavar="|".join(MODES),
     reader=check_mode,
 )
+SCHEDULE = option(
+    "--schedule", 'Run as a job on a cron schedule: "0 3 * * *", @hourly', metavar="CRON", reader=check_schedule
+)
 
 JOB: tuple[Parameter, ...] = (
     option("--max-concurrent", "Maximum concurrent job tasks, 0 for all", metavar="N", reader=parse_replicas),
-    option(
-        "--schedule", 'Run as a job on a cron schedule: "0 3 * * *", @hourly', metavar="CRON", reader=check_schedule
-    ),
+    SCHEDULE,
     option("--timezone", "Time zone of the schedule (default: local time)", metavar="ZONE", reader=check_timezone),
 )
 
 
 def created_mode(arguments: Arguments) -> ServiceMode:
     """Return the mode of a new service, before --replicas and the job options are applied. Raises WrongUsage."""
-    if arguments.get("schedule") == "":
+    if arguments.get(SCHEDULE) == "":
         raise WrongUsage('--schedule is empty: expected a schedule such as "0 3 * * *"')
-    mode = new_mode(arguments.text("mode") or ReplicatedMode.WORD, has_schedule=bool(arguments.get("schedule")))
-    if replicas_of(mode) is None and arguments.get("replicas") is not None:
+    mode = new_mode(arguments.text("mode") or ReplicatedMode.WORD, has_schedule=bool(arguments.get(SCHEDULE)))
+    if replicas_of(mode) is None and arguments.get(REPLICAS) is not None:
         raise WrongUsage("--replicas requires replicated mode; a global service runs one task on every eligible node")
     return mode
 
@@ -41,10 +43,10 @@ def created_mode(arguments: Arguments) -> ServiceMode:
 def with_job_options(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
     """Apply the job options. Raises WrongUsage if they or any other setting are invalid for this mode."""
     mode = spec.mode
-    if isinstance(mode, JobMode) and arguments.get("schedule") == "":
+    if isinstance(mode, JobMode) and arguments.get(SCHEDULE) == "":
         mode = with_setting(mode, "timezone", "")
     for one in JOB:
-        if (value := arguments.get(one.name)) is not None:
+        if (value := arguments.get(one)) is not None:
             try:
                 mode = with_setting(mode, one.name, value)
             except ValueError as error:

@@ -14,12 +14,21 @@ from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.objects.specs import Mount, ServiceSpec
 from swarmtui.objects.states import MountType
 
+ENTRYPOINT = option(
+    "--entrypoint", "Replace the entrypoint and the default command", metavar="COMMAND", reader=shlex.split
+)
+
 
 def parse_volume(text: str) -> Mount:
     source, target, mode = (*text.split(":", 2), "", "")[:3]
     if not source.startswith(("/", ".", "~")) or not target.startswith("/") or mode not in ("", "ro", "rw"):
         raise ValueError(f"invalid volume {text!r}: expected ./PATH:/TARGET[:ro]; set other mounts in the project file")
     return Mount(MountType.BIND, source, target, read_only=mode == "ro")
+
+
+VOLUME = option(
+    "-v --volume", "Bind a path into the container", metavar="PATH:TARGET[:ro]", repeated=True, reader=parse_volume
+)
 
 
 COMMAND_OPTIONS = (
@@ -32,10 +41,8 @@ COMMAND_OPTIONS = (
     flag("-t --tty", "Ignored; the command gets a terminal if you run it in one"),
 )
 OVERRIDES = (
-    option("--entrypoint", "Replace the entrypoint and the default command", metavar="COMMAND", reader=shlex.split),
-    option(
-        "-v --volume", "Bind a path into the container", metavar="PATH:TARGET[:ro]", repeated=True, reader=parse_volume
-    ),
+    ENTRYPOINT,
+    VOLUME,
     flag("-P --service-ports", "Publish the service's ports if they are free, also for another command"),
 )
 
@@ -66,13 +73,13 @@ def with_overrides(service: ServiceSpec, arguments: Arguments, start: Path) -> S
     spec = attrs.evolve(spec, user=arguments.text("user") or spec.user)
     if service.task_template.is_container:
         mounts = {mount.target: mount for mount in spec.mounts}
-        for mount in arguments.get("volume") or ():
+        for mount in arguments.repeated(VOLUME):
             mounts[mount.target] = attrs.evolve(mount, source=os.path.abspath(start / os.path.expanduser(mount.source)))
         spec = attrs.evolve(spec, dir=arguments.text("workdir") or spec.dir, mounts=tuple(mounts.values()))
-        if (entrypoint := arguments.get("entrypoint")) is not None:
+        if (entrypoint := arguments.get(ENTRYPOINT)) is not None:
             spec = attrs.evolve(spec, command=tuple(entrypoint) or ("",), args=())  # [""] clears the image's entrypoint
     else:
         check_process_options(arguments, service.name)
-        if arguments.get("entrypoint") is not None:
+        if arguments.get(ENTRYPOINT) is not None:
             spec = attrs.evolve(spec, command=())
     return attrs.evolve(service, task_template=attrs.evolve(service.task_template, container_spec=spec))

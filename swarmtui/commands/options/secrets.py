@@ -58,7 +58,7 @@ async def binding(context: Context, arguments: Arguments) -> Callable[[ServiceSp
 
 
 def _added(kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
-    return tuple(arguments.get(kind) or arguments.get(f"{kind}_add") or ())
+    return tuple(arguments.by_name(kind) or arguments.by_name(f"{kind}_add") or ())
 
 
 def _edited(present: tuple[FileReference, ...], kind: str, arguments: Arguments) -> tuple[FileReference, ...]:

@@ -5,10 +5,11 @@
 
 from __future__ import annotations
 
+import enum
 import re
 import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, TypeVar
 
 import attrs
 
@@ -16,6 +17,7 @@ from swarmtui.commands.framework.command import Arguments, Parameter, flag, opti
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.options.health import HEALTH, with_health
 from swarmtui.commands.options.mode import JOB, MODE, created_mode, with_job_options
+from swarmtui.commands.options.scale import REPLICAS
 from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_files
 from swarmtui.commands.options.update import POLICIES, with_policies
 from swarmtui.objects.fixed_ports import why_one_task
@@ -41,11 +43,13 @@ from swarmtui.project.compose.resources import parse_pids
 from swarmtui.project.compose.service import Surroundings
 
 Spec = ServiceSpec
+E = TypeVar("E", bound=enum.StrEnum)
 
 _ANY_PUBLISHED_PORT = re.compile(r"^0:|^[\w.]+:0?:|\bpublished=0\b")
+PUBLISH_RM = option("--publish-rm", "Stop publishing a port", metavar="PORT", repeated=True, reader=parse_port_number)
 
 
-def choice(choices: type[Any]) -> Callable[[str], Any]:
+def choice(choices: type[E]) -> Callable[[str], E]:
     return lambda text: as_choice(text, choices)
 
 
@@ -54,6 +58,10 @@ def parse_label(text: str) -> tuple[str, str]:
     if not key:
         raise ValueError(f"invalid label {text!r}: expected KEY=VALUE")
     return key, value
+
+
+CONTAINER_LABEL = option("--container-label", "Task label", metavar="KEY=VALUE", repeated=True, reader=parse_label)
+LABEL = option("-l --label", "Service label", metavar="KEY=VALUE", repeated=True, reader=parse_label)
 
 
 def parse_env(text: str) -> str:
@@ -78,6 +86,26 @@ def parse_published(text: str) -> PortConfig:
     return parse_port(f"{fields['published']}:{fields.get('target', 'auto')}/{fields.get('protocol', 'tcp')}")
 
 
+PUBLISH_ADD = option("--publish-add", "Publish a port", metavar="PORT", repeated=True, reader=parse_published)
+PUBLISH = option(
+    "-p --publish",
+    "Publish a port: 8080:auto, 8080:80; with 8000:8000 the program listens on it directly",
+    metavar="PORT",
+    repeated=True,
+    reader=parse_published,
+)
+
+
+def parse_command(text: str) -> tuple[str, ...]:
+    words = tuple(shlex.split(text))
+    if not words:
+        raise ValueError("the command must name a program")
+    return words
+
+
+ARGS = option("--args", "Full command, split by shell rules", metavar="COMMAND", reader=parse_command)
+
+
 def parse_attempts(text: str) -> int:
     if not text.isdecimal():
         raise ValueError(f"invalid count {text!r}: expected a whole number, or 0 for no limit")
@@ -87,7 +115,7 @@ def parse_attempts(text: str) -> int:
 # The options of both commands. None has a default, because `update` must leave omitted settings unchanged.
 COMMON: tuple[Parameter, ...] = (
     option("-w --workdir", "Working directory (default: the cluster file's directory)", metavar="DIR"),
-    option("--replicas", "Number of tasks", metavar="N", reader=parse_replicas),
+    REPLICAS,
     *JOB,
     option("--replicas-max-per-node", "Maximum tasks per node, 0 for no limit", metavar="N", reader=parse_replicas),
     option(
@@ -125,22 +153,16 @@ CREATE: tuple[Parameter, ...] = (
     option("--env-file", "Read environment variables from a file", metavar="FILE", repeated=True),
     *CREATE_FILES,
     flag("-t --tty", "Give each task a terminal, for `attach`"),
-    option("-l --label", "Service label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
-    option("--container-label", "Task label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
+    LABEL,
+    CONTAINER_LABEL,
     option("--constraint", "Placement constraint", metavar="EXPR", repeated=True, reader=check_constraint),
     option("--placement-pref", "spread=node.labels.NAME", metavar="PREF", repeated=True, reader=parse_preference),
-    option(
-        "-p --publish",
-        "Publish a port: 8080:auto, 8080:80; with 8000:8000 the program listens on it directly",
-        metavar="PORT",
-        repeated=True,
-        reader=parse_published,
-    ),
+    PUBLISH,
     *COMMON,
 )
 
 UPDATE: tuple[Parameter, ...] = (
-    option("--args", "Full command, split by shell rules", metavar="COMMAND", reader=lambda text: _argv(text)),
+    ARGS,
     option("--image", "Version label", metavar="IMAGE"),
     option("--env-add", "Add or change a variable", metavar="KEY=VALUE", repeated=True, reader=parse_env),
     option("--env-rm", "Remove a variable", metavar="KEY", repeated=True),
@@ -155,8 +177,8 @@ UPDATE: tuple[Parameter, ...] = (
     option("--constraint-rm", "Remove a constraint", metavar="EXPR", repeated=True, reader=check_constraint),
     option("--placement-pref-add", "Add a preference", metavar="PREF", repeated=True, reader=parse_preference),
     option("--placement-pref-rm", "Remove a preference", metavar="PREF", repeated=True, reader=parse_preference),
-    option("--publish-add", "Publish a port", metavar="PORT", repeated=True, reader=parse_published),
-    option("--publish-rm", "Stop publishing a port", metavar="PORT", repeated=True, reader=parse_port_number),
+    PUBLISH_ADD,
+    PUBLISH_RM,
     flag("--force", "Replace every task even if nothing changed"),
     flag("--rollback", "Roll back to the previous spec, like service rollback"),
     *COMMON,
@@ -179,7 +201,7 @@ def created_spec(
     _check_command(args)
     spec = Spec(
         name=name,
-        labels=dict(arguments.texts("label")),  # type: ignore[arg-type]
+        labels=dict(arguments.repeated(LABEL)),
         task_template=TaskSpec(
             container_spec=ContainerSpec(
                 image=arguments.text("image"),
@@ -188,7 +210,7 @@ def created_spec(
                     _env_of_files(arguments.texts("env_file"), surroundings, say),
                     _env_of_words(arguments.texts("env"), surroundings),
                 ),
-                labels=dict(arguments.texts("container_label")),  # type: ignore[arg-type]
+                labels=dict(arguments.repeated(CONTAINER_LABEL)),
                 tty=arguments.flag("tty"),
             )
         ),
@@ -200,7 +222,7 @@ def created_spec(
         constraints=arguments.texts("constraint"),
         preferences=arguments.texts("placement_pref"),
     )
-    spec = _with_ports(spec, tuple(arguments.values.get("publish") or ()))
+    spec = _with_ports(spec, arguments.repeated(PUBLISH))
     template = attrs.evolve(spec.task_template, placement=placement)
     return _with_room_for_all(attrs.evolve(spec, task_template=with_image_label(template)))
 
@@ -208,7 +230,7 @@ def created_spec(
 def updated_spec(spec: Spec, arguments: Arguments, surroundings: Surroundings = NOWHERE) -> Spec:
     """Apply the options of `service update` to `spec`. Raises WrongUsage."""
     container = spec.task_template.container_spec
-    args = arguments.texts("command") or tuple(arguments.values.get("args") or ())
+    args = arguments.texts("command") or arguments.get(ARGS) or ()
     _check_command(args)
     changed = attrs.evolve(
         container,
@@ -258,7 +280,7 @@ def _with_room_for_all(spec: Spec) -> Spec:
 
 def _with_common(spec: Spec, arguments: Arguments) -> Spec:
     """Apply the options that `create` and `update` share."""
-    replicas = arguments.get("replicas")
+    replicas = arguments.get(REPLICAS)
     if replicas is not None:
         spec = _with_replicas(spec, replicas)
     template = spec.task_template
@@ -296,7 +318,7 @@ def _with_common(spec: Spec, arguments: Arguments) -> Spec:
 
 def _written(instance: Any, arguments: Arguments, **options: str) -> Any:
     """Copy `instance`, setting each field whose option was given. `options` maps field names to option names."""
-    changes = {field: arguments.get(name) for field, name in options.items() if arguments.get(name) is not None}
+    changes = {field: value for field, name in options.items() if (value := arguments.by_name(name)) is not None}
     return attrs.evolve(instance, **changes)
 
 
@@ -313,8 +335,8 @@ def _edited_ports(ports: Iterable[PortConfig], arguments: Arguments) -> tuple[Po
 
     Docker removes by target port. The published port matches too, because most processes have no fixed target port.
     """
-    added: Sequence[PortConfig] = arguments.values.get("publish_add") or ()
-    removed = set(arguments.values.get("publish_rm") or ())
+    added = arguments.repeated(PUBLISH_ADD)
+    removed = set(arguments.repeated(PUBLISH_RM))
     replaced = {(port.published_port, port.protocol) for port in added}
     kept = [
         port
@@ -341,7 +363,7 @@ def _labels(labels: Mapping[str, str], arguments: Arguments, name: str) -> dict[
         if key not in labels:
             raise CommandFailed(f"there is no label {key!r} to remove")
     kept = {key: value for key, value in labels.items() if key not in removed}
-    return kept | dict(arguments.values.get(f"{name}_add") or ())
+    return kept | dict(arguments.by_name(f"{name}_add") or ())
 
 
 def _env_of_words(entries: Iterable[str], surroundings: Surroundings) -> tuple[str, ...]:
@@ -376,13 +398,6 @@ def _env_of_files(names: Iterable[str], surroundings: Surroundings, say: Callabl
 
 def _without_keys(env: Iterable[str], keys: Sequence[str]) -> tuple[str, ...]:
     return tuple(entry for entry in env if entry.partition("=")[0] not in keys)
-
-
-def _argv(text: str) -> tuple[str, ...]:
-    words = tuple(shlex.split(text))
-    if not words:
-        raise ValueError("the command must name a program")
-    return words
 
 
 def _check_command(args: Sequence[str]) -> None:

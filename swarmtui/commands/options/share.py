@@ -26,17 +26,20 @@ def parse_share_address(text: str) -> ShareAddress:
     return ShareAddress(found[1].strip("[]"), int(found[2] or 0))
 
 
+SHARE_ADDRESS = option(
+    "--share-address",
+    "Share on this address instead of 127.0.0.1; implies --share",
+    metavar="HOST[:PORT]",
+    reader=parse_share_address,
+)
+
+
 def share_address(arguments: Arguments) -> ShareAddress | None:
     """Return the address to share the screen on, or None if it is not shared."""
-    return arguments.get("share_address") or (ShareAddress() if arguments.flag("share") else None)
+    return arguments.get(SHARE_ADDRESS) or (ShareAddress() if arguments.flag("share") else None)
 
 
 SHARE_OPTIONS = (
     flag("--share", "Print a URL at which browsers can watch this screen, read-only"),
-    option(
-        "--share-address",
-        "Share on this address instead of 127.0.0.1; implies --share",
-        metavar="HOST[:PORT]",
-        reader=parse_share_address,
-    ),
+    SHARE_ADDRESS,
 )

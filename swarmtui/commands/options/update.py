@@ -97,14 +97,14 @@ def with_policies(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
 
 
 def _written(config: UpdateConfig, arguments: Arguments, of: str) -> UpdateConfig:
-    written = {field: arguments.get(f"{of}_{name}") for field, name in _FIELDS.items()}
+    written = {field: arguments.by_name(f"{of}_{name}") for field, name in _FIELDS.items()}
     return attrs.evolve(config, **{field: value for field, value in written.items() if value is not None})
 
 
 def changed_options(arguments: Arguments) -> list[str]:
     """Return the names of the given `service update` options that change the spec."""
     others = {"rollback", "service", "detach", "quiet", "yes"}
-    values = {name: arguments.get(name) for name in arguments.values if name not in others}
+    values = {name: arguments.by_name(name) for name in arguments.values if name not in others}
     return [name for name, value in values.items() if value is not None and value is not False]
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import datetime
 
-from swarmtui.commands.framework.command import Arguments
+from swarmtui.commands.framework.command import Arguments, option
 from swarmtui.commands.framework.docker_text import one_line
 from swarmtui.commands.framework.errors import WrongUsage
-from swarmtui.commands.query.filters import Match, filtered
+from swarmtui.commands.query.filters import Match, filtered, parse_filter
 from swarmtui.objects.events import EVENT_KINDS, Event
 from swarmtui.parsing.tables import nearest
 
@@ -19,11 +19,12 @@ FILTERS: dict[str, Match[Event]] = {
     "object": lambda event, value: event.object == value or event.object.startswith(f"{value}."),
     "text": lambda event, value: value.lower() in event.text.lower(),
 }
+EVENT_FILTER = option("-f --filter", "Only KEY=VALUE", metavar="FILTER", repeated=True, reader=parse_filter)
 
 
 def event_filter(arguments: Arguments) -> Callable[[Event], bool]:
     """Return the predicate for --filter. Raises WrongUsage."""
-    wanted: tuple[tuple[str, str], ...] = arguments.values.get("filter") or ()
+    wanted = arguments.repeated(EVENT_FILTER)
     for key, value in wanted:
         if key in ("kind", "type") and value not in EVENT_KINDS:
             raise WrongUsage(f"invalid filter {key}={value}; {nearest(value, EVENT_KINDS)}")

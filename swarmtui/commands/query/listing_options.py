@@ -29,8 +29,7 @@ CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state"
 
 def wanted_filters(arguments: Arguments) -> list[tuple[str, str]]:
     """Return the filters given with --filter and --status."""
-    states = arguments.values.get(STATUS.name) or ()
-    return [*(arguments.values.get(FILTER.name) or ()), *(("status", state) for state in states)]
+    return [*arguments.repeated(FILTER), *(("status", state) for state in arguments.repeated(STATUS))]
 
 
 def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) -> list[Task]:

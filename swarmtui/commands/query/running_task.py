@@ -12,6 +12,7 @@ from swarmtui.commands.framework.command import (
 )
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.query.targets import (
     Kind,
     NodeTarget,
@@ -33,7 +34,7 @@ TARGET = positional("target", "A task, or a service to use its first running tas
 
 def replica_name(word: str, arguments: Arguments) -> str:
     """Apply --index to a service name: `--index 2 web` becomes `web.2`."""
-    return word if arguments.get("index") is None else f"{word}.{arguments.get('index')}"
+    return word if (index := arguments.get(REPLICA)) is None else f"{word}.{index}"
 
 
 async def running_tasks(context: Context, words: Sequence[str]) -> list[Task]:

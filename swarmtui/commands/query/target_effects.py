@@ -9,6 +9,7 @@ import attrs
 from swarmtui.commands.framework.command import YES, Arguments, Command
 from swarmtui.commands.framework.effects import Effect, View, draining, ending_services, leaving, losing_nodes, removing
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.options.scale import REPLICAS, SCALES
 from swarmtui.commands.query.targets import (
     NodeTarget,
     ServiceTarget,
@@ -18,7 +19,6 @@ from swarmtui.commands.query.targets import (
     resolve,
     resolve_node,
 )
-from swarmtui.objects.states import Availability, NodeRole
 
 
 def effect_of(command: Command, view: View, arguments: Arguments) -> Effect:
@@ -88,7 +88,7 @@ def removal_effect(view: View, arguments: Arguments) -> Effect:
 
 def scale_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `service scale`, which ends the services that are scaled to zero."""
-    replicas_of = dict(arguments.values["services"])
+    replicas_of = dict(arguments.repeated(SCALES))
     return ending_services(
         view, [find_service(word, view.services) for word, count in replicas_of.items() if not count]
     )
@@ -98,7 +98,7 @@ def update_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `service update`, which is risky only with `--replicas 0` or `--rollback`."""
     if arguments.flag("rollback"):
         return rollback_effect(view, arguments)
-    if arguments.get("replicas") != 0:
+    if arguments.get(REPLICAS) != 0:
         return Effect()
     return ending_services(view, [find_service(arguments.text("service"), view.services)])
 
@@ -127,11 +127,3 @@ def demote_effect(view: View, arguments: Arguments) -> Effect:
 def node_removal_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `node rm` and `swarm leave`."""
     return removing(view, _nodes_named(view, arguments))
-
-
-def node_update_effect(view: View, arguments: Arguments) -> Effect:
-    """Predict the effect of `node update`, which may drain or demote the node."""
-    names = {resolve_node(arguments.text("node"), view).name}
-    demotion = leaving(view, names) if arguments.get("role") is NodeRole.WORKER else Effect()
-    drain = draining(view, names) if arguments.get("availability") is Availability.DRAIN else Effect()
-    return demotion if demotion.needs_confirmation else drain

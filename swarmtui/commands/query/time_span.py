@@ -58,8 +58,7 @@ class Span:
 
 def asked_span(arguments: Arguments, now: float) -> Span:
     """Return the interval of --since and --until. Raises WrongUsage if it ends before it begins."""
-    since: Moment | None = arguments.get("since")
-    until: Moment | None = arguments.get("until")
+    since, until = arguments.get(SINCE), arguments.get(UNTIL)
     span = Span(None if since is None else since(now), None if until is None else until(now))
     if span.since is not None and span.until is not None and span.until < span.since:
         raise WrongUsage(f"--until is {span.since - span.until:.3g} s before --since; use a later time")

@@ -14,7 +14,7 @@ from swarmtui.commands.framework.errors import FailedWith
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.running_task import TARGET, enter_task
 
-DETACH_KEYS = "ctrl-p,ctrl-q"
+DEFAULT_DETACH_KEYS = "ctrl-p,ctrl-q"
 
 
 def parse_keys(text: str) -> bytes:
@@ -28,11 +28,20 @@ def parse_keys(text: str) -> bytes:
     return bytes(keys)
 
 
+DETACH_KEYS = option(
+    "--detach-keys",
+    "Key sequence for detaching from the task",
+    metavar="KEYS",
+    default=DEFAULT_DETACH_KEYS,
+    reader=parse_keys,
+)
+
+
 async def run_attach(context: Context, arguments: Arguments) -> None:
     task, _, found = await enter_task(context, arguments.text("target"), attach=True)
     spec = task.spec.container_spec
     reads = (spec.tty or spec.open_stdin) if found.container else found.reads
-    keys = None if arguments.flag("no_stdin") else arguments.get("detach_keys")
+    keys = None if arguments.flag("no_stdin") else arguments.get(DETACH_KEYS)
     if keys is not None and not reads:
         name = task.service_name
         context.out.show(Note(f"{name} does not accept input; set `tty: true` on the service (in TOML `tty = true`)"))
@@ -56,13 +65,7 @@ COMMANDS: tuple[Command, ...] = (
             "no terminal. If the task exits, its exit code is passed on."
         ),
         parameters=(
-            option(
-                "--detach-keys",
-                "Key sequence for detaching from the task",
-                metavar="KEYS",
-                default=DETACH_KEYS,
-                reader=parse_keys,
-            ),
+            DETACH_KEYS,
             flag("--no-stdin", "Do not attach standard input"),
             TARGET,
         ),

@@ -50,7 +50,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
         refuse_other_project(context, arguments, directory, advice)
         await confirm_deletion(context, arguments, directory, await container_volumes(directory, manifest.id))
     if await machine.wake_host(directory):
-        if arguments.flag("remove_orphans") or arguments.get("timeout") is not None:
+        if arguments.flag("remove_orphans") or arguments.get(TIMEOUT) is not None:
             from swarmtui.commands.deploy.down_options import before_shutdown
 
             await before_shutdown(context, arguments, directory)

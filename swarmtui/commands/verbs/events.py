@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.commands.framework.command import Arguments, Command, Context, docker_handler, flag, option
+from swarmtui.commands.framework.command import Arguments, Command, Context, flag
 from swarmtui.commands.framework.output import Document
-from swarmtui.commands.query.event_lines import event_filter, event_line
-from swarmtui.commands.query.filters import parse_filter
+from swarmtui.commands.query.event_lines import EVENT_FILTER, event_filter, event_line
 from swarmtui.commands.query.time_span import SINCE, UNTIL, asked_span
 from swarmtui.objects.events import EVENT_KINDS
 
@@ -23,6 +22,12 @@ async def run_events(context: Context, arguments: Arguments) -> None:
             context.out.show(Document(attrs.asdict(event), event_line(event)))
 
 
+async def run_docker_events(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import events
+
+    await events.show(context, arguments)
+
+
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("events",),
@@ -34,10 +39,10 @@ COMMANDS: tuple[Command, ...] = (
             SINCE,
             UNTIL,
             flag("--no-follow", "Show past events and exit"),
-            option("-f --filter", "Only KEY=VALUE", metavar="FILTER", repeated=True, reader=parse_filter),
+            EVENT_FILTER,
         ),
         run=run_events,
-        on_docker=docker_handler("events.show"),
+        on_docker=run_docker_events,
         examples=("events --filter kind=election", "events --since 5m --no-follow", "events --since 5m --until 2m"),
     ),
 )

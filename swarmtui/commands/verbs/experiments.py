@@ -85,8 +85,11 @@ def parse_count(text: str) -> int:
     return int(text)
 
 
+COUNT = positional("count", f"Number of entries, at most {FILL_MAX}", reader=parse_count)
+
+
 async def run_fill(context: Context, arguments: Arguments) -> None:
-    count = arguments.get("count")
+    count = arguments.value(COUNT)
     for number in range(1, count + 1):
         value = str(number).encode()
         with context.request_log.track("put", FILL_KEY, value):
@@ -117,7 +120,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("fill",),
         summary=f"Add log entries by overwriting the key '{FILL_KEY}' repeatedly",
-        parameters=(positional("count", f"Number of entries, at most {FILL_MAX}", reader=parse_count),),
+        parameters=(COUNT,),
         run=run_fill,
         risk=Risk.CHANGE,
         examples=("fill 40",),

@@ -115,7 +115,7 @@ async def run_partition(context: Context, arguments: Arguments) -> None:
     words = arguments.texts("nodes")
     groups = groups_of(words, await _view_for(context, words))
     text = await context.cluster.host.partition(
-        [[word_for(end) for end in group] for group in groups], for_s=arguments.get("for_s")
+        [[word_for(end) for end in group] for group in groups], for_s=arguments.get(FOR)
     )
     context.out.show(Line(text or " / ".join(" ".join(map(str, group)) for group in groups), "Text"))
     await _show_reach(context, text)
@@ -148,7 +148,7 @@ async def _set_link(context: Context, arguments: Arguments, amounts: Mapping[str
         delay_ms=amounts.get("delay_ms", 0.0),
         jitter_ms=amounts.get("jitter_ms", 0.0),
         loss=amounts.get("loss", 0.0),
-        for_s=arguments.get("for_s"),
+        for_s=arguments.get(FOR),
     )
     context.out.show(Line(f"{source} {'->' if one_way else '<->'} {target}", "Text"))
     await _show_reach(context, text)
@@ -186,6 +186,9 @@ def parse_link_word(text: str) -> tuple[str, float]:
     return f"{key}_ms", milliseconds
 
 
+AMOUNTS = positional("amounts", repeated=True, reader=parse_link_word, metavar="delay=|jitter=|loss=")
+
+
 def _share(text: str) -> float:
     try:
         share = float(text.removesuffix("%")) / (100 if text.endswith("%") else 1)
@@ -197,12 +200,12 @@ def _share(text: str) -> float:
 
 
 async def run_link(context: Context, arguments: Arguments) -> None:
-    await _set_link(context, arguments, dict(arguments.values["amounts"]), cut=False)
+    await _set_link(context, arguments, dict(arguments.repeated(AMOUNTS)), cut=False)
 
 
 def link_effect(view: View, arguments: Arguments) -> Effect:
     """Treat a link with 100 % loss as cut."""
-    loses_all = dict(arguments.values["amounts"]).get("loss") == 1
+    loses_all = dict(arguments.repeated(AMOUNTS)).get("loss") == 1
     return cut_effect(view, arguments) if loses_all else Effect()
 
 
@@ -271,7 +274,7 @@ COMMANDS: tuple[Command, ...] = (
             FOR,
             YES,
             *ENDS_OF_LINK,
-            positional("amounts", repeated=True, reader=parse_link_word, metavar="delay=|jitter=|loss="),
+            AMOUNTS,
         ),
         run=run_link,
         risk=Risk.FAULT,

@@ -49,6 +49,10 @@ def parse_version(text: str) -> int:
     return int(text)
 
 
+AFTER = option("--after", "Start after this version", metavar="VERSION", reader=parse_version)
+VERSION = positional("version", "Expected version, or 0 if the key must not exist", reader=parse_version)
+
+
 VALUE = positional("value", "The value; - reads standard input", is_bytes=True)
 KEY = positional("key", reader=check_key, completes=Completes.KEY)
 
@@ -107,7 +111,7 @@ async def run_put(context: Context, arguments: Arguments) -> None:
 async def run_cas(context: Context, arguments: Arguments) -> None:
     key, value = arguments.text("key"), _value(context, arguments)
     with context.request_log.track("cas", key, value):
-        _show_version(context, key, await context.cluster.kv.cas(key, int(arguments.get("version")), value))
+        _show_version(context, key, await context.cluster.kv.cas(key, arguments.value(VERSION), value))
 
 
 def _show_version(context: Context, key: str, version: int) -> None:
@@ -143,7 +147,7 @@ def _row(record: KeyValue, now: float) -> Row:
 
 async def run_watch(context: Context, arguments: Arguments) -> None:
     was_missed = False
-    async for change in context.cluster.kv.watch(arguments.text("prefix"), after=arguments.get("after") or 0):
+    async for change in context.cluster.kv.watch(arguments.text("prefix"), after=arguments.get(AFTER) or 0):
         if change.missed and not was_missed:
             context.out.show(Note("some changes were skipped; showing the net changes since the last one"))
         was_missed = change.missed
@@ -180,7 +184,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Write a key if its version matches (compare-and-swap)",
         parameters=(
             KEY,
-            positional("version", "Expected version, or 0 if the key must not exist", reader=parse_version),
+            VERSION,
             VALUE,
         ),
         run=run_cas,
@@ -209,7 +213,7 @@ COMMANDS: tuple[Command, ...] = (
         detail="Changes arrive in commit order, even if managers fail. If the watch falls thousands of changes "
         "behind, or starts from a very old version, it prints a note and skips to the net changes since then.",
         parameters=(
-            option("--after", "Start after this version", metavar="VERSION", reader=parse_version),
+            AFTER,
             positional("prefix", required=False),
         ),
         run=run_watch,

@@ -6,9 +6,14 @@ from swarmtui.commands.framework.command import Arguments, Command, Completes, C
 from swarmtui.commands.framework.follow_ups import ListLab, OpenLab
 from swarmtui.commands.options.share import SHARE_OPTIONS
 
+WITHOUT = option("--without", "Switch off one of the rules that lab ls lists", metavar="RULE")
+SCENE_HELP = "A scene or challenge from lab ls, or a script file"
+NODES = option("--nodes", "Number of nodes, from 3 (the default) to 5", metavar="N")
+SCENE = positional("scene", SCENE_HELP, required=False, completes=Completes.FILE)
+
 
 async def run_lab(context: Context, arguments: Arguments) -> None:
-    context.follow_up = OpenLab(arguments.get("scene"), arguments.get("without"), arguments.get("nodes"))
+    context.follow_up = OpenLab(arguments.get(SCENE), arguments.get(WITHOUT), arguments.get(NODES))
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
@@ -16,11 +21,8 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 
 async def run_check(context: Context, arguments: Arguments) -> None:
-    context.follow_up = OpenLab(arguments.text("scene"), arguments.get("without"), check=True)
+    context.follow_up = OpenLab(arguments.text("scene"), arguments.get(WITHOUT), check=True)
 
-
-WITHOUT = option("--without", "Switch off one of the rules that lab ls lists", metavar="RULE")
-SCENE_HELP = "A scene or challenge from lab ls, or a script file"
 
 COMMANDS: tuple[Command, ...] = (
     Command(
@@ -30,9 +32,9 @@ COMMANDS: tuple[Command, ...] = (
         "see what it prevents. Press ? for the keys.",
         parameters=(
             WITHOUT,
-            option("--nodes", "Number of nodes, from 3 (the default) to 5", metavar="N"),
+            NODES,
             *SHARE_OPTIONS,
-            positional("scene", SCENE_HELP, required=False, completes=Completes.FILE),
+            SCENE,
         ),
         run=run_lab,
         needs=Needs.NOTHING,

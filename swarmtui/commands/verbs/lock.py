@@ -9,6 +9,13 @@ from swarmtui.objects.quantities import parse_duration_s
 TTL_MIN_S = 5.0  # covers the lock's grace period and leaves time to renew it
 KILL_AFTER_S = 1.5  # from SIGTERM to SIGKILL; must be less than the lock's grace period (`client.locks`)
 MARGIN_S = 0.2  # the command is killed this long before the lease expires, even if this process hangs
+TIMEOUT = option("--timeout", "Maximum time to wait for the lock", metavar="DURATION", reader=parse_duration_s)
+TTL = option(
+    "--ttl",
+    "Time until a killed holder's lock expires; at least 5s",
+    metavar="DURATION",
+    reader=parse_duration_s,
+)
 
 
 def parse_lock_name(text: str) -> str:
@@ -20,7 +27,7 @@ def parse_lock_name(text: str) -> str:
 
 
 async def run_lock(context: Context, arguments: Arguments) -> None:
-    timeout_s = arguments.get("timeout")
+    timeout_s = arguments.get(TIMEOUT)
     if arguments.flag("no_wait"):
         if timeout_s is not None:
             raise WrongUsage("--no-wait and --timeout cannot be used together")
@@ -28,7 +35,7 @@ async def run_lock(context: Context, arguments: Arguments) -> None:
     name = arguments.text("name")
     if not arguments.texts("command"):
         raise WrongUsage(f"missing command; put it after --, for example: lock {name} -- ./deploy.sh")
-    ttl_s = arguments.get("ttl")
+    ttl_s = arguments.get(TTL)
     if ttl_s is not None and ttl_s < TTL_MIN_S:
         raise WrongUsage(
             f"--ttl must be at least {TTL_MIN_S:g}s, because the command is stopped 2s before the lock expires"
@@ -63,13 +70,8 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             flag("--wait", "Wait until the lock is free (the default)"),
             flag("--no-wait", "Fail immediately if the lock is held", name="no_wait"),
-            option("--timeout", "Maximum time to wait for the lock", metavar="DURATION", reader=parse_duration_s),
-            option(
-                "--ttl",
-                "Time until a killed holder's lock expires; at least 5s",
-                metavar="DURATION",
-                reader=parse_duration_s,
-            ),
+            TIMEOUT,
+            TTL,
             positional("name", "Lock name: letters, digits and . _ : -", reader=parse_lock_name),
             Parameter(name="command", rest=True, metavar="COMMAND [ARG...]", help="What to run"),
         ),

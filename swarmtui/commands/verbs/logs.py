@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, docker_handler, flag, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 
 
 async def run_logs(context: Context, arguments: Arguments) -> None:
     await show_logs(context, arguments, arguments.texts("targets"))
+
+
+async def run_docker_logs(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import logs
+
+    await logs.show(context, arguments)
 
 
 COMMANDS: tuple[Command, ...] = (
@@ -21,7 +27,7 @@ COMMANDS: tuple[Command, ...] = (
             positional("targets", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),
         ),
         run=run_logs,
-        on_docker=docker_handler("logs.show"),
+        on_docker=run_docker_logs,
         brief=True,
         foreign=LOG_FOREIGN,
         examples=("logs -f web", "logs web.2 ticker"),

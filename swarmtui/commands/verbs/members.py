@@ -15,7 +15,6 @@ from swarmtui.commands.framework.command import (
     Completes,
     Context,
     Risk,
-    docker_handler,
     flag,
     option,
     positional,
@@ -25,25 +24,24 @@ from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.options.node import AVAILABILITY, ROLE_TIMEOUT, parse_address
 from swarmtui.commands.options.service import choice, parse_label
 from swarmtui.commands.query.target_effects import demote_effect, node_removal_effect
 from swarmtui.commands.query.targets import UnknownTarget, resolve_node
 from swarmtui.commands.query.views import fetch_view
-from swarmtui.objects.notations import check_address, check_name
-from swarmtui.objects.quantities import parse_duration_s
+from swarmtui.objects.notations import check_name
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
 from swarmtui.util.errors import ExpectedError
 
 NODES = positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE")
 DETACH = flag("-d --detach", "Return immediately; the change continues in the background")
-TIMEOUT = option(
-    "--timeout", "Maximum time to wait", metavar="DURATION", default="30s", reader=parse_duration_s, name="timeout"
-)
+JOIN_ROLE = option("--role", "Role of the node (default worker)", metavar="manager|worker", reader=choice(NodeRole))
+LABEL = option("--label", "Set a node label", metavar="KEY=VALUE", repeated=True, reader=parse_label)
 
 
 def _patience_s(arguments: Arguments) -> float:
-    return 0.0 if arguments.flag("detach") else float(arguments.get("timeout") or 0.0)
+    return 0.0 if arguments.flag("detach") else arguments.value(ROLE_TIMEOUT)
 
 
 def notes(context: Context) -> Callable[[str], None]:
@@ -97,12 +95,12 @@ def _known(context: Context, word: str, view: View) -> tuple[str, str]:
 
 
 async def run_join(context: Context, arguments: Arguments) -> None:
-    role = arguments.get("role") or NodeRole.WORKER
+    role = arguments.get(JOIN_ROLE) or NodeRole.WORKER
     node: Node = await context.cluster.nodes.join(
         name=arguments.text("name"),
         role=role,
-        availability=arguments.get("availability") or Availability.ACTIVE,
-        labels=dict(arguments.values.get("label") or ()),
+        availability=arguments.get(AVAILABILITY) or Availability.ACTIVE,
+        labels=dict(arguments.repeated(LABEL)),
         address=arguments.text("address"),
         timeout_s=_patience_s(arguments),
         say=notes(context),
@@ -143,23 +141,28 @@ def parse_node_name(text: str) -> str:
     return check_name(text, "node name")
 
 
-def parse_address(text: str) -> str:
-    """Parse a loopback HOST:PORT. `auto` becomes "", which makes the host process choose a free port."""
-    if text == "auto":
-        return ""
-    try:
-        return check_address(text)
-    except ValueError as error:
-        raise ValueError(f"{error}, or auto for a free port") from None
+# The handlers for --docker are imported only when they run.
+
+
+async def run_docker_promote(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import nodes
+
+    await nodes.promote(context, arguments)
+
+
+async def run_docker_demote(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import nodes
+
+    await nodes.demote(context, arguments)
 
 
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("node", "promote"),
         summary="Promote nodes to managers; their tasks keep running",
-        parameters=(DETACH, TIMEOUT, YES, NODES),
+        parameters=(DETACH, ROLE_TIMEOUT, YES, NODES),
         run=run_promote,
-        on_docker=docker_handler("nodes.promote"),
+        on_docker=run_docker_promote,
         risk=Risk.CHANGE,
         undo="node demote NODE",
     ),
@@ -168,9 +171,9 @@ COMMANDS: tuple[Command, ...] = (
         summary="Demote managers to workers, unless quorum would be lost",
         detail="A leader transfers leadership first. The node deletes its log once its removal is final; if "
         "promoted again, it joins as a new Raft member.",
-        parameters=(DETACH, TIMEOUT, YES, NODES),
+        parameters=(DETACH, ROLE_TIMEOUT, YES, NODES),
         run=run_demote,
-        on_docker=docker_handler("nodes.demote"),
+        on_docker=run_docker_demote,
         risk=Risk.CHANGE,
         undo="node promote NODE",
         effect=demote_effect,
@@ -190,18 +193,13 @@ COMMANDS: tuple[Command, ...] = (
         detail="A manager joins as a learner and becomes a voter once it has caught up. No token is needed: anyone "
         "with access to the cluster's directory can add nodes.",
         parameters=(
-            option("--role", "Role of the node (default worker)", metavar="manager|worker", reader=choice(NodeRole)),
+            JOIN_ROLE,
             option("--name", "Node name (default: the next of n1, n2 …)", metavar="NAME", reader=parse_node_name),
-            option(
-                "--availability",
-                "Availability of the node",
-                metavar="active|pause|drain",
-                reader=choice(Availability),
-            ),
-            option("--label", "Set a node label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
+            AVAILABILITY,
+            LABEL,
             option("--address", "Listen address (default: a free port)", metavar="HOST:PORT", reader=parse_address),
             DETACH,
-            TIMEOUT,
+            ROLE_TIMEOUT,
         ),
         run=run_join,
         risk=Risk.CHANGE,

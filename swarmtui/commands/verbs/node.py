@@ -13,17 +13,15 @@ from swarmtui.commands.framework.command import (
     Completes,
     Context,
     Risk,
-    docker_handler,
     flag,
-    option,
     positional,
 )
 from swarmtui.commands.framework.concurrently import together
-from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.effects import Effect, View, draining, leaving
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
-from swarmtui.commands.options.service import choice, parse_label
+from swarmtui.commands.options.node import ADDRESS, AVAILABILITY, DRAIN_ORDER, LABEL_ADD, LABEL_RM, ROLE
 from swarmtui.commands.query.drain_losses import losses_by_drain
 from swarmtui.commands.query.filters import NODE_FILTERS, filtered
 from swarmtui.commands.query.inspect_json import to_engine
@@ -39,10 +37,10 @@ from swarmtui.commands.query.listing_options import (
 )
 from swarmtui.commands.query.listings import STALE, manager_status, node_listing
 from swarmtui.commands.query.pretty import pretty_node
-from swarmtui.commands.query.target_effects import drain_effect, node_update_effect
+from swarmtui.commands.query.target_effects import drain_effect
 from swarmtui.commands.query.targets import find_node, resolve_node
 from swarmtui.commands.query.views import Tables, fetch, fetch_view, show_tables
-from swarmtui.commands.verbs.members import DETACH, notes, parse_address
+from swarmtui.commands.verbs.members import DETACH, notes
 from swarmtui.commands.verbs.rebalance import TABLES, TIMEOUT, await_drain
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec, with_availability
@@ -58,7 +56,7 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
         return await show_tables(context, arguments, "node")
 
     tables, status = await together(tables_now, context.state.status)
-    nodes = filtered(tables.nodes, arguments.values.get("filter") or (), NODE_FILTERS)
+    nodes = filtered(tables.nodes, arguments.repeated(FILTER), NODE_FILTERS)
     context.out.show(node_listing(nodes, status, tables.shown(context, arguments), tables.answering))
 
 
@@ -100,18 +98,18 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 
 async def run_update(context: Context, arguments: Arguments) -> None:
     word = arguments.text("node")
-    if arguments.get("address") is not None:
+    if arguments.get(ADDRESS) is not None:
         await _move(context, word, arguments.text("address"))
-        if not any(arguments.get(key) for key in ("availability", "label_add", "label_rm", "role")):
+        if not any(arguments.get(one) for one in (AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE)):
             context.out.show(Line(word))
             return
     tables = await fetch(context, "node")
     node = find_node(word, tables.nodes)
-    if (role := arguments.get("role")) is not None:
+    if (role := arguments.get(ROLE)) is not None:
         change = context.cluster.nodes.promote if role is NodeRole.MANAGER else context.cluster.nodes.demote
         await change(node.id, say=notes(context))
         node = await context.cluster.nodes.inspect(node.id)
-    losses = await losses_by_drain(context, node.id) if arguments.get("availability") is Availability.DRAIN else []
+    losses = await losses_by_drain(context, node.id) if arguments.get(AVAILABILITY) is Availability.DRAIN else []
     await change_node(context, node, lambda spec: _updated_spec(spec, arguments))
     context.out.show(Line(word))
     for loss in losses:
@@ -132,8 +130,8 @@ def _updated_spec(spec: NodeSpec, arguments: Arguments) -> NodeSpec:
         if key not in labels:
             raise CommandFailed(f"key {key!r} doesn't exist in node's labels")
         del labels[key]
-    labels |= dict(arguments.values.get("label_add") or ())
-    if availability := arguments.get("availability"):
+    labels |= dict(arguments.repeated(LABEL_ADD))
+    if availability := arguments.get(AVAILABILITY):
         spec = with_availability(spec, availability)
     return attrs.evolve(spec, labels=labels)
 
@@ -147,8 +145,16 @@ async def change_node(context: Context, node: Node, change: Callable[[NodeSpec],
         await fetch(context, "node", consistent=True)  # a no-op must also fail without a quorum
 
 
+def node_update_effect(view: View, arguments: Arguments) -> Effect:
+    """Predict the effect of `node update`, which may drain or demote the node."""
+    names = {resolve_node(arguments.text("node"), view).name}
+    demotion = leaving(view, names) if arguments.get(ROLE) is NodeRole.WORKER else Effect()
+    drain = draining(view, names) if arguments.get(AVAILABILITY) is Availability.DRAIN else Effect()
+    return demotion if demotion.needs_confirmation else drain
+
+
 async def run_drain(context: Context, arguments: Arguments) -> None:
-    before = await fetch(context, *TABLES) if arguments.get("order") is UpdateOrder.START_FIRST else None
+    before = await fetch(context, *TABLES) if arguments.get(DRAIN_ORDER) is UpdateOrder.START_FIRST else None
     node_ids = await _make_available(context, arguments, Availability.DRAIN)
     if before is not None:
         await await_drain(context, arguments, before, node_ids)
@@ -161,7 +167,7 @@ async def run_activate(context: Context, arguments: Arguments) -> None:
 async def _make_available(context: Context, arguments: Arguments, availability: Availability) -> list[str]:
     """Set the availability of the named nodes and return their IDs."""
     view = await fetch_view(context, "node")
-    order = arguments.get("order") or UpdateOrder.STOP_FIRST
+    order = arguments.get(DRAIN_ORDER) or UpdateOrder.STOP_FIRST
     stops_tasks = availability is Availability.DRAIN and order is UpdateOrder.STOP_FIRST
     node_ids: list[str] = []
 
@@ -176,6 +182,33 @@ async def _make_available(context: Context, arguments: Arguments, availability: 
 
     await for_each(context, arguments.texts("nodes"), change)
     return node_ids
+
+
+# The handlers for --docker are imported only when they run.
+
+
+async def run_docker_inspect(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import inspection
+
+    await inspection.nodes(context, arguments)
+
+
+async def run_docker_update(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import nodes
+
+    await nodes.update(context, arguments)
+
+
+async def run_docker_drain(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import nodes
+
+    await nodes.drain(context, arguments)
+
+
+async def run_docker_activate(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import nodes
+
+    await nodes.activate(context, arguments)
 
 
 COMMANDS: tuple[Command, ...] = (
@@ -193,7 +226,7 @@ COMMANDS: tuple[Command, ...] = (
         detail="`self` is the responding manager, which `node ls` marks with an asterisk.",
         parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, NODES),
         run=run_inspect,
-        on_docker=docker_handler("inspection.nodes"),
+        on_docker=run_docker_inspect,
         brief=True,
     ),
     Command(
@@ -215,26 +248,16 @@ COMMANDS: tuple[Command, ...] = (
         name=("node", "update"),
         summary="Change a node's availability, labels, role or address",
         parameters=(
-            option(
-                "--availability",
-                "Availability of the node",
-                metavar="active|pause|drain",
-                reader=choice(Availability),
-            ),
-            option("--label-add", "Add or change a label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
-            option("--label-rm", "Remove a label", metavar="KEY", repeated=True),
-            option("--role", "Promote or demote the node", metavar="manager|worker", reader=choice(NodeRole)),
-            option(
-                "--address",
-                "New listen address for a stopped node, or auto for a free port",
-                metavar="HOST:PORT",
-                reader=parse_address,
-            ),
+            AVAILABILITY,
+            LABEL_ADD,
+            LABEL_RM,
+            ROLE,
+            ADDRESS,
             YES,
             NODE,
         ),
         run=run_update,
-        on_docker=docker_handler("nodes.update"),
+        on_docker=run_docker_update,
         risk=Risk.CHANGE,
         undo="node update with the previous values",
         effect=node_update_effect,
@@ -246,12 +269,7 @@ COMMANDS: tuple[Command, ...] = (
         "command returns immediately. With --order start-first, each task runs until its replacement is "
         "healthy, and the command waits until the nodes are empty.",
         parameters=(
-            option(
-                "--order",
-                "Whether the old task stops first (the default) or the new one starts first",
-                metavar="stop-first|start-first",
-                reader=choice(UpdateOrder),
-            ),
+            DRAIN_ORDER,
             DETACH,
             TIMEOUT,
             YES,
@@ -259,7 +277,7 @@ COMMANDS: tuple[Command, ...] = (
         ),
         examples=("drain n3", "drain --order start-first n3"),
         run=run_drain,
-        on_docker=docker_handler("nodes.drain"),
+        on_docker=run_docker_drain,
         risk=Risk.CHANGE,
         undo="activate NODE",
         effect=drain_effect,
@@ -269,7 +287,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Make nodes available for tasks again",
         parameters=(YES, NODES),
         run=run_activate,
-        on_docker=docker_handler("nodes.activate"),
+        on_docker=run_docker_activate,
         risk=Risk.CHANGE,
         undo="drain NODE",
     ),

@@ -11,10 +11,12 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import published_address
 from swarmtui.objects.notations import parse_count
 
+PORT = positional("port", "The port that the service listens on", reader=parse_count)
+
 
 async def run_port(context: Context, arguments: Arguments) -> None:
     service = find_service(arguments.text("service"), (await fetch(context, "service")).services)
-    number, protocol = arguments.get("port"), arguments.text("protocol")
+    number, protocol = arguments.value(PORT), arguments.text("protocol")
     if address := published_address(service.spec, number, protocol):
         context.out.show(Line(address, "Address"))
         return
@@ -29,7 +31,7 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             option("--protocol", "Protocol: tcp or udp", metavar="NAME", default="tcp"),
             positional("service", completes=Completes.SERVICE),
-            positional("port", "The port that the service listens on", reader=parse_count),
+            PORT,
         ),
         run=run_port,
         examples=("port web 80",),

@@ -23,7 +23,6 @@ from swarmtui.commands.framework.command import (
     Context,
     Parameter,
     Risk,
-    docker_handler,
     flag,
     positional,
 )
@@ -88,12 +87,12 @@ async def _switch(context: Context, arguments: Arguments, action: PowerAction) -
 
     async def act(word: str) -> None:
         target = NodeTarget(known[word], word) if view is None else resolve(word, view)
-        if (timeout_s := arguments.get("timeout")) is not None and not isinstance(target, ServiceTarget):
+        if (timeout_s := arguments.get(TIMEOUT)) is not None and not isinstance(target, ServiceTarget):
             raise WrongUsage(f"--timeout applies only to services; {target.name} is a {target.kind}")
         if isinstance(target, NodeTarget) and action in _BEGIN:
             await _begin(context, target.name, action)
         elif isinstance(target, NodeTarget):
-            await context.cluster.host.power(target.name, action, for_s=arguments.get("for_s"), order=order)
+            await context.cluster.host.power(target.name, action, for_s=arguments.get(FOR), order=order)
         elif isinstance(target, ServiceTarget) and action == "restart" and not target.service.stopped:
             await restarts.order(target.service)
         else:
@@ -148,7 +147,7 @@ async def _see_it_begin(context: Context, name: str) -> None:
 
 
 def _refuse_limit(arguments: Arguments, target: Target) -> None:
-    if arguments.get("for_s") is not None:
+    if arguments.get(FOR) is not None:
         raise WrongUsage(f"--for applies only to nodes; {target.name} is a {target.kind}")
 
 
@@ -226,6 +225,12 @@ def _switcher(action: PowerAction) -> Callable[[Context, Arguments], Awaitable[N
     return run
 
 
+async def run_docker_restart(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import services
+
+    await services.restart(context, arguments)
+
+
 def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, takes_for: bool = False) -> Command:
     effects = {"pause": pause_effect, "restart": restart_effect, "stop": stop_effect, "start": None, "resume": None}
     effect = effects.get(action, switch_effect)
@@ -237,7 +242,7 @@ def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, 
         + (" Default: all services." if action in _FOR_ALL else ""),
         parameters=(*((FOR,) if takes_for else ()), *((YES,) if effect else ()), *_FOR_ALL.get(action, (TARGETS,))),
         run=_switcher(action),
-        on_docker=docker_handler("services.restart") if action == "restart" else None,
+        on_docker=run_docker_restart if action == "restart" else None,
         risk=risk,
         undo=undo,
         effect=effect,

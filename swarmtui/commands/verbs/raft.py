@@ -65,6 +65,9 @@ def parse_entry_count(text: str) -> int:
     return int(text)
 
 
+TAIL = option("-n --tail", "Number of entries to show", metavar="N", default=ENTRIES_DEFAULT, reader=parse_entry_count)
+
+
 async def run_state(context: Context, arguments: Arguments) -> None:
     """Query all managers concurrently. One that does not respond still gets a row."""
     managers = context.cluster.manifest.managers
@@ -119,7 +122,7 @@ async def run_log(context: Context, arguments: Arguments) -> None:
     """List the newest entries in one node's log, committed or not. The default node is the leader."""
     view = await fetch_view(context)
     node = _asked_node(arguments.text("node"), view)
-    count = int(arguments.get("tail") or ENTRIES_DEFAULT)
+    count = arguments.value(TAIL)
     ends: LogLines = await context.cluster.ask(node, LogRange(1, 0))
     first = max(ends.first, ends.last - count + 1) if not arguments.flag("all") else ends.first
     lines: list[LogLine] = []
@@ -252,9 +255,7 @@ COMMANDS: tuple[Command, ...] = (
         name=("raft", "log"),
         summary="Show a node's latest log entries (default: the leader)",
         parameters=(
-            option(
-                "-n --tail", "Number of entries to show", metavar="N", default=ENTRIES_DEFAULT, reader=parse_entry_count
-            ),
+            TAIL,
             flag("-a --all", "Show all entries that the node still holds"),
             NODE,
         ),

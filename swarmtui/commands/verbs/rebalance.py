@@ -44,6 +44,9 @@ def _parse_move_count(text: str) -> int:
     return int(text)
 
 
+MAX_MOVES = option("--max-moves", "Maximum number of tasks to replace", metavar="N", reader=_parse_move_count)
+
+
 async def run_rebalance(context: Context, arguments: Arguments) -> None:
     dry_run = arguments.flag("dry_run")
     tables = await fetch(context, *TABLES, quiet=False, consistent=not dry_run)
@@ -53,7 +56,7 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
         raise CommandFailed(refusal)
     if service.moves and not service.stopped:
         raise CommandFailed(f"{name} is already being rebalanced; see swarmtui service ps {name}")
-    moves = plan_moves(service, tables.nodes, tables.tasks, context.wall(), arguments.get("max_moves") or MOVES_MAX)
+    moves = plan_moves(service, tables.nodes, tables.tasks, context.wall(), arguments.get(MAX_MOVES) or MOVES_MAX)
     if not moves:
         context.out.show(Note(f"{name} is already spread as evenly as possible; see swarmtui explain {name}"))
         return
@@ -68,7 +71,7 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
         return not now.stale and not any(one.id == service.id and one.moves for one in now.services)
 
     tasks = {task.id: task for task in tables.tasks}
-    patience_s = arguments.get("timeout") + service.spec.update_config.delay_ns / SECOND_NS
+    patience_s = arguments.value(TIMEOUT) + service.spec.update_config.delay_ns / SECOND_NS
     slots = await _follow(context, name, tables, [tasks[move.task_id] for move in moves], is_over, patience_s)
     if left := [slot for slot in slots if slot.mark is not SlotMark.RUNNING]:
         moved = f"{len(slots) - len(left)} of {counted(len(slots), 'move')}"
@@ -118,7 +121,7 @@ async def await_drain(context: Context, arguments: Arguments, before: Tables, no
         )
 
     names = " ".join(before.node_names[node_id] for node_id in node_ids)
-    await _follow(context, names, before, moving, is_over, arguments.get("timeout"))
+    await _follow(context, names, before, moving, is_over, arguments.value(TIMEOUT))
     context.out.show(Note(f"no tasks are left on {names}"))
 
 
@@ -185,7 +188,7 @@ COMMANDS: tuple[Command, ...] = (
         "the service's update order, parallelism and delay. The first failure stops the rebalance.",
         parameters=(
             flag("--dry-run", "Show the plan without applying it"),
-            option("--max-moves", "Maximum number of tasks to replace", metavar="N", reader=_parse_move_count),
+            MAX_MOVES,
             DETACH,
             TIMEOUT,
             positional("service", completes=Completes.SERVICE),

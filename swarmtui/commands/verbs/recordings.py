@@ -21,6 +21,7 @@ from swarmtui.objects.events import Event
 from swarmtui.objects.quantities import parse_duration_s
 
 FRAME_SIZE, FRAME_SIZE_MIN, FRAME_SIZE_MAX = (120, 36), (60, 20), (400, 200)  # columns, rows
+DURATION = option("--for", "Stop recording after this duration", metavar="DURATION", reader=parse_duration_s)
 
 
 def parse_frame_size(text: str) -> tuple[int, int]:
@@ -31,22 +32,25 @@ def parse_frame_size(text: str) -> tuple[int, int]:
     return size
 
 
+SIZE = option("--size", "Size of the frame (default 120x36)", metavar="COLUMNSxROWS", reader=parse_frame_size)
+
+
 async def run_record(context: Context, arguments: Arguments) -> None:
     directory = select(context, SCOPES["record"]).directory
     if not context.machine.is_running(directory):
         raise TryLater(f"{context.machine.manifest(directory).name} is not running; start it with: swarmtui up")
-    context.follow_up = MakeRecording(directory, Path(arguments.text("file")), arguments.get("for"))
+    context.follow_up = MakeRecording(directory, Path(arguments.text("file")), arguments.get(DURATION))
 
 
 async def run_docker_record(context: Context, arguments: Arguments) -> None:
     target = context.place.docker
     assert target is not None
-    context.follow_up = MakeDockerRecording(target.context, Path(arguments.text("file")), arguments.get("for"))
+    context.follow_up = MakeDockerRecording(target.context, Path(arguments.text("file")), arguments.get(DURATION))
 
 
 async def run_replay(context: Context, arguments: Arguments) -> None:
     file, at, save = Path(arguments.text("file")), arguments.text("at"), arguments.text("save")
-    size = arguments.get("size")
+    size = arguments.get(SIZE)
     if share_address(arguments) and (save or size or arguments.flag("events")):
         raise WrongUsage("--share cannot be used with --events, --save or --size")
     if not arguments.flag("events"):
@@ -72,7 +76,7 @@ COMMANDS: tuple[Command, ...] = (
         "arguments, task errors, and the start of each kv value.",
         parameters=(
             positional("file", "File to create", completes=Completes.FILE),
-            option("--for", "Stop recording after this duration", metavar="DURATION", reader=parse_duration_s),
+            DURATION,
         ),
         run=run_record,
         on_docker=run_docker_record,
@@ -93,7 +97,7 @@ COMMANDS: tuple[Command, ...] = (
                 metavar="FILE",
                 completes=Completes.FILE,
             ),
-            option("--size", "Size of the frame (default 120x36)", metavar="COLUMNSxROWS", reader=parse_frame_size),
+            SIZE,
             flag("--events", "Print the recorded events and exit"),
             *SHARE_OPTIONS,
         ),

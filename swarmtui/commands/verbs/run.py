@@ -27,7 +27,7 @@ from swarmtui.commands.framework.command import (
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.compose import IMAGE_OPTIONS
-from swarmtui.commands.options.one_off import COMMAND_OPTIONS, OVERRIDES, wants_terminal, with_overrides
+from swarmtui.commands.options.one_off import COMMAND_OPTIONS, ENTRYPOINT, OVERRIDES, wants_terminal, with_overrides
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.objects.addresses import addresses_of
@@ -96,7 +96,7 @@ async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
         from swarmtui.commands.interactive.one_off_container import Request
         from swarmtui.commands.machine.container_commands import run_container
 
-        is_own_command = not command and arguments.get("entrypoint") is None
+        is_own_command = not command and arguments.get(ENTRYPOINT) is None
         publishes = is_own_command or arguments.flag("service_ports")
         request = Request(command, with_variables(arguments, context), wants_terminal(arguments), publishes)
         if code := await run_container(context, service, request, project):

@@ -7,13 +7,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 
+import attrs
+
 from swarmtui.commands.deploy.apply_secrets import value_from, values_of
-from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.docker_text import ago
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Column, Inspection, Line, Listing, Note, Row
-from swarmtui.commands.options.service import parse_label
+from swarmtui.commands.options.service import LABEL
 from swarmtui.commands.query.filters import Match, filtered, label_matches
 from swarmtui.commands.query.inspect_json import to_engine
 from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, QUIET, fail_for, look_up
@@ -55,7 +57,7 @@ def _not_empty(kind: str, value: bytes | bytearray) -> bytes | bytearray:
 
 
 async def run_create(kind: str, context: Context, arguments: Arguments) -> None:
-    labels = dict(arguments.get("label") or ())
+    labels = dict(arguments.repeated(LABEL))
     with _given(kind, context, arguments) as value:
         id = await values_of(context, kind).create(arguments.text("name"), value, labels=labels)
     context.out.show(Line(id, "ID"))
@@ -72,7 +74,7 @@ async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
 
 async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
     tables = await show_tables(context, arguments, kind, Service.TABLE)
-    found = filtered(newest(tables.values).values(), arguments.get("filter") or (), FILTERS)
+    found = filtered(newest(tables.values).values(), arguments.repeated(FILTER), FILTERS)
     found.sort(key=lambda one: one.name)
     columns = (
         Column("ID", "ID"),
@@ -142,7 +144,7 @@ def _commands(kind: str) -> tuple[Command, ...]:
             name=(kind, "create"),
             summary=f"Create a {kind} from a file or standard input",
             parameters=(
-                option("-l --label", f"Set a {kind} label", metavar="KEY=VALUE", repeated=True, reader=parse_label),
+                attrs.evolve(LABEL, help=f"Set a {kind} label"),
                 positional("name", reader=check_value_name),
                 FILE,
             ),

@@ -13,7 +13,6 @@ from swarmtui.commands.framework.command import (
     Context,
     Parameter,
     Risk,
-    docker_handler,
     flag,
     positional,
 )
@@ -21,6 +20,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
+from swarmtui.commands.options.scale import SCALES
 from swarmtui.commands.options.secrets import binding
 from swarmtui.commands.options.service import CREATE, UPDATE, created_spec, scaled_spec, updated_spec
 from swarmtui.commands.options.unsupported import FOREIGN
@@ -48,7 +48,6 @@ from swarmtui.engine.recreate import request_recreate
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_pins import names_same_image
-from swarmtui.objects.notations import parse_replicas
 from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
 from swarmtui.objects.specs import ServiceSpec
@@ -73,7 +72,7 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 async def show_services(context: Context, arguments: Arguments, tables: Tables, services: Iterable[Service]) -> None:
     """Print Docker's table of the services that match the filters, followed by their problems."""
-    services = filtered(services, arguments.values.get("filter") or (), SERVICE_FILTERS)
+    services = filtered(services, arguments.repeated(FILTER), SERVICE_FILTERS)
     context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.shown(context, arguments)))
     if not arguments.flag("quiet"):
         names = {service.name for service in services}
@@ -141,7 +140,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     def change(spec: ServiceSpec) -> ServiceSpec:
         return bind(updated_spec(spec, arguments, _surroundings(context)))
 
-    if arguments.flag("force") or arguments.get("image"):
+    if arguments.flag("force") or arguments.text("image"):
         service = await _update_with_image(context, word, change)
     else:
         service = await change_spec(context, word, change)
@@ -191,7 +190,7 @@ async def _wait_for_update(context: Context, arguments: Arguments, service: Serv
 
 
 async def run_scale(context: Context, arguments: Arguments) -> None:
-    replicas_of: Mapping[str, int] = dict(arguments.values["services"])
+    replicas_of: Mapping[str, int] = dict(arguments.repeated(SCALES))
     scaled: list[Service] = []
 
     async def scale(word: str) -> None:
@@ -223,12 +222,43 @@ def random_name() -> str:
     return f"service-{new_id()[:6]}"
 
 
-def parse_scale(text: str) -> tuple[str, int]:
-    """Parse `SERVICE=REPLICAS`."""
-    name, equals, count = text.rpartition("=")
-    if not equals or not name:
-        raise ValueError(f"invalid argument {text!r}: expected SERVICE=REPLICAS, such as web=5")
-    return name, parse_replicas(count)
+# The handlers for --docker are imported only when they run.
+
+
+async def run_docker_inspect(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import inspection
+
+    await inspection.services(context, arguments)
+
+
+async def run_docker_logs(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import logs
+
+    await logs.show_service(context, arguments)
+
+
+async def run_docker_update(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import services
+
+    await services.update(context, arguments)
+
+
+async def run_docker_rollback(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import services
+
+    await services.rollback(context, arguments)
+
+
+async def run_docker_scale(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import services
+
+    await services.scale(context, arguments)
+
+
+async def run_docker_rm(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import removal
+
+    await removal.remove_services(context, arguments)
 
 
 COMMANDS: tuple[Command, ...] = (
@@ -269,7 +299,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Show detailed information on one or more services",
         parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, SERVICES),
         run=run_inspect,
-        on_docker=docker_handler("inspection.services"),
+        on_docker=run_docker_inspect,
         brief=True,
     ),
     Command(
@@ -277,7 +307,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Show the logs of a service's tasks",
         parameters=(*LOG_OPTIONS, SERVICE),
         run=run_logs,
-        on_docker=docker_handler("logs.show_service"),
+        on_docker=run_docker_logs,
         brief=True,
         foreign=LOG_FOREIGN,
     ),
@@ -291,7 +321,7 @@ COMMANDS: tuple[Command, ...] = (
             Parameter(name="command", rest=True, required=False, metavar="COMMAND [ARG...]", help="A new program"),
         ),
         run=run_update,
-        on_docker=docker_handler("services.update"),
+        on_docker=run_docker_update,
         foreign=FOREIGN,
         risk=Risk.CHANGE,
         undo="service rollback SERVICE",
@@ -304,7 +334,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Revert the last change to a service; repeat to reapply it",
         parameters=(DETACH, flag("-q --quiet", "Suppress progress output"), YES, SERVICE),
         run=run_rollback,
-        on_docker=docker_handler("services.rollback"),
+        on_docker=run_docker_rollback,
         risk=Risk.CHANGE,
         undo="service rollback SERVICE",
         effect=rollback_effect,
@@ -316,12 +346,10 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             DETACH,
             YES,
-            positional(
-                "services", repeated=True, reader=parse_scale, completes=Completes.SERVICE, metavar="SERVICE=REPLICAS"
-            ),
+            SCALES,
         ),
         run=run_scale,
-        on_docker=docker_handler("services.scale"),
+        on_docker=run_docker_scale,
         risk=Risk.CHANGE,
         effect=scale_effect,
         undo="service scale with the previous count",
@@ -333,7 +361,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Remove services and their tasks",
         parameters=(YES, SERVICES),
         run=run_rm,
-        on_docker=docker_handler("removal.remove_services"),
+        on_docker=run_docker_rm,
         risk=Risk.DESTROYS,
         effect=removal_effect,
     ),

@@ -15,7 +15,6 @@ from swarmtui.commands.framework.command import (
     Context,
     Needs,
     Risk,
-    docker_handler,
     flag,
     option,
     positional,
@@ -23,10 +22,10 @@ from swarmtui.commands.framework.command import (
 from swarmtui.commands.framework.effects import Effect, View, ending_services
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Column, Listing, Row
+from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
 from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
 from swarmtui.commands.query.views import show_tables
 from swarmtui.commands.verbs.service import GOES_ON, show_services
-from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.stacks import check_stack_name, stack_of
 from swarmtui.util.natural_order import natural
 
@@ -81,11 +80,11 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 async def run_deploy(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.deploy.stack_files import deploy
 
-    if arguments.get("resolve_image"):
+    if arguments.text("resolve_image"):
         raise WrongUsage(
             "--resolve-image needs --docker: here an image is pulled when it is missing, and no digest is pinned"
         )
-    if arguments.get("timeout") is not None:
+    if arguments.get(DEPLOY_TIMEOUT) is not None:
         raise WrongUsage("--timeout needs --docker")
     if arguments.flag("dry_run"):
         raise WrongUsage("--dry-run needs --docker; to check the file, use: swarmtui config")
@@ -106,6 +105,21 @@ def removal_effect(view: View, arguments: Arguments) -> Effect:
     return ending_services(
         view, [one for name in arguments.texts("stacks") for one in stack_services(name, view.services)]
     )
+
+
+# The handlers for --docker are imported only when they run.
+
+
+async def run_docker_deploy(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import deploy
+
+    await deploy.deploy(context, arguments)
+
+
+async def run_docker_rm(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import removal
+
+    await removal.remove_stacks(context, arguments)
 
 
 COMMANDS: tuple[Command, ...] = (
@@ -131,17 +145,12 @@ COMMANDS: tuple[Command, ...] = (
                 metavar="|".join(RESOLVE_IMAGE),
                 reader=_parse_resolve_image,
             ),
-            option(
-                "--timeout",
-                "With --docker: maximum time to wait (default: 10m)",
-                metavar="DURATION",
-                reader=parse_duration_s,
-            ),
+            DEPLOY_TIMEOUT,
             YES,
             attrs.evolve(STACK, required=False),
         ),
         run=run_deploy,
-        on_docker=docker_handler("deploy.deploy"),
+        on_docker=run_docker_deploy,
         risk=Risk.CHANGE,
         undo="stack rm STACK",
         interrupted=GOES_ON,
@@ -187,7 +196,7 @@ COMMANDS: tuple[Command, ...] = (
             attrs.evolve(STACK, name="stacks", repeated=True),
         ),
         run=run_rm,
-        on_docker=docker_handler("removal.remove_stacks"),
+        on_docker=run_docker_rm,
         risk=Risk.DESTROYS,
         effect=removal_effect,
     ),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from swarmtui.commands.framework.command import Arguments, Command, Context, docker_handler
+from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.quorum_advice import way_back
 from swarmtui.commands.query.service_health import troubles_in
@@ -41,6 +41,12 @@ def _waiting(tables: Tables, now: float) -> tuple[str, ...]:
     return tuple(sorted({f"{name} {'is ' if why.startswith('not') else ''}{why}" for name, why in found if why}))
 
 
+async def run_docker_status(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import status
+
+    await status.show(context, arguments)
+
+
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("status",),
@@ -48,7 +54,7 @@ COMMANDS: tuple[Command, ...] = (
         detail="Also lists the nodes. Works without a quorum, and still exits with 0. In scripts, use `--format "
         "'{{.quorum.held}}'`, which prints true or false.",
         run=run_status,
-        on_docker=docker_handler("status.show"),
+        on_docker=run_docker_status,
         brief=True,
     ),
 )

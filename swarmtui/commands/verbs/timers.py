@@ -30,13 +30,16 @@ def parse_pace(text: str) -> float | str:
     )
 
 
+FACTOR = positional("factor", required=False, reader=parse_pace)
+
+
 async def run_pace(context: Context, arguments: Arguments) -> None:
-    pace, for_s, host = arguments.get("factor"), arguments.get("for_s"), context.cluster.host
+    pace, for_s, host = arguments.get(FACTOR), arguments.get(FOR), context.cluster.host
     hold = context.stays and for_s is None
-    if pace in STEPS:
-        text = await host.pace(steps=STEPS[pace], for_s=for_s, hold=hold)
-    elif pace == STOP:
+    if pace == STOP:
         text = await host.pace(stop=True, for_s=for_s, hold=hold)
+    elif isinstance(pace, str):
+        text = await host.pace(steps=STEPS[pace], for_s=for_s, hold=hold)
     elif pace is not None:
         text = await host.pace(pace, for_s=for_s, hold=hold)
     elif for_s is not None:
@@ -69,7 +72,7 @@ COMMANDS: tuple[Command, ...] = (
         "FACTOR, shows the current pace. Slow motion counts as a fault, so undo and heal end it. It lasts 10 "
         "minutes of real time unless --for is given; if set in the console, it lasts until you quit. `pace stop` "
         "stops all timers until the pace is changed again; messages still arrive.",
-        parameters=(FOR, positional("factor", required=False, reader=parse_pace)),
+        parameters=(FOR, FACTOR),
         run=run_pace,
         risk=Risk.FAULT,
         undo="pace 1",

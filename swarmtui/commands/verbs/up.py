@@ -15,6 +15,7 @@ from swarmtui.commands.framework.command import (
 )
 from swarmtui.commands.options.compose import IMAGE_OPTIONS, NO_COLOR, REMOVE_ORPHANS, parse_seconds
 from swarmtui.commands.options.project import FILE_OPTIONS
+from swarmtui.commands.options.scale import parse_scale
 from swarmtui.commands.options.up import WAIT_TIMEOUT_S, UpOptions
 from swarmtui.objects.notations import parse_count
 from swarmtui.project.timing_profiles import PROFILES
@@ -24,12 +25,6 @@ def _parse_timing(text: str) -> str:
     if text not in PROFILES:
         raise ValueError(f"unknown timing profile {text!r}: expected one of {', '.join(PROFILES)}")
     return text
-
-
-def _parse_scale(text: str) -> tuple[str, int]:
-    from swarmtui.commands.verbs.service import parse_scale  # slow to import, and rarely needed
-
-    return parse_scale(text)
 
 
 async def run_up(context: Context, arguments: Arguments) -> None:
@@ -88,7 +83,7 @@ COMMANDS: tuple[Command, ...] = (
                 "Override the file's number of replicas",
                 metavar="SERVICE=N",
                 repeated=True,
-                reader=_parse_scale,
+                reader=parse_scale,
             ),
             flag("-d --detach", "Return once the cluster is healthy instead of opening the console"),
             flag("--wait", "Same as --detach"),
