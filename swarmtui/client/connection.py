@@ -24,7 +24,7 @@ def connect(directory: Path | str | None = None, *, role: str = "") -> Connectio
 
 
 class Connection:
-    """The single-use context manager that `connect` and `start` return. Outside trio, the client runs in its own thread."""
+    """The single-use context manager that `connect` and `start` return. Outside trio, the client runs in a thread."""
 
     _blocking: AbstractContextManager[BlockingCluster]
 

@@ -54,8 +54,9 @@ class CopiedCluster(NoCluster):
 
     def __init__(self, directory: Path, original: Path) -> None:
         super().__init__(
-            f"{directory.parent} holds a copy of the cluster in {original.parent}; make it a separate cluster with swarmtui "
-            f"up, or select the original with --cluster {shlex.quote(str(original.parent))}"
+            f"{directory.parent} holds a copy of the cluster in {original.parent}; "
+            "make it a separate cluster with swarmtui up, "
+            f"or select the original with --cluster {shlex.quote(str(original.parent))}"
         )
         self.directory, self.original = directory, original
 
@@ -131,8 +132,8 @@ def _no_cluster_message() -> str:
         return "no cluster here, and none is running; start one with swarmtui up"
     if len(running) == 1:
         (only,) = running
-        where = only.directory.parent
-        return f"no cluster here; {only.name} is running in {where}: select it with --cluster {shlex.quote(_selector_for(only, running))}"
+        where, selector = only.directory.parent, shlex.quote(_selector_for(only, running))
+        return f"no cluster here; {only.name} is running in {where}: select it with --cluster {selector}"
     names = ", ".join(_selector_for(found, running) for found in running)
     return f"no cluster here; {names} are running: select one with --cluster"
 
@@ -223,7 +224,7 @@ def holds_cluster(directory: Path) -> bool:
         return False
 
 
-# ---------------------------------------------------------------------------------------------------------- the notes
+# ---- registration ----
 
 
 def register_cluster(directory: Path) -> None:

@@ -1,6 +1,6 @@
 """The client's exceptions, each with a message and an exit code.
 
-1 refused or failed, nothing changed    3 outcome unknown    4 no cluster or no quorum, try later
+Exit code 1 means that nothing changed, 3 that the outcome is unknown, and 4 that there is no cluster or no quorum yet.
 """
 
 from __future__ import annotations

@@ -155,7 +155,7 @@ class _Contender:
     async def _write(self, *operations: Operation) -> Result:
         return await self._state.transact(Transaction(operations))
 
-    # -------------------------------------------------------------------------------------------------------- taking
+    # ---- acquiring ----
 
     async def acquire(self, timeout_s: float | None) -> Fence:
         """Acquire the lock, queueing for it if necessary. Raises LockHeld after the timeout."""
@@ -243,7 +243,7 @@ class _Contender:
             await trio.sleep(RETRY_S)
             return 0
 
-    # ------------------------------------------------------------------------------------------------------- keeping
+    # ---- renewing ----
 
     async def keep_renewing(self) -> None:
         """Renew the lease until cancelled, or until it is lost."""

@@ -91,7 +91,7 @@ class Nodes:
     async def _change(self, node: Node, change: Callable[[NodeSpec], NodeSpec]) -> None:
         await change_spec(self._cluster, node, change, lambda node, spec: attrs.evolve(node, spec=spec))
 
-    # -------------------------------------------------------------------------------------------------------- roles
+    # ---- roles ----
 
     async def promote(self, node: str, *, timeout_s: float = ROLE_TIMEOUT_S, say: OnProgress = ignore_progress) -> bool:
         """Promote a node to manager and wait until it is a voter. Returns False if it already was a manager. `say`
@@ -215,7 +215,7 @@ class Nodes:
             return ""
         return answer.refused if isinstance(answer, Done) else ""
 
-    # ------------------------------------------------------------------------------------------------- join and leave
+    # ---- join and leave ----
 
     async def join(
         self,

@@ -248,7 +248,7 @@ class ManagerSide:
         new = restored.snapshot is None and len(restored.entries) == GENESIS_LAST_INDEX and not restored.hard_state.vote
         return new and self.manifest.managers[0].id == self.node.id
 
-    # ------------------------------------------------------------------------------------------------- from outside
+    # ---- from outside ----
 
     def receive(self, messages: Sequence[AnyMessage]) -> None:
         """Feed a batch of Raft messages from one peer to the core."""
@@ -284,7 +284,7 @@ class ManagerSide:
             except trio.WouldBlock:
                 return  # earlier gaps are still queued, so this one adds nothing
 
-    # ---------------------------------------------------------------------------------------------------- effects
+    # ---- effects ----
 
     def _role_changed(self, effect: RoleChanged) -> None:
         names = {member.id: member.name for member in self.consensus.status().configuration.members}
@@ -329,7 +329,7 @@ class ManagerSide:
     def _report_disk(self, text: str) -> None:
         self.events.tell("raft", text)
 
-    # -------------------------------------------------------------------------------------------------- leadership
+    # ---- leadership ----
 
     async def _lead(self, leadership: NodeLeadership) -> None:
         self.events.tell(

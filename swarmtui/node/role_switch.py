@@ -69,8 +69,6 @@ class RoleSwitch:
             self._events.tell("node", text, object=self.side.node.id, data={"member": self._expelled, "reason": reason})
             self._wakeup.ring()
 
-    # --------------------------------------------------------------------------------------------------------- inside
-
     def _wanted_member_id(self) -> str:
         """Return the ID of the member that this node should run, or "" if it should be a worker."""
         entry = self._directory.node

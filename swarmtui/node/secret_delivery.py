@@ -52,6 +52,7 @@ def _plaintext(record: Secret | Config | None, directory: Path) -> bytes:
         raise _Unavailable(f"cannot be decrypted: {error}") from None
     if value is None:
         raise _Unavailable(
-            f"was encrypted with a key that this cluster does not have; set it again with: swarmtui secret update {record.name} FILE"
+            "was encrypted with a key that this cluster does not have; "
+            f"set it again with: swarmtui secret update {record.name} FILE"
         )
     return value

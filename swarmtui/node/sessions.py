@@ -104,7 +104,7 @@ class Sessions:
         self._port: LeaderPort | None = None
         self._relayed: dict[str, str] = {}  # on a follower: the relayed session of each node ID
 
-    # ------------------------------------------------------------------------------------------------ from agents
+    # ---- from agents ----
 
     def from_agent(self, node_id: str, message: DispatchMessage) -> None:
         """Pass a message from a connected or local agent to the dispatcher, relaying it if this node is a follower."""
@@ -142,7 +142,7 @@ class Sessions:
             ended = SessionEnded(message.session, "this manager is not the leader", self._leader)
             self._send_to_peer(manager_id, Relay(relay.node_id, ended))
 
-    # ------------------------------------------------------------------------------------------------- to agents
+    # ---- to agents ----
 
     def _to_agent(self, node_id: str, message: DispatchMessage) -> None:
         if node_id == self._node_id:
@@ -156,7 +156,7 @@ class Sessions:
         else:
             self._send_to_peer(key.via, Relay(key.node_id, message))
 
-    # ------------------------------------------------------------------------------------------------ what changes
+    # ---- leader and connection changes ----
 
     def lead(self) -> LeaderPort:
         """Open the dispatcher's port on becoming the leader. Agent messages then arrive in its `incoming`."""

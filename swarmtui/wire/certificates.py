@@ -67,7 +67,7 @@ class Identity:
         return f"{self.role} {self.name or self.node_id}" if self.is_node else f"the {self.role}"
 
 
-# ------------------------------------------------------------------------------------------------------------ contexts
+# ---- contexts ----
 
 
 Stamp = tuple[int, int, int]
@@ -195,7 +195,7 @@ def _context(protocol: int, certificate: Path, authority: Path) -> ssl.SSLContex
     return context
 
 
-# ---------------------------------------------------------------------------------------------------------- identities
+# ---- identities ----
 
 
 def needs_renewal(file: Path, now: float) -> bool:

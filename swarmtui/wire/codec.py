@@ -98,7 +98,7 @@ def _blob_codec(cls: type, field: str, pack: Callable[[Any], bytes], unpack: Cal
     return _Codec(lambda message: (write(message), pack(getattr(message, field))), read_fields)
 
 
-# ------------------------------------------------------------------------------------------------------------ reasons
+# ---- reasons ----
 
 
 def _write_reason(why: Why) -> tuple[str, dict[str, Any]]:
@@ -123,7 +123,7 @@ converter.register_unstructure_hook(Why, _write_reason)
 converter.register_structure_hook(Why, _read_reason)
 
 
-# ---------------------------------------------------------------------------------------------------------- proposals
+# ---- proposals ----
 
 
 def _proposed_codec() -> _Codec:
@@ -213,7 +213,7 @@ def _read_attestation(fields: Any) -> Attestation:
     return Attestation(member, _check_int(term), leader, _check_int(commit), tuple(quorum))
 
 
-# --------------------------------------------------------------------------------------------------------- the tables
+# ---- codecs by class ----
 
 _SPECIAL_CODECS: dict[type, Callable[[], _Codec]] = {
     Append: lambda: _blob_codec(Append, "entries", encode_entries, decode_entries),

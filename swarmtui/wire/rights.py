@@ -74,7 +74,7 @@ def _written_table(operation: Operation) -> str:
             return "task"  # an Advance
 
 
-# ------------------------------------------------------------------------------------------------------------- answers
+# ---- answers ----
 
 
 def shown(role: PeerRole, answer: A) -> A:

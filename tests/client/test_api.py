@@ -148,7 +148,8 @@ async def test_calls_to_a_suspended_host_time_out(world, cluster, monkeypatch):
                 with pytest.raises(NotReached) as missing:
                     await order
                 assert str(missing.value) == (
-                    f"the host is unreachable: connection timed out after 0.3 s (its pid is {os.getpid()}); see swarmtui status"
+                    "the host is unreachable: connection timed out after 0.3 s "
+                    f"(its pid is {os.getpid()}); see swarmtui status"
                 )
 
 

@@ -65,8 +65,8 @@ def test_a_nearer_cluster_file_hides_the_outer_cluster(tmp_path):
     with pytest.raises(NoCluster) as refused:
         find_cluster(None, tree / "src")
     assert str(refused.value) == (
-        f"{tree}/cluster.toml has no cluster yet: start one with swarmtui up, or select the one in {tmp_path} with --cluster "
-        f"{tmp_path}"
+        f"{tree}/cluster.toml has no cluster yet: start one with swarmtui up, "
+        f"or select the one in {tmp_path} with --cluster {tmp_path}"
     )
     assert find_cluster(None, tmp_path) == find_cluster(tmp_path, tree) == outer
 

@@ -14,7 +14,8 @@ def report(name: str, *, leader: str = "", term: int = 2, heard: str = "", voter
     """Build a report from a manager that follows `leader` (possibly itself) and can reach `heard`."""
     holds = leader == name and len(heard) > len(voters) // 2
     return NodeReport(
-        node_id=name, name=name, address="", pid=1, role="manager", raft_role="leader" if leader == name else "follower",
+        node_id=name, name=name, address="", pid=1, role="manager",
+        raft_role="leader" if leader == name else "follower",
         term=term, leader_id=leader, vote="", first=1, last=1, commit=1, applied=1, snapshot=0,
         voters=tuple((id, id) for id in voters), heard=tuple(heard or name), holds_quorum=holds, timer_left_s=None,
         timer_total_s=None, leader_since=None, peers=(), started_at=0.0, election_timeout_s=0.5,

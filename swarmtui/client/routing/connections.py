@@ -65,7 +65,7 @@ class Connections:
         """The cluster's settings and the current nodes on this machine."""
         return self._roster.manifest
 
-    # ------------------------------------------------------------------------------------------------- single nodes
+    # ---- single nodes ----
 
     async def ask(self, node: str, call: Call, timeout_s: float | None = None) -> Answer:
         """Send one call to a node, by name or ID. Raises NotReached, Refused, Unknown."""
@@ -166,7 +166,7 @@ class Connections:
             self.clock.set(1)  # no node is left to report the end of slow motion
         return found
 
-    # ----------------------------------------------------------------------------------------------------- managers
+    # ---- managers ----
 
     def managers(self) -> list[NodeEntry]:
         """Return the managers in the order to try them: the leader, connected ones, the rest, and suspects last."""

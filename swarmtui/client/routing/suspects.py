@@ -54,5 +54,5 @@ class Suspects:
         except NotReached as error:
             return error.refused  # a dead node refuses immediately, which delays no request
         except ClientError:
-            return True  # it has left the cluster
+            return True  # the node has left the cluster
         return not isinstance(report, NodeReport) or not report.raft_role or reaches_quorum(report)

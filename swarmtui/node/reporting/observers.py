@@ -148,7 +148,7 @@ class Observers:
         return ring
 
     def events_after(self, seq: int, *, report_gap: bool) -> list[Event]:
-        """Return the next buffered events after `seq`. With `report_gap`, a `gap` event reports any that were missed."""
+        """Return the next buffered events after `seq`. With `report_gap`, a `gap` event reports missed ones."""
         events = self._events.after(seq)
         if events and report_gap and (missed := events[0].seq - seq - 1) > 0:
             text = f"events arrived too fast: {missed} missed"
