@@ -1,7 +1,7 @@
 """The network protocol between nodes, and between clients and nodes.
 
     certificates    identities and mutual TLS 1.3 contexts; authority issues a certificate for each of the roles
-    stream          socket I/O, over tls or the local admin_socket; socket_watcher polls all sockets in one task
+    stream          socket I/O, over tls or the local admin_socket
     channels        a connection's six channels, with their priorities, limits and permitted roles
     frames          framing: length, format, channel and body
     codec           encodes a message as a msgpack header and an optional raw payload

@@ -167,6 +167,7 @@ class Connection:
             raise ConnectionEnded(_why(error)) from None
         while not self._incoming.greeted:
             self._early += await self._fill()
+            await self._face()
             if self.ended is not None:
                 raise ConnectionEnded(self.ended, self._incoming.farewell_rule)
 
@@ -288,17 +289,8 @@ class Connection:
         if self._early:
             early, self._early = self._early, []
             take(early)
-
-        def arrived(data: bytes) -> bool:
-            if messages := self._read(data):
-                take(messages)
-            return self._goes_on
-
-        try:
-            if self._goes_on:
-                await self._stream.hear(arrived)
-        except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            await self._broke(_why(error))
+        while self._goes_on:
+            take(await self._fill())
         await self._face()
 
     async def _fill(self) -> Received:
@@ -309,10 +301,7 @@ class Connection:
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
             await self._broke(_why(error))
             return []
-        messages = self._read(data)
-        if not self._goes_on:
-            await self._face()
-        return messages
+        return self._read(data)
 
     def _read(self, data: bytes | bytearray) -> Received:
         """Every whole message of what the stream gave; whether that was all, `_goes_on` says."""

@@ -8,13 +8,9 @@ from __future__ import annotations
 
 import socket
 import ssl
-from collections.abc import Callable
-from functools import partial
 from typing import Protocol
 
 import trio
-
-from swarmtui.wire.socket_watcher import arrivals
 
 RECEIVE_BYTES_MAX = 64 * 1024  # taken from the socket at a time
 
@@ -25,7 +21,6 @@ class Stream(Protocol):
     def write(self, data: bytes) -> bool: ...
     async def drain(self) -> None: ...
     async def receive_some(self) -> bytes | bytearray: ...
-    async def hear(self, take: Callable[[bytes], bool]) -> None: ...
     async def aclose(self) -> None: ...
 
 
@@ -38,7 +33,6 @@ class SocketStream:
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._unsent = b""  # not yet taken by the socket
         self._closed = False
-        self._arrivals = arrivals()
 
     # ------------------------------------------------------------------------------------------------------- sending
 
@@ -75,31 +69,14 @@ class SocketStream:
 
     async def receive_some(self) -> bytes:
         """What has arrived, at least a byte; nothing at the end. Raises trio.BrokenResourceError, ClosedResourceError."""
+        if (data := self._unwrapped()) is not None:  # it arrived together with the end of the handshake
+            return data
         while True:
-            data = self._unwrapped()
-            if data:
-                await trio.lowlevel.checkpoint_if_cancelled()
-            if data is not None:
-                return data
             await self._wait()
             if not self._take_in():
                 return b""
-
-    async def hear(self, take: Callable[[bytes], bool]) -> None:
-        """The same for whoever is called: `take` is given what has arrived, at last nothing, until it returns False. Raises
-        what it raises, too."""
-        await trio.lowlevel.checkpoint_if_cancelled()
-        data = self._unwrapped()
-        if data is None or (take(data) and data):
-            await self._arrivals.hear(self._socket, partial(self._is_over, take))
-
-    def _is_over(self, take: Callable[[bytes], bool]) -> bool:
-        """The socket has something: whether nothing more shall be taken of it."""
-        if not self._take_in():
-            take(b"")
-            return True
-        data = self._unwrapped()
-        return data is not None and not (take(data) and data)
+            if (data := self._unwrapped()) is not None:
+                return data
 
     def _unwrapped(self) -> bytes | None:
         """What was taken in; None if there is nothing yet."""
@@ -132,7 +109,6 @@ class SocketStream:
     def close(self) -> None:
         if not self._closed:
             self._closed = True
-            self._arrivals.closing(self._socket)
             trio.lowlevel.notify_closing(self._socket)
             self._socket.close()
             self._unsent = b""
