@@ -69,11 +69,15 @@ class StretchedClock:
 
     @contextmanager
     def _scope_until(self, moment: float) -> Iterator[trio.CancelScope]:
-        def aim() -> None:
+        def update_deadline() -> None:
             scope.deadline = self.real(moment)
 
-        with trio.CancelScope() as scope, self.watched(aim):
-            yield scope
+        self._watchers.add(update_deadline)
+        try:
+            with trio.CancelScope(deadline=self.real(moment)) as scope:
+                yield scope
+        finally:
+            self._watchers.discard(update_deadline)
 
     def move_on_at(self, moment: float) -> AbstractContextManager[trio.CancelScope, bool]:
         """Like `trio.move_on_at`, on this clock. The cast tells type checkers that it may swallow a cancellation."""

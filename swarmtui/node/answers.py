@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 import time
 from bisect import bisect_right
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import Awaitable, Callable
 from itertools import accumulate
 from typing import cast
 
@@ -67,7 +67,7 @@ from swarmtui.wire.node_calls import (
     TransferLeadership,
     WatchRecords,
 )
-from swarmtui.wire.responder import Answering, Pending
+from swarmtui.wire.responder import Answering
 from swarmtui.wire.rpc import CallRejected
 from swarmtui.wire.rules import NOT_A_MANAGER
 from swarmtui.wire.task_calls import EnterTask, SignalTask, TaskOutput
@@ -101,16 +101,11 @@ class Answers:
     read_role: Callable[[], Awaitable[str]]  # "" once it is acted upon, else why not
     manager: Manager | None = None
 
-    def __call__(self, call: Call, caller: Identity) -> Pending | Answering | AsyncIterator[Answer]:
+    def __call__(self, call: Call, caller: Identity) -> Answering:
         """The wire's `Answerer`."""
         match call:
             case Propose():
-                return self._manager(call).writes.begin(call)
-            case GetKeys():
-                _check_number(len(call.keys), KEYS_TOGETHER_MAX, "keys")
-                return self._get_keys_attested(call) if call.asked else self._get_keys(call)
-            case Attest():
-                return _given(self._word(call))
+                return self._manager(call).writes.propose(call)
             case Observe():
                 return self.observers.observe(call)
             case WatchRecords():
@@ -127,6 +122,10 @@ class Answers:
 
     async def _answer(self, call: Call) -> Answer:
         match call:
+            case GetKeys():
+                return await self._get_keys(call)
+            case Attest():
+                return self._attest(call)
             case GetStatus():
                 return self.report()
             case ListRecords():
@@ -284,40 +283,26 @@ class Answers:
         records = () if found is None else (found,)
         return Records(store.index, store.term, bool(why), records, node=self.node.id)
 
-    def _get_keys(self, call: GetKeys) -> Pending:
-        """Confirmed once, all of them together; if that fails, a task tries on as long as the call has patience."""
-        reads = self._manager(call).consensus.reads
-        pending = Pending()
+    async def _get_keys(self, call: GetKeys) -> KeyRows:
+        """Return the keys' rows with an attestation, if the client checks the quorum, or else confirm the read here."""
+        _check_number(len(call.keys), KEYS_TOGETHER_MAX, "keys")
+        if call.asked:
+            # There is no await between these two lines, so the attestation describes the state of the rows.
+            attestation = self._attest(call)
+            rows = self._key_rows(call, "")
+            # A leader without a quorum, or with unapplied entries, knows that the client would reject its attestation.
+            if attestation.leader != attestation.member or (attestation.quorum and rows.index >= attestation.commit):
+                rows.attestation = attestation
+                return rows
+        return self._key_rows(call, await self._confirm(self._manager(call), Consistency.LINEARIZABLE, call.timeout_s))
 
-        def told(why: str) -> None:
-            if why:
-                pending.leave_to(self._get_keys_patiently(call))
-            else:
-                pending.give(self._key_rows(call, ""))
-
-        reads.begin(told)
-        return pending
-
-    def _get_keys_attested(self, call: GetKeys) -> Pending:
-        """As they are here: the client judges them. The rows and the word are of one step. A leader that knows already that
-        its word would not do, for it has not applied all that it has committed, confirms them as ever."""
-        word = self._word(call)
-        rows = self._key_rows(call, "")
-        if word.leader == word.member and not (word.quorum and rows.index >= word.commit):
-            return self._get_keys(call)
-        rows.attestation = word
-        return _given(rows)
-
-    def _word(self, call: Attest | GetKeys) -> Attestation:
+    def _attest(self, call: Attest | GetKeys) -> Attestation:
         """What this manager says to a client that reads from a quorum."""
         _check_number(len(call.asked), ASKED_TOGETHER_MAX, "nodes")
         word = self._manager(call).consensus.attest(call.asked)
         if word is None:
             raise CallRejected("stops", f"{self.node.name} is shutting down")
         return word
-
-    async def _get_keys_patiently(self, call: GetKeys) -> KeyRows:
-        return self._key_rows(call, await self._confirm(self._manager(call), Consistency.LINEARIZABLE, call.timeout_s))
 
     def _key_rows(self, call: GetKeys, why: str) -> KeyRows:
         """What the confirmed local state holds, or `why` it is not confirmed."""
@@ -348,13 +333,6 @@ class Answers:
 def _check_number(count: int, limit: int, of: str) -> None:
     if count > limit:
         raise CallRejected("too-many", f"{count} {of}, at most {limit} in one call")
-
-
-def _given(answer: Answer) -> Pending:
-    """An answer that is there at once, without a task of its own."""
-    pending = Pending()
-    pending.give(answer)
-    return pending
 
 
 def _select(store: Store, table: str, call: ListRecords) -> list[Record]:

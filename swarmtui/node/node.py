@@ -228,8 +228,7 @@ class Node:
         if connection.identity.is_node:
             await self.peers.adopt(connection, dialled_here=False)
         else:
-            posted = self.peers.outgoing.add
-            await answer_calls(connection, self.answers, on_refused=self._refusals.tell, posted=posted)
+            await answer_calls(connection, self.answers, on_refused=self._refusals.tell)
 
     async def _serve_peer(self, connection: Connection) -> None:
         peer_id = connection.identity.node_id
@@ -237,12 +236,8 @@ class Node:
         self._callers[peer_id] = caller
         try:
             async with trio.open_nursery() as nursery:
-                posted = self.peers.outgoing.add
-                responder = Responder(connection, self.answers, nursery, on_refused=self._refusals.tell, posted=posted)
-                try:
-                    await connection.hear(partial(self._receive, peer_id, caller, responder))
-                finally:
-                    responder.close()
+                responder = Responder(connection, self.answers, nursery, on_refused=self._refusals.tell)
+                await connection.hear(partial(self._receive, peer_id, caller, responder))
                 nursery.cancel_scope.cancel()
         finally:
             caller.lose(connection.ended or "closed locally")

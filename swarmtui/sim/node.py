@@ -342,7 +342,7 @@ class SimulatedNode:
         deadline = self.core.deadline
         if deadline is not None and self.clock.has_come(deadline):
             self.feed(Tick())
-        self.requests.proposals.expire(self.clock.time)
+        self.requests.expire_writes()
         self.schedule_tick()
 
     # ---- the disk ----

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Protocol
 
 from swarmtui.node.replication.leader_requests import LeaderRequests, Told
-from swarmtui.node.replication.proposals import Proposals
+from swarmtui.node.replication.proposals import PendingCall, Proposals
 from swarmtui.node.replication.reads import Reads
 from swarmtui.objects import codec
 from swarmtui.objects.operations import Result, Transaction
@@ -51,15 +51,13 @@ class Requests:
     def forget(self) -> None:
         """Drop all pending requests, as a crash does."""
         self.proposals = Proposals(
-            self.node.take, self.node.pump_soon, now=self._now, wall=self._wall, entry_bytes_max=ENTRY_BYTES_MAX
+            self.node.take, self.node.pump_soon, wall=self._wall, entry_bytes_max=ENTRY_BYTES_MAX
         )
+        self._timeouts: dict[PendingCall, tuple[float, float]] = {}  # the deadline and timeout of each write
         self.reads = Reads(self._ask_read)
         self.leader_requests = LeaderRequests(self.node.feed)
         self.terms_led: set[int] = set()
         self.read_index = 0  # index of the last confirmed read
-
-    def _now(self) -> float:
-        return self.node.clock.time
 
     def _wall(self) -> float:
         return self.node.clock.time * self.sim.parameters.wall_speed
@@ -84,7 +82,17 @@ class Requests:
         core = self.node.core
         if core is not None:
             bundle = Bundle.of([codec.encode(transaction)])
-            self.proposals.begin(bundle, term or core.term, timeout_s, lambda outcomes: told(outcomes[0]))
+            timeouts = self._timeouts  # the node may crash in `begin`, which replaces this dictionary
+            call = self.proposals.begin(bundle, term or core.term, lambda outcomes: told(outcomes[0]))
+            timeouts[call] = (self.node.clock.time + timeout_s, timeout_s)
+
+    def expire_writes(self) -> None:
+        """End the writes that have timed out. In a real node, each write's task does this."""
+        proposals, timeouts = self.proposals, self._timeouts
+        for call, (deadline, timeout_s) in list(timeouts.items()):
+            if deadline <= self.node.clock.time or not call.undecided:
+                del timeouts[call]
+                proposals.expire(call, timeout_s)
 
     def flush(self) -> None:
         """Pass all queued proposals to the core."""

@@ -204,8 +204,14 @@ class Connection:
         self._put(queue, frame)
         return True
 
+    def try_send(self, channel: Channel, message: Message) -> bool:
+        """Like `send_soon`, but write to the socket now instead of waking the writer task."""
+        queued = self.post(channel, message)
+        self.flush()
+        return queued
+
     async def send(self, channel: Channel, message: Message) -> None:
-        """Queue a message as soon as its channel has room. Raises ConnectionEnded."""
+        """Queue a message, waiting until its channel has room. Raises ConnectionEnded."""
         await trio.lowlevel.checkpoint_if_cancelled()
         frame = self._frame(channel, message)
         queue = self._queues[channel]
@@ -290,7 +296,8 @@ class Connection:
             early, self._early = self._early, []
             take(early)
         while self._goes_on:
-            take(await self._fill())
+            if messages := await self._fill():
+                take(messages)
         await self._face()
 
     async def _fill(self) -> Received:

@@ -11,7 +11,6 @@ reader holds up its own stream and nobody else's, and nothing piles up at either
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
 from types import TracebackType
 
 import attrs
@@ -74,7 +73,7 @@ class Caller:
         self.connection = connection
         self._channel = channel
         self._last_id = 0
-        self._waiting: dict[int, _Waiting | _Told | AnswerStream] = {}
+        self._waiting: dict[int, _Waiting | AnswerStream] = {}
 
     async def call(self, call: Call, timeout_s: float = CALL_TIMEOUT_S) -> Answer:
         """The answer. With no time left it is not sent. Raises NotSent, Broken, CallRefused."""
@@ -93,20 +92,6 @@ class Caller:
             raise waiting.failure
         raise (Broken if waiting.sent else NotSent)(f"the request timed out after {timeout_s:g} s")
 
-    def ask(self, call: Call, done: Callable[[Answer | CallFailed], None]) -> bool:
-        """`call` without a task that waits: it leaves at once, and `done` is told the answer, or why there is none, when
-        that arrives; there is no timeout. False, and `done` is never called, if it cannot leave at once."""
-        self._last_id += 1
-        try:
-            if not self.connection.post(self._channel, Request(self._last_id, call)):
-                return False
-        except MalformedMessage as error:
-            done(CallRefused("invalid", str(error)))
-            return True
-        self._waiting[self._last_id] = _Told(done)
-        self.connection.flush()
-        return True
-
     def stream(self, call: Call) -> AnswerStream:
         """The answers, as they come: `async with caller.stream(call) as answers: async for answer in answers`."""
         return AnswerStream(self, call)
@@ -114,10 +99,7 @@ class Caller:
     def take(self, message: Message) -> bool:
         """Hand over a message of the connection. True if it was an answer to something asked here."""
         if isinstance(message, Reply):
-            waiting = self._waiting.get(message.id)
-            if type(waiting) is _Told:
-                del self._waiting[message.id]
-            if waiting is not None:
+            if (waiting := self._waiting.get(message.id)) is not None:
                 waiting.take(message)
         elif isinstance(message, Failed):
             if (waiting := self._waiting.pop(message.id, None)) is not None:
@@ -149,8 +131,11 @@ class Caller:
     async def _ask(self, call: Call, waiting: _Waiting | AnswerStream) -> int:
         self._last_id += 1
         id = self._last_id
+        request = Request(id, call)
+        await trio.lowlevel.checkpoint_if_cancelled()
         try:
-            await self.connection.send(self._channel, Request(id, call))
+            if not self.connection.try_send(self._channel, request):
+                await self.connection.send(self._channel, request)
         except ConnectionEnded as error:
             raise NotSent(str(error)) from None
         except MalformedMessage as error:
@@ -165,19 +150,6 @@ class Caller:
     def _cancel(self, id: int) -> None:
         if self._waiting.pop(id, None) is not None:
             self.connection.send_soon(self._channel, Cancel(id))
-
-
-@attrs.define(eq=False)
-class _Told:
-    """One call under way whose answer somebody is told."""
-
-    done: Callable[[Answer | CallFailed], None]
-
-    def take(self, reply: Reply) -> None:
-        self.done(Broken("unexpected multipart response") if reply.more else reply.answer)
-
-    def fail(self, failure: CallFailed | None) -> None:
-        self.done(failure or CallRefused("protocol", "expected a response, got the end of a stream"))
 
 
 @attrs.define(eq=False)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import socket
 import ssl
+from collections.abc import Awaitable, Callable
 from typing import Protocol
 
 import trio
@@ -45,7 +46,7 @@ class SocketStream:
     async def drain(self) -> None:
         """Until the socket has taken everything that was written."""
         while self._unsent:
-            await trio.lowlevel.wait_writable(self._socket)
+            await self._wait(trio.lowlevel.wait_writable)
             self._send()
 
     def _send(self) -> bool:
@@ -72,7 +73,7 @@ class SocketStream:
         if (data := self._unwrapped()) is not None:  # it arrived together with the end of the handshake
             return data
         while True:
-            await self._wait()
+            await self._wait(trio.lowlevel.wait_readable)
             if not self._take_in():
                 return b""
             if (data := self._unwrapped()) is not None:
@@ -82,11 +83,14 @@ class SocketStream:
         """What was taken in; None if there is nothing yet."""
         return self._incoming.read() or None
 
-    async def _wait(self) -> None:
-        """Until the socket can be read."""
+    async def _wait(self, until_ready: Callable[[socket.socket], Awaitable[None]]) -> None:
+        """Wait until the socket is readable or writable. Raises trio.BrokenResourceError, trio.ClosedResourceError."""
         if self._closed:
             raise trio.ClosedResourceError("this stream was closed")
-        await trio.lowlevel.wait_readable(self._socket)
+        try:
+            await until_ready(self._socket)
+        except OSError as error:  # the system cannot watch another socket
+            raise trio.BrokenResourceError(str(error)) from error
 
     def _take_in(self) -> bool:
         """What the socket has, perhaps nothing after all. False at its end."""

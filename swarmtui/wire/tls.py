@@ -48,7 +48,7 @@ class TlsStream(SocketStream):
             finally:  # also the alert that says why there will be no connection
                 if not self._send():
                     await self.drain()
-            await self._wait()
+            await self._wait(trio.lowlevel.wait_readable)
             if not self._take_in():
                 raise trio.BrokenResourceError("EOF in the handshake")
 

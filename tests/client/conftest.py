@@ -17,7 +17,8 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.client import Cluster, NotReached, connect, lookups
+from swarmtui.client import Cluster, NotReached, connect
+from swarmtui.client.requests import quorum_reads
 from swarmtui.datadir.host_info import HostInfo, lock_number, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
@@ -431,7 +432,7 @@ def authority() -> Authority:
 @pytest.fixture(autouse=True)
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Wait longer for attestations, since they come from this same, possibly busy, process."""
-    monkeypatch.setattr(lookups, "WORD_PATIENCE_S", 5.0)
+    monkeypatch.setattr(quorum_reads, "ATTESTATION_TIMEOUT_S", 5.0)
 
 
 @pytest.fixture

@@ -28,7 +28,7 @@ async def warm(world):
 
 @pytest.fixture
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(lookups, "WORD_PATIENCE_S", IMPATIENCE_S)
+    monkeypatch.setattr(quorum_reads, "ATTESTATION_TIMEOUT_S", IMPATIENCE_S)
 
 
 def asked(world, kind: str = "Attest") -> dict[str, int]:
@@ -53,7 +53,7 @@ async def quickly():
     """Within the patience with a word, and long before any other."""
     began = trio.current_time()
     yield
-    assert trio.current_time() - began < lookups.PATIENCE_S / 4
+    assert trio.current_time() - began < lookups.TIMEOUT_S / 4
 
 
 async def test_the_leader_and_enough_others_are_asked_together(world, warm):
@@ -128,7 +128,7 @@ async def test_a_later_term_is_believed_and_the_new_leader_asked_from_then_on(wo
 
 
 async def test_a_follower_that_lags_confirms_by_itself_and_is_left_alone_for_a_while(world, warm, monkeypatch):
-    monkeypatch.setattr(quorum_reads, "REST_S", 0.2)
+    monkeypatch.setattr(quorum_reads, "SKIP_S", 0.2)
     world.nodes["n3"].index = 1
     for _ in range(3):
         await read(warm, "n3")
@@ -143,7 +143,7 @@ async def test_a_follower_that_lags_confirms_by_itself_and_is_left_alone_for_a_w
 
 
 async def test_a_silent_peer_costs_one_delay_and_another_takes_its_place(world, warm, impatient, monkeypatch):
-    monkeypatch.setattr(quorum_reads, "REST_S", 0.05)
+    monkeypatch.setattr(quorum_reads, "SKIP_S", 0.05)
     world.nodes["n2"].deaf_to = (Attest,)
     async with quickly():
         await read(warm)
@@ -156,7 +156,7 @@ async def test_a_silent_peer_costs_one_delay_and_another_takes_its_place(world, 
 
 
 async def test_a_silent_peer_is_asked_again_once_it_has_answered(world, warm, impatient, monkeypatch):
-    monkeypatch.setattr(quorum_reads, "REST_S", 0.0)
+    monkeypatch.setattr(quorum_reads, "SKIP_S", 0.0)
     world.nodes["n2"].paused = trio.Event()
     await read(warm)
     await read(warm)

@@ -36,7 +36,7 @@ async def read_a_hundred(cluster):
 async def test_concurrent_reads_are_batched(world, cluster):
     await cluster.kv.put("k7", "seven")
     await read_a_hundred(cluster)
-    assert world.nodes["n1"].calls["GetKeys"] == 2  # the first batch is sent early
+    assert world.nodes["n1"].calls["GetKeys"] == 1
     assert not any(node.calls["GetKey"] for node in world.nodes.values())
 
 
@@ -46,18 +46,6 @@ async def test_keys_that_do_not_fit_in_one_answer_are_requested_again_as_a_batch
     world.nodes["n1"].rows_max = room
     await read_a_hundred(cluster)
     assert not any(node.calls["GetKey"] for node in world.nodes.values())
-
-
-async def test_batches_grow_with_the_number_of_keys_in_flight(world, cluster, monkeypatch):
-    monkeypatch.setattr(lookups, "KEYS_VOUCHED_MAX", 0)  # so that every call appears in `confirmed`
-    monkeypatch.setattr(lookups, "KEYS_EARLY", 2)
-    monkeypatch.setattr(lookups, "KEYS_SOON", 4)
-    monkeypatch.setattr(lookups, "KEYS_TOGETHER_MAX", 8)
-    await cluster.kv.put("k7", "seven")
-    async with trio.open_nursery() as nursery:
-        for number in range(21):
-            nursery.start_soon(cluster.kv.get, f"k{number}")
-    assert sorted(len(call.keys) for call in world.nodes["n1"].confirmed) == [2, 4, 7, 8]
 
 
 async def test_a_read_tries_the_named_manager_first_and_then_any_other(world, cluster):
@@ -89,7 +77,7 @@ async def test_a_read_is_retried_immediately_when_its_connection_closes(world, c
     async def read() -> None:
         found.append(await cluster.kv.get("color", manager="n3"))
 
-    with trio.fail_after(lookups.PATIENCE_S / 2):
+    with trio.fail_after(lookups.TIMEOUT_S / 2):
         async with trio.open_nursery() as nursery:
             nursery.start_soon(read)
             await trio.testing.wait_all_tasks_blocked()

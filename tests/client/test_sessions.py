@@ -18,8 +18,8 @@ from swarmtui.wire.node_calls import Fate, Outcome, Propose
 @pytest.fixture
 def hasty(monkeypatch):
     """Looks who leads soon after a call."""
-    monkeypatch.setattr(write_watchdog, "SILENCE_S", 0.02)
-    monkeypatch.setattr(write_watchdog, "LOOK_S", 0.02)
+    monkeypatch.setattr(write_watchdog, "LATE_AFTER_S", 0.02)
+    monkeypatch.setattr(write_watchdog, "POLL_INTERVAL_S", 0.02)
 
 
 async def until(condition) -> None:

@@ -2,6 +2,7 @@
 
 import contextlib
 import gc
+import math
 import socket
 
 import pytest
@@ -16,7 +17,7 @@ from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.frames import FRAME_BYTES_MAX
 from swarmtui.wire.node_calls import Fate, Outcome, Propose
-from swarmtui.wire.rpc import Caller
+from swarmtui.wire.queues import Queue
 from tests.client.conftest import connected
 
 
@@ -41,7 +42,7 @@ async def test_writes_of_one_moment_share_a_call_and_each_is_judged_alone(world,
         for number in range(1000):
             nursery.start_soon(create, number)
     assert (len(set(versions)), len(refused)) == (500, 500)
-    assert len(world.batches) <= 1000 // BATCH_MAX + 1
+    assert len(world.batches) <= 1 + math.ceil(999 / BATCH_MAX)  # the first write is sent alone
     assert sum(size for _, size in world.batches) == 1000
 
 
@@ -116,7 +117,8 @@ def demoted(world, monkeypatch):
 
 
 def full(world, monkeypatch):
-    monkeypatch.setattr(Caller, "ask", lambda caller, call, done: False)
+    monkeypatch.setattr(Queue, "has_room", lambda queue, size: False)
+    monkeypatch.setattr("swarmtui.client.requests.leader_finder.ANSWER_GRACE_S", 0.0)
 
 
 @pytest.mark.parametrize("what", [no_leader, demoted, full])

@@ -29,12 +29,6 @@ def answers(manager: object) -> Answers:
     return Answers(entry, 0.5, 1.0, nothing, nothing, nothing, nothing, nothing, nothing, cast(Any, manager))
 
 
-def at_once(pending) -> object:
-    told: list[object] = []
-    pending.then(told.append)
-    return told[0]
-
-
 @pytest.fixture
 async def follower():
     consensus = newborn(THREE)
@@ -45,7 +39,7 @@ async def follower():
 async def test_rows_are_given_with_a_word_and_nobody_is_asked(follower):
     follower.store.apply(1, 1, encode_transactions([encode(Transaction((Put("color", b"red"),)))], 1.0))
     asked = answers(SimpleNamespace(consensus=follower))(GetKeys(("color", "shape"), asked=("a", "b")), None)
-    rows = at_once(asked)
+    rows = await asked
     assert isinstance(rows, KeyRows)
     assert (rows.index, rows.attestation) == (1, Attestation("a", 1))
     assert [row and row.value for row in rows.rows] == [b"red", None]
@@ -58,24 +52,24 @@ async def test_as_many_rows_are_given_as_one_answer_has_room_for(follower, monke
     ask = answers(SimpleNamespace(consensus=follower))
     for room, given in ((100, "axbc"), (30, "axbc"), (29, "axb"), (20, "axb"), (19, "ax"), (1, "a")):
         monkeypatch.setattr("swarmtui.node.answers.KEYS_BYTES_MAX", room)
-        rows = at_once(ask(GetKeys(tuple("axbc"), asked=("a", "b")), None))
+        rows = await ask(GetKeys(tuple("axbc"), asked=("a", "b")), None)
         assert [row and row.id for row in rows.rows] == [None if key == "x" else key for key in given]
         assert rows.refused == ""
 
 
 async def test_a_node_is_known_by_its_own_id_whatever_member_it_is(follower, monkeypatch):
     monkeypatch.setattr(follower.core, "quorum_among", lambda asked: tuple(asked))
-    assert at_once(answers(SimpleNamespace(consensus=follower))(Attest(("a", "b")), None)).quorum == ("a", "b.1")
+    assert (await answers(SimpleNamespace(consensus=follower))(Attest(("a", "b")), None)).quorum == ("a", "b.1")
 
 
 async def test_a_worker_has_no_word_and_a_crowd_is_refused(follower):
     for call in (Attest(("a",)), GetKeys(("k",), asked=("a",))):
         with pytest.raises(CallRejected, match="worker"):
-            answers(None)(call, None)
+            await answers(None)(call, None)
     crowd = tuple(map(str, range(ASKED_TOGETHER_MAX + 1)))
     for call in (Attest(crowd), GetKeys(("k",), asked=crowd)):
         with pytest.raises(CallRejected) as refused:
-            answers(SimpleNamespace(consensus=follower))(call, None)
+            await answers(SimpleNamespace(consensus=follower))(call, None)
         assert refused.value.rule == "too-many"
 
 

@@ -159,7 +159,7 @@ async def test_a_violation_that_a_call_brings_to_light_ends_the_node_and_is_not_
             await trio.testing.wait_all_tasks_blocked()
             monkeypatch.setattr(core, verb, broken)
             called = False
-            consensus.proposals.begin(Bundle.of([encode(put("k", b"v"))]), 1, 5.0, lambda outcomes: None)
+            consensus.proposals.begin(Bundle.of([encode(put("k", b"v"))]), 1, lambda outcomes: None)
             consensus.reads.begin(lambda reason: None)
             called = True
             with trio.fail_after(5):
@@ -181,9 +181,7 @@ async def test_a_turn_that_a_call_began_and_that_failed_half_way_is_the_last():
             wiring, before = consensus._wiring, len(disk.writes)
             wiring.disk = fail
             called = False
-            consensus.proposals.begin(
-                Bundle.of([encode(put("k", b"v"))]), consensus.core.term, 5.0, lambda outcomes: None
-            )
+            consensus.proposals.begin(Bundle.of([encode(put("k", b"v"))]), consensus.core.term, lambda outcomes: None)
             called = True
             wiring.disk = disk.want
             consensus.turn()

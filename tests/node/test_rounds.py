@@ -171,7 +171,7 @@ async def test_writes_that_come_long_after_the_last_round_are_no_sign_that_the_m
 
     consensus.core.feed = watched
     transactions = [encode(Transaction((Put(key, b"v", None),))) for key in ("second", "third")]
-    consensus.proposals.begin(Bundle.of(transactions), consensus.core.term, 60, leader.outcomes.extend)
+    consensus.proposals.begin(Bundle.of(transactions), consensus.core.term, leader.outcomes.extend)
     assert consensus.proposals.has_pending
     consensus._tick()
     await trio.testing.wait_all_tasks_blocked()

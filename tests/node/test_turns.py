@@ -82,7 +82,7 @@ async def test_the_disk_is_waited_for_unless_several_calls_are_under_way(alone, 
     consensus._wiring.begin_disk = lambda may_wait: told.append(may_wait())
     term = consensus.status().term
     for key in ("a", "b", "c"):
-        consensus.proposals.begin(Bundle.of([encode(put(key, b"v"))] * 2), term, 60.0, lambda outcomes: None)
+        consensus.proposals.begin(Bundle.of([encode(put(key, b"v"))] * 2), term, lambda outcomes: None)
         await trio.testing.wait_all_tasks_blocked()
         consensus.turn()
         told.append(key)
@@ -178,7 +178,7 @@ async def test_answers_leave_before_the_books_are_kept(nursery):
     await trio.testing.wait_all_tasks_blocked()
     told.clear()
     consensus.proposals.begin(
-        Bundle.of([encode(put("k", b"v"))]), consensus.core.term, 5.0, lambda outcomes: told.append("answer")
+        Bundle.of([encode(put("k", b"v"))]), consensus.core.term, lambda outcomes: told.append("answer")
     )
     await trio.testing.wait_all_tasks_blocked()
     at = told.index("answer")
@@ -190,9 +190,9 @@ async def test_a_write_that_is_alone_leaves_in_the_step_in_which_it_is_asked_for
     await trio.testing.wait_all_tasks_blocked()
     disk.held = True
     before, outcomes = len(disk.writes), []
-    consensus.proposals.begin(Bundle.of([encode(put("k", b"v"))]), consensus.core.term, 5.0, outcomes.extend)
+    consensus.proposals.begin(Bundle.of([encode(put("k", b"v"))]), consensus.core.term, outcomes.extend)
     assert len(disk.writes) == before + 1
-    consensus.proposals.begin(Bundle.of([encode(put("l", b"v"))]), consensus.core.term, 5.0, outcomes.extend)
+    consensus.proposals.begin(Bundle.of([encode(put("l", b"v"))]), consensus.core.term, outcomes.extend)
     assert len(disk.writes) == before + 1
     disk.release()
     with trio.fail_after(5):

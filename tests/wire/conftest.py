@@ -72,10 +72,6 @@ class MemoryStream:
         self._unsent += data
         return False
 
-    async def hear(self, take) -> None:
-        while take(await self.receive_some()):
-            continue
-
     async def drain(self) -> None:
         unsent, self._unsent = self._unsent, b""
         await self._stream.send_all(unsent)

@@ -16,7 +16,6 @@ from swarmtui.wire.dial import DIAL_TIMEOUT_S, DialFailed, Refused, dial, parse_
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.listener import ListenerLimits, serve
 from swarmtui.wire.node_calls import LinkFault
-from swarmtui.wire.socket_watcher import arrivals
 from swarmtui.wire.tls import TlsStream
 from tests.wire.conftest import N1, N2, W1
 
@@ -276,7 +275,7 @@ async def test_what_the_system_refuses_costs_that_connection_only(server, certif
         assert (await server.first_refusal()).rule == "no-room"
     connection = await dial(server.address, n1, N2)
     with monkeypatch.context() as patched:
-        patched.setattr(arrivals()._selector, "register", no_room)
+        patched.setattr(trio.lowlevel, "wait_readable", no_room)
         await connection.hear(lambda messages: None)
     assert "No space left" in connection.ended
     await connection.aclose()

@@ -32,6 +32,7 @@ ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
 """Refusals by a manager that stands apart: another one may know better."""
 
 FAULT_RULE = "fault"  # of an unknown outcome that no further copy would better: a node failed over this very call
+NOT_ACCEPTED = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
 READ_FIRST = "check whether it was applied before retrying"
 
 
@@ -59,6 +60,13 @@ class LeaderFinder:
         Raises NoHost or NoQuorum if none answers."""
         refused: tuple[Outcome, ...] = ()
         deadline = self._cluster.clock.now() + call.timeout_s
+        if (leader := self._fresh_leader()) is not None:
+            outcomes = await self._call(leader, call, goes_to)
+            if outcomes is not None and not _should_try_elsewhere(outcomes):
+                return outcomes
+            refused, self._cluster.leader = outcomes or (), ""
+            if self._cluster.clock.now() >= deadline:
+                return refused or (NOT_ACCEPTED,) * call.count
         for _ in range(LOOKS_MAX):
             managers, hears = await self._by_promise(deadline, refused=bool(refused))
             call = attrs.evolve(call, timeout_s=max(0.0, deadline - self._cluster.clock.now()))
@@ -68,7 +76,7 @@ class LeaderFinder:
                 outcomes = await self._through(manager.name, call, goes_to)
                 if outcomes is None:
                     continue
-                if not all(one.fate is Fate.REFUSED and one.rule in ELSEWHERE_RULES for one in outcomes):
+                if not _should_try_elsewhere(outcomes):
                     return outcomes
                 refused, self._cluster.leader = outcomes, ""
                 break
@@ -84,16 +92,20 @@ class LeaderFinder:
             caller = await self._cluster.link(manager).caller(DIAL_TIMEOUT_S)
         except NotReached:
             return None
-        goes_to(manager)
+        return await self._call(caller, call, goes_to)
+
+    async def _call(self, caller: Caller, call: Propose, goes_to: Callable[[str], None]) -> tuple[Outcome, ...] | None:
+        """Send the call on an open connection. Return the outcomes, or None if the call was certainly not sent."""
+        goes_to(caller.connection.identity.name)
         try:
             answer: Answer | CallFailed = await caller.call(
                 call, call.timeout_s * self._cluster.clock.factor + ANSWER_GRACE_S
             )
         except CallFailed as error:
             answer = error
-        return self.understand(caller, call, answer)
+        return self._interpret(caller, call, answer)
 
-    def understand(self, caller: Caller, call: Propose, answer: Answer | CallFailed) -> tuple[Outcome, ...] | None:
+    def _interpret(self, caller: Caller, call: Propose, answer: Answer | CallFailed) -> tuple[Outcome, ...] | None:
         """What an answer, or its failing to come, means for the transactions of this call; None if it certainly did not
         leave. Raises Refused."""
         peer = caller.connection.identity
@@ -115,15 +127,13 @@ class LeaderFinder:
             return _lost(manager, str(answer), call)
         return _lost(manager, f"the response was an unexpected {type(answer).__name__}", call)
 
-    def trusted_leader(self) -> Caller | None:
-        """Whoever leads, if that can be believed without asking anybody."""
-        link = self._cluster.find_link(self._cluster.leader)
-        caller = None if link is None else link.live  # it may have left the cluster
-        if caller is None:
+    def _fresh_leader(self) -> Caller | None:
+        """Return the connection to the leader, if the leader was confirmed recently enough to need no check."""
+        link = self._cluster.find_link(self._cluster.leader)  # None if it has left the cluster
+        if link is None:
             return None
         now = trio.current_time()
-        is_fresh = now - caller.connection.heard_at < TRUST_SILENT_S and now - self._asked_at < TRUST_S
-        return caller if is_fresh else None
+        return link.live if now - link.heard_at < TRUST_SILENT_S and now - self._asked_at < TRUST_S else None
 
     async def _by_promise(self, deadline: float, *, refused: bool) -> tuple[list[NodeEntry], dict[str, int]]:
         """The managers, those first through which a write is most likely to be done: whoever leads with a quorum, then
@@ -174,7 +184,7 @@ class LeaderFinder:
 
     async def _leader_is_trusted(self) -> bool:
         leader = self._cluster.leader
-        if self.trusted_leader() is not None:
+        if self._fresh_leader() is not None:
             return True
         if not leader or not self._cluster.link(leader).connected:
             return False
@@ -182,6 +192,10 @@ class LeaderFinder:
         report = await self._cluster.report(leader)
         self._asked_at = now
         return report is not None and report.holds_quorum
+
+
+def _should_try_elsewhere(outcomes: tuple[Outcome, ...]) -> bool:
+    return all(one.fate is Fate.REFUSED and one.rule in ELSEWHERE_RULES for one in outcomes)
 
 
 def _lost(manager: str, why: str, call: Propose, rule: str = LOST) -> tuple[Outcome, ...]:

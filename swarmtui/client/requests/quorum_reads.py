@@ -1,127 +1,193 @@
-"""Chooses the managers for a quorum read: one supplies the value, and the others confirm that it is current.
+"""Reads keys in one round trip: one manager supplies the values while others attest that they are current.
 
-The rule by which their words confirm it is `swarmtui.raft.attestation`; here is who is asked, from what this client knows. The
-leader must be among them. Who has no connection yet is dialled meanwhile, once the manager that gives the value has one: a
-client that asks a single thing dials nobody for it. Who was of no use rests for a while, and who took a question and says
-nothing, as a paused process does, until it has answered: so each trouble costs one delay, and not one with every read.
+`swarmtui.raft.attestation` has the rule, which requires the leader to be among these managers. This module chooses
+them. Missing connections are opened in the background, but only once the source of the values is connected, so a
+client that reads one key opens one connection.
+
+A manager that failed is skipped for a while, and one that does not respond, such as a paused process, is skipped until
+it does. So a fault delays one read, not every read.
 """
 
 from __future__ import annotations
+
+import math
+from contextlib import suppress
 
 import attrs
 import trio
 
 from swarmtui.client.errors import ClientError
 from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.hedged_requests import QUIET_S
 from swarmtui.client.routing.links import Link
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.membership import majority, node_of
-from swarmtui.wire.key_calls import Attestation, KeyRows
+from swarmtui.wire.calls import Answer, Call
+from swarmtui.wire.key_calls import Attest, Attestation, GetKeys, KeyRows
+from swarmtui.wire.rpc import CallFailed
 
-REST_S = 1.0  # for one that lagged, was silent, cannot be dialled, or whose word was of no use
-NEVER = float("-inf")
+ATTESTATION_TIMEOUT_S = 0.03  # counted from the arrival of the values; an attestation takes well under a millisecond
+SKIP_S = 1.0  # for a manager that lags, is unreachable or gave a useless attestation
 
 
 @attrs.define(eq=False)
-class ReadPeer:
-    """One manager. `owes` counts the questions that it has left unanswered for too long."""
+class _Manager:
+    """A manager, and whether it is worth using for a quorum read."""
 
     id: str
     link: Link
-    owes: int = 0
-    rests_until: float = NEVER
-    lags_until: float = NEVER  # until then it gives no values of its own accord
-    is_dialled: bool = False
+    overdue: trio.Event | None = None  # is set when the manager finally responds to a request that timed out
+    skip_until: float = -math.inf
+    lags_until: float = -math.inf  # until then it may attest, but is no source of values
+    is_connecting: bool = False
 
-    def rest(self) -> None:
-        """It is of no use now."""
-        self.rests_until = trio.current_time() + REST_S
+    @property
+    def can_attest(self) -> bool:
+        return (self.overdue is None or self.overdue.is_set()) and trio.current_time() >= self.skip_until
+
+    def skip(self) -> None:
+        self.skip_until = trio.current_time() + SKIP_S
 
 
-@attrs.frozen
-class ReadQuorum:
-    """Who is asked together: `ids` are all of them."""
+@attrs.define(eq=False)
+class _AttestationRequest:
+    manager: _Manager
+    finished: trio.Event = attrs.field(factory=trio.Event)
+    attestation: Attestation | None = None
 
-    ids: tuple[str, ...]
-    source: ReadPeer
-    others: tuple[ReadPeer, ...]
+    async def run(self, call: Attest) -> None:
+        """Request the attestation. There is no timeout, because a late response shows that the manager is back."""
+        answer = await _call(self.manager.link, call, math.inf)
+        if isinstance(answer, Attestation):
+            self.attestation = answer
+        else:
+            self.manager.skip()
+        self.finished.set()
 
 
 class QuorumReads:
-    """The managers of one cluster, by their use for reads."""
+    """Performs the quorum reads of one `Cluster`."""
 
     def __init__(self, cluster: Connections) -> None:
         self._cluster = cluster
-        self._manifest: Manifest | None = None  # as of which `_known` are
-        self._known: dict[str, ReadPeer] = {}  # by name
+        self._manifest: Manifest | None = None  # from which `_by_name` was built
+        self._by_name: dict[str, _Manager] = {}
 
-    def choose(self, manager: str) -> ReadQuorum | None:
-        """Whom to ask with this manager, "": with whoever leads; None: it shall confirm by itself. Costs with every call."""
-        known = self._now()
-        source = self._source(manager)
-        missing = majority(len(known)) - 1
-        now = trio.current_time()
-        if source is None or not missing or source.link.live is None or now < source.lags_until:
+    async def read(self, manager: str, keys: tuple[str, ...]) -> KeyRows | None:
+        """Read the keys from `manager`, or from the leader if it is "". Return None if a quorum read is not possible."""
+        source = self._choose_source(manager)
+        if source is None or not (attesters := self._choose_attesters(source)):
             return None
-        willing = [one for one in known.values() if one is not source and not one.owes and now >= one.rests_until]
-        leader = known.get(self._cluster.leader)
-        if leader is not None and leader is not source:
-            if leader not in willing:
-                return None
-            willing.sort(key=lambda one: one is not leader)  # it must be among them
-        others = [one for one in willing if one.link.live is not None][:missing]
-        if len(others) < missing or (leader in willing and leader not in others):
-            self._dial_soon([one for one in willing if one.link.live is None][: max(1, missing - len(others))])
+        ids = (source.id, *[attester.id for attester in attesters])
+        requests = [_AttestationRequest(attester) for attester in attesters]
+        for request in requests:
+            self._cluster.nursery.start_soon(request.run, Attest(ids))
+        rows = await self._request_rows(source, GetKeys(keys, asked=ids))
+        if rows is None or rows.attestation is None or rows.refused:
+            return rows  # without an attestation, the source has confirmed or refused the read itself
+        if (attestations := await _collect(requests)) is None:
             return None
-        return ReadQuorum((source.id, *[one.id for one in others]), source, tuple(others))
+        if rows.may_be_served(attestations):
+            return rows
+        self._record_failure(source, attesters, rows.index, [rows.attestation, *attestations])
+        return None
 
-    def _dial_soon(self, those: list[ReadPeer]) -> None:
-        for one in those:
-            if not one.is_dialled:
-                one.is_dialled = True
-                self._cluster.nursery.start_soon(self._dial, one)
+    async def _request_rows(self, source: _Manager, call: GetKeys) -> KeyRows | None:
+        """Request the values, and mark the source as a suspect if it stays silent."""
+        sent_at = trio.current_time()
+        answer = await _call(source.link, call, QUIET_S)
+        if isinstance(answer, KeyRows):
+            return answer
+        await trio.lowlevel.checkpoint()  # receive what has arrived: this process may have been the slow one
+        if source.link.heard_at < sent_at:
+            self._cluster.suspect(source.link.name)
+            source.skip()
+        return None
 
-    def _now(self) -> dict[str, ReadPeer]:
-        """As the manifest is; what is known of each outlives a change of it."""
-        cluster = self._cluster
-        manifest = cluster.manifest
-        if manifest is not self._manifest:
-            self._manifest = manifest
-            links = [(node.id, cluster.find_link(node.id)) for node in manifest.managers]
-            before = {one.link: one for one in self._known.values()}
-            self._known = {link.name: before.get(link) or ReadPeer(id, link) for id, link in links if link is not None}
-        return self._known
-
-    def _source(self, manager: str) -> ReadPeer | None:
-        """This one; else who leads; else, while nobody is known to, anybody with a connection."""
-        if manager:
-            link = self._cluster.find_link(manager)
-            return None if link is None else self._known.get(link.name)
-        leader = self._known.get(self._cluster.leader)
-        if leader is not None:
-            return leader
-        suspects = self._cluster.suspects
-        return next((one for name, one in self._known.items() if one.link.connected and name not in suspects), None)
-
-    @staticmethod
-    async def _dial(one: ReadPeer) -> None:
-        try:
-            await one.link.caller()
-        except ClientError:
-            one.rest()
-        finally:
-            one.is_dialled = False
-
-    def failed(self, quorum: ReadQuorum, rows: KeyRows, words: list[Attestation]) -> None:
-        """All have answered, and it was not enough: take note of why."""
-        said = [word for word in (rows.attestation, *words) if word is not None]
-        if rows.index < max(word.commit for word in said):
-            quorum.source.lags_until = trio.current_time() + REST_S
+    def _record_failure(
+        self, source: _Manager, attesters: list[_Manager], index: int, attestations: list[Attestation]
+    ) -> None:
+        """Work out why the attestations do not confirm values of log `index`, so that the next read chooses better."""
+        if index < max(attestation.commit for attestation in attestations):
+            source.lags_until = trio.current_time() + SKIP_S
             return
-        newest = max(said, key=lambda word: word.term)
-        leader = next((name for name, one in self._known.items() if one.id == node_of(newest.leader)), "")
+        newest = max(attestations, key=lambda attestation: attestation.term)
+        leader = next((name for name, one in self._by_name.items() if one.id == node_of(newest.leader)), "")
         if leader and leader != self._cluster.leader:
             self._cluster.leader = leader
             return
-        for one in quorum.others:
-            one.rest()
+        for attester in attesters:
+            attester.skip()
+
+    # ---- choosing the managers ----
+
+    def _managers(self) -> dict[str, _Manager]:
+        """Return the managers of the current manifest by name, keeping what is known about each."""
+        manifest = self._cluster.manifest
+        if manifest is not self._manifest:
+            self._manifest = manifest
+            links = [(node.id, self._cluster.find_link(node.id)) for node in manifest.managers]
+            before = {one.link: one for one in self._by_name.values()}
+            self._by_name = {link.name: before.get(link) or _Manager(id, link) for id, link in links if link}
+        return self._by_name
+
+    def _choose_source(self, manager: str) -> _Manager | None:
+        """Choose `manager`, or else the leader, or else any connected manager. Return None if it is not usable now."""
+        managers = self._managers()
+        if manager:
+            link = self._cluster.find_link(manager)
+            source = None if link is None else managers.get(link.name)
+        elif (source := managers.get(self._cluster.leader)) is None:
+            suspects = self._cluster.suspects
+            source = next((one for name, one in managers.items() if one.link.connected and name not in suspects), None)
+        if source is None or not source.link.connected or trio.current_time() < source.lags_until:
+            return None
+        return source
+
+    def _choose_attesters(self, source: _Manager) -> list[_Manager]:
+        """Choose connected managers that form a majority with the source and include the leader, or none at all."""
+        needed = majority(len(self._by_name)) - 1
+        candidates = [one for one in self._by_name.values() if one is not source and one.can_attest]
+        leader = self._by_name.get(self._cluster.leader)
+        if leader is not None and leader is not source:
+            if leader not in candidates:
+                return []
+            candidates.sort(key=lambda one: one is not leader)
+        chosen = [one for one in candidates if one.link.connected][:needed]
+        if len(chosen) == needed and (leader not in candidates or leader in chosen):
+            return chosen
+        for one in [one for one in candidates if not one.link.connected][: max(1, needed - len(chosen))]:
+            if not one.is_connecting:
+                one.is_connecting = True
+                self._cluster.nursery.start_soon(_connect, one)
+        return []
+
+
+async def _collect(requests: list[_AttestationRequest]) -> list[Attestation] | None:
+    """Wait briefly for the attestations. Return None unless all of them arrive."""
+    with trio.move_on_after(ATTESTATION_TIMEOUT_S):
+        for request in requests:
+            await request.finished.wait()
+    for request in requests:
+        if not request.finished.is_set():
+            request.manager.overdue = request.finished
+            request.manager.skip()
+    attestations = [request.attestation for request in requests if request.attestation is not None]
+    return attestations if len(attestations) == len(requests) else None
+
+
+async def _call(link: Link, call: Call, timeout_s: float) -> Answer | None:
+    """Make a call on the link's current connection. Return None if there is none or the call fails."""
+    if (caller := link.live) is not None:
+        with suppress(CallFailed):
+            return await caller.call(call, timeout_s)
+    return None
+
+
+async def _connect(manager: _Manager) -> None:
+    try:
+        await manager.link.caller()
+    except ClientError:
+        manager.skip()
+    finally:
+        manager.is_connecting = False

@@ -1,12 +1,12 @@
-"""Abandons a write to an unresponsive manager once another one leads, so that it can be retried.
+"""Cancels a write to an unresponsive manager once another manager leads, so that the write can be retried.
 
-One task watches all calls, and asks who leads only when an answer takes long.
+One task watches all attempts. It asks who leads only when a response is late.
 """
 
 from __future__ import annotations
 
-import math
-from abc import ABC, abstractmethod
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 import attrs
 import trio
@@ -14,80 +14,62 @@ import trio
 from swarmtui.client.requests.leader_finder import LeaderFinder
 from swarmtui.client.routing.connections import Connections
 
-SILENCE_S = 0.5  # an answer that takes longer is a reason to look who leads,
-LOOK_S = 0.25  # and to look again
+LATE_AFTER_S = 0.5
+POLL_INTERVAL_S = 0.25  # between checks of a late attempt
 
 
 @attrs.define(eq=False)
-class Attempt(ABC):
-    """One call that is under way at a manager, since the highest term that was known was `term`."""
+class Attempt:
+    """One attempt to deliver a batch of writes."""
 
-    term: int
+    term: int  # the highest term that the client knew at the start
     sent_at: float
-    overdue_at: float = math.inf
-    look_at: float = attrs.field(init=False)
-
-    @property
-    @abstractmethod
-    def manager(self) -> str:
-        """Its name; "" while nobody has been sent it."""
-
-    @abstractmethod
-    def give_up(self) -> None:
-        """Another manager leads, or the answer is overdue."""
-
-
-@attrs.define(eq=False)
-class AwaitedAttempt(Attempt):
-    """A task waits for its answer."""
-
+    check_at: float
+    manager: str = ""  # empty until the call is sent
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
-    sent_to: str = ""
-
-    @property
-    def manager(self) -> str:
-        return self.sent_to
 
     def goes_to(self, manager: str) -> None:
-        self.sent_to, self.sent_at = manager, trio.current_time()
-
-    def give_up(self) -> None:
-        self.scope.cancel()
+        """Record that the call is now being sent to `manager`."""
+        self.manager, self.sent_at = manager, trio.current_time()
 
 
 class Watchdog:
-    """`attempts` are the calls that are under way; their senders take them out."""
-
     def __init__(self, cluster: Connections, finder: LeaderFinder) -> None:
         self._cluster = cluster
         self._finder = finder
-        self.attempts: set[Attempt] = set()
-        self._looking = False
+        self._attempts: set[Attempt] = set()
+        self._is_running = False
 
-    def watch(self, attempt: Attempt) -> None:
-        attempt.look_at = attempt.sent_at + SILENCE_S
-        self.attempts.add(attempt)
-        if not self._looking:
-            self._looking = True
+    @contextmanager
+    def watch(self) -> Iterator[Attempt]:
+        """Run the block as one attempt, and cancel it if it is late and the leader has changed."""
+        now = trio.current_time()
+        attempt = Attempt(self._cluster.term_seen, now, now + LATE_AFTER_S)
+        if not self._is_running:
             self._cluster.nursery.start_soon(self._run)
+            self._is_running = True
+        self._attempts.add(attempt)
+        try:
+            with attempt.scope:
+                yield attempt
+        finally:
+            self._attempts.discard(attempt)
 
     async def _run(self) -> None:
-        """While calls are under way: give those up that were sent before the leader of today was known, or through a manager
-        that is silent while another one leads."""
-        while self.attempts:
-            await trio.sleep_until(min([attempt.look_at for attempt in self.attempts]))
-            late = [attempt for attempt in self.attempts if attempt.look_at <= trio.current_time()]
+        """Check the late attempts, until no attempt is left."""
+        while self._attempts:
+            await trio.sleep_until(min([attempt.check_at for attempt in self._attempts]))
+            late = [attempt for attempt in self._attempts if attempt.check_at <= trio.current_time()]
             if late:
                 await self._finder.look()
             for attempt in late:
-                attempt.look_at = trio.current_time() + LOOK_S
+                attempt.check_at = trio.current_time() + POLL_INTERVAL_S
                 if self._cluster.term_seen > attempt.term or self._is_stranded(attempt):
                     self._cluster.suspect(attempt.manager)
-                    attempt.give_up()
-                elif attempt.look_at > attempt.overdue_at:
-                    attempt.give_up()
-        self._looking = False
+                    attempt.scope.cancel()
+        self._is_running = False
 
     def _is_stranded(self, attempt: Attempt) -> bool:
+        """Whether the attempt went to a manager that has been silent since, while another manager leads."""
         leader, manager = self._cluster.leader, attempt.manager
         return leader not in ("", manager) and manager != "" and self._cluster.heard_at(manager) < attempt.sent_at

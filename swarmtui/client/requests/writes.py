@@ -1,346 +1,246 @@
-"""Retries a write until its outcome is known. It is applied at most once.
+"""Sends writes to the leader and retries them until their outcome is known. Each is applied at most once.
 
-Every write ends as done, refused or unknown. Each is a request of this client's session, so one that left and was not
-answered is sent again under the same serial, to whoever leads then, and is answered with the result of its first time if
-it had one. *Unknown* is said when the time is over, or when the store has forgotten the session meanwhile; *refused* only
-if no copy of the write was applied, or can be.
+A write ends as done, refused or unknown. It carries a serial number of this client's session, so a write that got no
+response can be sent again, to whichever manager leads by then: the store recognizes the repeat and returns the first
+result. The outcome is *unknown* after the timeout, or if the store has forgotten the session. It is *refused* only if
+no copy of the write was applied or can still be applied.
 
-Writes that are asked for in the same moment by different tasks travel in one call: a thousand tasks that write cost a
-thousand transactions and a few calls, and no task waits for another's. Each is still judged alone.
-
-A leader that falls silent under a call is given up as soon as another one leads (`write_watchdog`).
+Concurrent writes share one call (`coalescing`), but each has its own outcome. A call to an unresponsive manager is
+cancelled as soon as another manager leads (`write_watchdog`).
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import attrs
 import trio
 
 from swarmtui.client.errors import ClientError, Conflict, NoLeader, NoQuorum, Refused, Unknown
-from swarmtui.client.requests.coalescing import Coalescer, Waiter
-from swarmtui.client.requests.leader_finder import ANSWER_GRACE_S, ELSEWHERE_RULES, FAULT_RULE, READ_FIRST, LeaderFinder
+from swarmtui.client.requests.coalescing import Coalescer
+from swarmtui.client.requests.leader_finder import FAULT_RULE, READ_FIRST, LeaderFinder
 from swarmtui.client.requests.sessions import Session
-from swarmtui.client.requests.write_watchdog import Attempt, AwaitedAttempt, Watchdog
+from swarmtui.client.requests.write_watchdog import Watchdog
 from swarmtui.client.routing.connections import Connections
 from swarmtui.objects.codec import MalformedObject, encode_request
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction, Verdict
 from swarmtui.objects.transactions import Bundle
-from swarmtui.wire.calls import Answer
 from swarmtui.wire.node_calls import Fate, Outcome, Propose
-from swarmtui.wire.rpc import Caller, CallFailed, NotSent
 from swarmtui.wire.rules import LOST, NO_LEADER, NO_QUORUM, OVERWRITTEN
 
-BATCH_MAX = 334  # transactions in one call: a thousand make three, so that client, leader and followers work at once
+# A thousand concurrent writes make three calls, which keeps the client, the leader and the followers busy at once.
+BATCH_MAX = 334
 BATCH_BYTES_MAX = 1024 * 1024
-PAUSE_S = 0.01  # before a write is sent for the third time; each further pause is twice as long,
-PAUSE_MAX_S = 0.5  # at most
+RETRY_FIRST_S = 0.01  # before the third attempt; the delay doubles for each further attempt
+RETRY_MAX_S = 0.5
 
-DONE = Fate.DONE  # fetched from its enumeration once, for every write is asked twice
-NOT_TAKEN = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
+LEADER_CHANGED = Outcome(
+    Fate.UNKNOWN, rule=LOST, reason=f"sent to a manager that is no longer the leader; {READ_FIRST}"
+)
 
 
 @attrs.define(eq=False)
-class _Write(Waiter):
-    """One transaction that a task waits for."""
+class _Write:
+    """One transaction and the state of its delivery."""
 
     transaction: Transaction | OnePut
     timeout_s: float
     session: Session
     serial: int = 0
     encoded: bytes = b""
-    outcome: Outcome | None = None
-    error: ClientError | None = None
-    doubt: Outcome | None = None  # why it is not known what became of a copy that left
-    refused: Outcome | None = None  # why the last copy was certainly not applied
+    finished: trio.Event = attrs.field(factory=trio.Event)
+    is_abandoned: bool = False  # the caller was cancelled
+    outcome: Outcome | ClientError | None = None  # an error if the write could not be sent at all
+    last_unknown: Outcome | None = None  # of an attempt that may have been applied
+    last_refusal: Outcome | None = None  # of an attempt that was certainly not applied
 
-    def number(self) -> None:
-        """The next serial of its session is this write's. Raises MalformedObject."""
+    def assign_serial(self) -> None:
+        """Take the session's next serial and encode the request. Raises MalformedObject."""
         session = self.session
-        self.serial = serial = session.next()
+        self.serial = session.next()
         try:
-            self.encoded = encode_request(self.transaction, session.id, serial, session.lowest, session.since)
+            self.encoded = encode_request(self.transaction, session.id, self.serial, session.lowest, session.since)
         except MalformedObject:
-            session.answered(serial)
+            session.answered(self.serial)
             raise
 
-    @property
-    def known(self) -> Outcome:
-        """What came of it, once it is settled. Raises what kept it from leaving."""
-        if self.error is not None:
-            raise self.error
+    def finish(self, outcome: Outcome | ClientError | None) -> None:
+        """Record the final outcome and wake the caller. The write is never sent again."""
+        self.session.answered(self.serial)
+        self.outcome = outcome
+        self.finished.set()
+
+    def final_outcome(self) -> Outcome:
+        """Return the outcome of a finished write, or raise the error that kept it from being sent."""
+        if isinstance(self.outcome, ClientError):
+            raise self.outcome
         assert self.outcome is not None
         return self.outcome
 
-    @property
-    def result(self) -> Result:
-        """Of what was done. Raises what any other outcome means."""
-        outcome = self.known
-        if outcome.fate is not DONE:
-            raise error_of(outcome)
-        assert outcome.result is not None
-        return outcome.result
-
-    def end(self, outcome: Outcome | None, error: ClientError | None = None) -> None:
-        """This came of it, and nobody sends it again."""
-        self.session.answered(self.serial)
-        self.outcome, self.error = outcome, error
-        self.settle()
-
-
-@attrs.define(eq=False, kw_only=True)
-class _Sent(Attempt):
-    """No task waits for its answer, which is told to `heard`. An object, and not two functions that know each other: those
-    would be a cycle, left to the garbage collector with every write."""
-
-    owner: Writes
-    writes: list[_Write]
-    caller: Caller
-    call: Propose
-    deadline: float
-
-    @property
-    def manager(self) -> str:
-        return self.caller.connection.identity.name
-
-    def heard(self, answer: Answer | CallFailed) -> None:
-        self.owner.heard(self, answer)
-
-    def give_up(self) -> None:
-        self.owner.heard(self, None)
-
 
 class Writes:
-    """The writing side of one `Cluster`."""
+    """Delivers the writes of one `Cluster`."""
 
     def __init__(self, cluster: Connections, finder: LeaderFinder) -> None:
         self._cluster = cluster
         self._finder = finder
         self._session: Session | None = None
-        self._coalescer: Coalescer[list[_Write]] = Coalescer(self._send_all, BATCH_MAX)
+        self._submitting = 0  # tasks that are in `submit`
+        self._coalescer = Coalescer(cluster.nursery, self._deliver_batch, BATCH_MAX)
         self._watchdog = Watchdog(cluster, finder)
 
-    # -------------------------------------------------------------------------------------------------------- asking
+    # ---- submitting ----
 
     async def submit(self, transaction: Transaction | OnePut, timeout_s: float) -> Result:
-        """The result of one transaction that was done, sent together with whatever else is asked for at this moment. Raises
-        what the outcome of any other means."""
+        """Write one transaction and return its result. Raises a ClientError unless it was applied."""
         if not isinstance(transaction, OnePut):
             self._cluster.versions.check(transaction)
-        if not self._cluster.index_seen:
-            await self._finder.look()  # whoever leads must be found in any case
-        coalescer = self._coalescer
-        if coalescer.gathering is None:
-            await trio.lowlevel.checkpoint_if_cancelled()  # once it has a number, somebody must settle it
-        write = self._write(transaction, timeout_s)
-        if coalescer.gathering is None:
-            await coalescer.lead([write])
-        else:
-            coalescer.gathering.append(write)
-            if len(coalescer.gathering) >= coalescer.full:
-                coalescer.leave()
-        if not write.settled:
-            await write.wait()
-        return write.result
+        await self._prepare()
+        write = self._new_write(transaction, timeout_s)
+        self._submitting += 1
+        try:
+            if self._submitting == 1:
+                # There is nothing to batch with. Starting no task for the write makes a lone writer 20 % faster.
+                await self._deliver([write])
+            else:
+                self._coalescer.add(write)
+                await write.finished.wait()
+        except trio.Cancelled:
+            write.is_abandoned = True
+            raise
+        finally:
+            self._submitting -= 1
+        outcome = write.final_outcome()
+        if outcome.fate is not Fate.DONE:
+            raise error_of(outcome)
+        assert outcome.result is not None
+        return outcome.result
 
     async def submit_all(self, transactions: Sequence[Transaction], timeout_s: float) -> tuple[Outcome, ...]:
-        """The outcome of each, sent in one call. Raises what kept them from leaving."""
+        """Write the transactions in one call and return their outcomes. Raises a ClientError if they cannot be sent."""
         self._cluster.versions.check(tuple(transactions))
+        await self._prepare()
+        writes = [self._new_write(transaction, timeout_s) for transaction in transactions]
+        if writes:
+            await self._deliver(writes)
+        return tuple([write.final_outcome() for write in writes])
+
+    async def _prepare(self) -> None:
+        """Learn a recent log index, which a new session needs, and check for cancellation before a serial is taken."""
         if not self._cluster.index_seen:
             await self._finder.look()
         await trio.lowlevel.checkpoint_if_cancelled()
-        writes = [self._write(transaction, timeout_s) for transaction in transactions]
-        try:
-            if writes:
-                await self._deliver(writes, timeout_s)
-        finally:
-            for write in writes:  # if this was cancelled: nobody will send them again
-                if not write.settled:
-                    write.end(None)
-        return tuple([write.known for write in writes])
 
-    def _write(self, transaction: Transaction | OnePut, timeout_s: float) -> _Write:
-        """Raises Refused for one that cannot be written down."""
-        write = _Write(transaction, timeout_s, self._usable_session())
+    def _new_write(self, transaction: Transaction | OnePut, timeout_s: float) -> _Write:
+        """Encode a transaction as the session's next request. Raises Refused if it cannot be encoded."""
+        write = _Write(transaction, timeout_s, self._current_session())
         try:
-            write.number()
+            write.assign_serial()
         except MalformedObject as error:
             raise Refused("invalid", str(error)) from None
         return write
 
-    def _usable_session(self) -> Session:
-        """A new one costs nothing: it is opened by its first request."""
+    def _current_session(self) -> Session:
+        """Return the session for the next write. A new session costs no call: its first request opens it."""
         if self._session is None or self._session.full:
             self._session = Session(max(1, self._cluster.index_seen))
         return self._session
 
-    # ------------------------------------------------------------------------------------------------------- sending
+    # ---- delivering ----
 
-    def _send_all(self, writes: list[_Write]) -> None:
-        batch: list[_Write] = []
-        size = 0
-        for write in writes:
-            if write.abandoned:
-                write.end(None)
-                continue
-            full = len(batch) >= BATCH_MAX or size + len(write.encoded) > BATCH_BYTES_MAX
-            if batch and (full or write.timeout_s != batch[0].timeout_s):
-                self._send(batch)
-                batch, size = [], 0
-            batch.append(write)
-            size += len(write.encoded)
-        if batch:
-            self._send(batch)
+    async def _deliver_batch(self, batch: list[_Write]) -> None:
+        """Deliver the writes whose callers still wait, in as few calls as possible."""
+        for write in batch:
+            if write.is_abandoned:
+                write.finish(None)
+        calls = list(_split_into_calls([write for write in batch if not write.is_abandoned]))
+        for writes in calls[1:]:
+            self._cluster.nursery.start_soon(self._deliver, writes)
+        if calls:
+            await self._deliver(calls[0])
 
-    def _send(self, writes: list[_Write]) -> None:
-        """Mostly it is known who leads: then the call leaves now, its answer settles the writes where it arrives, and no
-        task waits for it. Everything else takes the long way."""
-        timeout_s = writes[0].timeout_s
-        now = trio.current_time()
-        deadline = self._cluster.clock.now() + timeout_s
-        call = Propose(Bundle.of([write.encoded for write in writes]), timeout_s)
-        caller = self._finder.trusted_leader()
-        if caller is None:
-            self._cluster.nursery.start_soon(self._deliver, writes, timeout_s)
-            return
-
-        sent = _Sent(
-            self._cluster.term_seen,
-            now,
-            self._cluster.clock.real(deadline) + ANSWER_GRACE_S,
-            owner=self,
-            writes=writes,
-            caller=caller,
-            call=call,
-            deadline=deadline,
-        )
-        self._watchdog.watch(sent)
-        if not caller.ask(call, sent.heard):
-            self.heard(sent, NotSent("the connection is congested or has just closed"))
-
-    def heard(self, sent: _Sent, answer: Answer | CallFailed | None) -> None:
-        """What came of it; None if it was given up. Only the first counts."""
-        if sent not in self._watchdog.attempts:
-            return
-        self._watchdog.attempts.discard(sent)
-        self._coalescer.answered(len(sent.writes))
-        if answer is None:
-            again = self._settle(sent.writes, _given_up(sent.call))
-        else:
-            again = self._understand(sent.writes, sent.caller, sent.call, answer)
-        self._go_on(again, sent.deadline)
-
-    def _understand(
-        self, writes: list[_Write], caller: Caller, call: Propose, answer: Answer | CallFailed
-    ) -> list[_Write]:
-        """Those that are to be sent again."""
+    async def _deliver(self, writes: list[_Write]) -> None:
+        """Send writes that have the same timeout, and retry until each is finished."""
+        clock = self._cluster.clock
+        deadline = clock.now() + writes[0].timeout_s
+        delay_s = 0.0
         try:
-            outcomes = self._finder.understand(caller, call, answer)
-        except Refused as error:
-            return self._refuse(writes, error)
-        if outcomes is None:
-            outcomes = (NOT_TAKEN,) * call.count
-        elif all(one.fate is Fate.REFUSED and one.rule in ELSEWHERE_RULES for one in outcomes):
-            self._cluster.leader = ""
-        else:
-            return self._settle(writes, outcomes)
-        for write, outcome in zip(writes, outcomes, strict=True):
-            write.refused = outcome
-        return writes  # the others are asked as well, if there is time
-
-    def _go_on(self, writes: list[_Write], deadline: float) -> None:
-        """The short way has ended; what it did not settle takes the long one, while there is time."""
-        if writes and (left_s := deadline - self._cluster.clock.now()) > 0:
-            self._cluster.nursery.start_soon(self._deliver, writes, left_s)
-        else:
+            while writes := await self._send_once(writes, max(0.0, deadline - clock.now())):
+                if clock.now() + delay_s >= deadline:
+                    for write in writes:
+                        write.finish(write.last_unknown or write.last_refusal)
+                    return
+                await trio.sleep(delay_s)
+                delay_s = min(RETRY_MAX_S, 2 * delay_s or RETRY_FIRST_S)
+        except trio.Cancelled:
             for write in writes:
-                write.end(write.doubt or write.refused)
+                write.finish(Unknown(f"outcome unknown: the client was closed; {READ_FIRST}"))
+            raise
 
-    async def _deliver(self, writes: list[_Write], timeout_s: float) -> None:
-        """Until each of them is settled."""
-        deadline = self._cluster.clock.now() + timeout_s
-        pause_s = 0.0
-        while writes := await self._try(writes, max(0.0, deadline - self._cluster.clock.now())):
-            if self._cluster.clock.now() + pause_s >= deadline:
-                for write in writes:
-                    write.end(write.doubt or write.refused)
-                return
-            await trio.sleep(pause_s)
-            pause_s = min(PAUSE_MAX_S, 2 * pause_s or PAUSE_S)
-
-    async def _try(self, writes: list[_Write], timeout_s: float) -> list[_Write]:
-        """Sends them once. Those that are to be sent again."""
+    async def _send_once(self, writes: list[_Write], timeout_s: float) -> list[_Write]:
+        """Make one attempt, finish the writes that it decides, and return those that need another."""
         call = Propose(Bundle.of([write.encoded for write in writes]), timeout_s)
+        outcomes = (LEADER_CHANGED,) * len(writes)  # unless the call returns before the watchdog cancels it
         try:
-            outcomes = await self._attempt(call)
-        except ClientError as error:  # nothing left this time
-            return self._refuse(writes, error)
-        return self._settle(writes, outcomes)
+            with self._watchdog.watch() as attempt:
+                outcomes = await self._finder.propose(call, attempt.goes_to)
+        except ClientError as error:
+            # Nothing was sent this time, but an earlier attempt with an unknown outcome may still be applied.
+            for write in writes:
+                if write.last_unknown is None:
+                    write.finish(error)
+        else:
+            for write, outcome in zip(writes, outcomes, strict=True):
+                self._record(write, outcome)
+        return [write for write in writes if not write.finished.is_set()]
 
-    @staticmethod
-    def _refuse(writes: list[_Write], error: ClientError) -> list[_Write]:
-        """Those are to be sent again of which an earlier copy is in doubt."""
-        for write in writes:
-            if write.doubt is None:
-                write.end(None, error)
-        return [write for write in writes if write.doubt is not None]
-
-    def _settle(self, writes: list[_Write], outcomes: Sequence[Outcome]) -> list[_Write]:
-        """Those that are to be sent again."""
-        again = []
-        for write, outcome in zip(writes, outcomes, strict=True):
-            known = outcome if outcome.fate is DONE else self._weigh(write, outcome)
-            if known is not None:
-                write.end(known)
-            else:
-                again.append(write)
-        last = outcomes[-1].result
-        if last is not None:
-            self._cluster.index_seen = max(self._cluster.index_seen, last.index)
-        return again
-
-    def _weigh(self, write: _Write, outcome: Outcome) -> Outcome | None:
-        """What the write has come to with this outcome of one copy; None: it is to be sent again."""
-        if outcome.fate is Fate.UNKNOWN:
-            write.doubt = outcome
-            return outcome if outcome.rule == FAULT_RULE else None
+    def _record(self, write: _Write, outcome: Outcome) -> None:
+        """Record the outcome of one attempt, and finish the write unless a retry can do better."""
         result = outcome.result
-        if result is None:
-            write.refused = outcome
-            return outcome if write.doubt is None and outcome.rule != OVERWRITTEN else None
-        if result.verdict is not Verdict.EXPIRED:
-            return outcome
+        if result is not None:
+            self._cluster.index_seen = max(self._cluster.index_seen, result.index)
+            if result.verdict is Verdict.EXPIRED:
+                self._renew_session(write, outcome, result.text)
+            else:
+                write.finish(outcome)
+        elif outcome.fate is Fate.UNKNOWN:
+            write.last_unknown = outcome
+            if outcome.rule == FAULT_RULE:
+                write.finish(outcome)
+        else:
+            write.last_refusal = outcome
+            if write.last_unknown is None and outcome.rule != OVERWRITTEN:
+                write.finish(outcome)
+
+    def _renew_session(self, write: _Write, refusal: Outcome, explanation: str) -> None:
+        """Move a write whose session has expired to a new session, unless an earlier attempt may have been applied."""
         write.session.over = True
-        if write.doubt is not None:
-            return attrs.evolve(write.doubt, reason=f"{write.doubt.reason}; retried, but {result.text}")
-        self._cluster.index_seen = max(self._cluster.index_seen, result.index)
-        write.refused = outcome
+        if (unknown := write.last_unknown) is not None:
+            write.finish(attrs.evolve(unknown, reason=f"{unknown.reason}; retried, but {explanation}"))
+            return
+        write.last_refusal = refusal
         write.session.answered(write.serial)
-        write.session = self._usable_session()
-        write.number()
-        return None
-
-    async def _attempt(self, call: Propose) -> tuple[Outcome, ...]:
-        """What came of this copy of the call; unknown, if it was given up because another manager leads now."""
-        attempt = AwaitedAttempt(self._cluster.term_seen, trio.current_time())
-        self._watchdog.watch(attempt)
-        try:
-            with attempt.scope:
-                return await self._finder.propose(call, attempt.goes_to)
-        finally:
-            self._watchdog.attempts.discard(attempt)
-        return _given_up(call)
+        write.session = self._current_session()
+        write.assign_serial()
 
 
-def _given_up(call: Propose) -> tuple[Outcome, ...]:
-    lost = Outcome(Fate.UNKNOWN, rule=LOST, reason=f"sent to a manager that is no longer the leader; {READ_FIRST}")
-    return (lost,) * call.count
+def _split_into_calls(writes: list[_Write]) -> Iterator[list[_Write]]:
+    """Split writes into groups that have one timeout and at most BATCH_BYTES_MAX."""
+    group: list[_Write] = []
+    size = 0
+    for write in writes:
+        if group and (size + len(write.encoded) > BATCH_BYTES_MAX or write.timeout_s != group[0].timeout_s):
+            yield group
+            group, size = [], 0
+        group.append(write)
+        size += len(write.encoded)
+    if group:
+        yield group
 
 
 def error_of(outcome: Outcome) -> ClientError:
-    """The outcome of what was not done, as the error to raise."""
+    """Return the error to raise for a write that was refused or whose outcome is unknown."""
     if outcome.fate is Fate.UNKNOWN:
         return Unknown(f"outcome unknown: {outcome.reason}")
     if outcome.rule == NO_QUORUM:

@@ -14,6 +14,7 @@ leaves the applying to the next one, for that thread needs the interpreter now.
 
 from __future__ import annotations
 
+import math
 import time
 from collections import deque
 from collections.abc import Callable, Collection, Sequence
@@ -86,7 +87,7 @@ class Consensus:
         self._wakeup = Wakeup()
         self._to_apply: deque[Entry] = deque()
         self.transactions_applied = 0  # by this process
-        self.proposals = Proposals(self._hand_over, self._proposed, now=NODE_CLOCK.now, wall=time.time)
+        self.proposals = Proposals(self._hand_over, self._proposed, wall=time.time)
         self.reads = Reads(self._read_asked)
         self._requests = LeaderRequests(self.feed)
         self._waiting_for_leader = trio.lowlevel.ParkingLot()
@@ -247,9 +248,7 @@ class Consensus:
             wiring.flush()
 
     def _deadline(self) -> float:
-        due, deadline = self.proposals.deadline, self.core.deadline
-        if deadline is not None:
-            due = min(due, deadline)
+        due = math.inf if (deadline := self.core.deadline) is None else deadline
         if self.proposals.has_pending and not self._is_writing and self._has_round_on_its_way:
             due = min(due, self._gathers_until)
         return due
@@ -261,7 +260,6 @@ class Consensus:
         if now - due > self._gap_s:
             self.core.feed(Gap(), now)  # the machine slept, not the peers
         self.core.feed(Tick(), now)  # one, however long it was: what is due is due now
-        self.proposals.expire(now)
 
     def turn(self) -> None:
         """Carry out what all that was fed has brought about, and apply a slice of what is committed. Never waits. Whatever it

@@ -10,12 +10,11 @@ Every write ends as done, refused or unknown, and this file is where that promis
 
 What is asked for between two drains of the core, or while its disk is at work, travels together: one proposal of few
 entries, one sync, one round. A transaction is bytes here: looked into once, to see whether it may be proposed and what it
-writes, and then only passed on. A call costs no task and no timer: it is told by a callback, and deadlines lie in a wheel.
+writes, and then only passed on.
 """
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Sequence
 
 import attrs
@@ -29,6 +28,7 @@ from swarmtui.raft.entries import EntryKind
 from swarmtui.raft.inputs import Input, Proposed
 from swarmtui.store.batching import Batcher
 from swarmtui.store.validation import examine, examine_all
+from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import Fate, Outcome
 from swarmtui.wire.rules import LOST, OVERWRITTEN
 
@@ -38,19 +38,16 @@ ROUND_ENOUGH = (
     32  # transactions: what a round costs whatever it carries is little beside what so many cost by themselves
 )
 NO_TRANSACTION = encode(None)  # in the place of one that no bytes can hold
-SPOKE_S = 0.1  # of the wheel: a call may wait so much longer than its timeout
 
 Decided = Callable[[tuple[Outcome, ...]], None]
 
 
 @attrs.define(eq=False)
-class _Asked:
+class PendingCall:
     """One call. Told once, when the last of its transactions is decided. The first answer of each holds."""
 
     outcomes: list[Outcome | None]
     undecided: int
-    timeout_s: float
-    spoke: int
     decided: Decided
 
 
@@ -59,7 +56,7 @@ class _Share:
     """Of the transactions of one call those that stand side by side in one entry: `count` of them from `first` on, as the
     call counts them, encoded in `pieces` until they are handed over. They are decided together."""
 
-    asked: _Asked
+    asked: PendingCall
     first: int
     count: int = 0
     pieces: list[Buffer] = attrs.field(factory=list)
@@ -92,33 +89,28 @@ class _Filling:
 class Proposals:
     """Feeds the core with `Proposed`, keeps who waits by (index, term), settles them as entries are applied.
 
-    `ring` is called when something waits to be handed over, by `flush`. `now` is the clock of the deadlines, `wall` that of
-    the entries. The simulator, which has neither trio nor real time, uses `begin` and all that is not async."""
+    `ring` is called when something waits to be handed over, by `flush`. `wall` is the clock of the entries. The simulator, which has neither trio nor real time, uses `begin` and all that is not async."""
 
     def __init__(
         self,
         feed: Callable[[Input], None],
         ring: Callable[[], None],
         *,
-        now: Callable[[], float],
         wall: Callable[[], float],
         entry_bytes_max: int = ENTRY_DATA_BYTES_MAX,
     ) -> None:
         self._feed = feed
         self._ring = ring
-        self._now = now
         self._wall = wall
         self._entry_bytes_max = entry_bytes_max
         self._pending: dict[int, list[_Filling]] = {}  # by the term they are meant for
         self._asked: dict[int, list[_Filling]] = {}  # by ticket: entries not yet accepted
         self._waiting: dict[int, _Appended] = {}  # by index: appended, not yet applied
         self._displaced: dict[int, list[_Appended]] = {}  # where this node, leading again, has appended since
-        self._wheel: dict[int, dict[_Asked, None]] = {}  # calls by the spoke of their deadline
+        self._calls: dict[PendingCall, None] = {}  # the undecided calls, as an ordered set
         self._ticket = 0
         self._count = 0
         self._none_waits = Wakeup()
-        self.deadline = math.inf
-        """When `expire` has something to do; it may be earlier, never later."""
         self.closed = ""  # why nothing is taken any more (a full disk), "" while it is
 
     @property
@@ -129,7 +121,7 @@ class Proposals:
     @property
     def calls(self) -> int:
         """Calls that wait for an answer."""
-        return sum(map(len, self._wheel.values()))
+        return len(self._calls)
 
     @property
     def has_pending(self) -> bool:
@@ -156,20 +148,23 @@ class Proposals:
     async def submit_encoded(self, bundle: Bundle, term: int, timeout_s: float) -> tuple[Outcome, ...]:
         """The same of transactions that are bytes already."""
         promise: Promise[tuple[Outcome, ...]] = Promise()
-        self.begin(bundle, term, timeout_s, promise.keep)
+        call = self.begin(bundle, term, promise.keep)
+        try:
+            with NODE_CLOCK.move_on_after(timeout_s):
+                return await promise.value()
+        finally:
+            self.expire(call, timeout_s)
         return await promise.value()
 
-    def begin(self, bundle: Bundle, term: int, timeout_s: float, decided: Decided) -> None:
+    def begin(self, bundle: Bundle, term: int, decided: Decided) -> PendingCall:
         """Propose these transactions in exactly `term`; `decided` is called once with the outcome of each, perhaps before
         this returns."""
         count = bundle.count
+        asked = PendingCall([None] * count, count, decided)
         if not count:
             decided(())
-            return
-        spoke = math.ceil((self._now() + timeout_s) / SPOKE_S)
-        asked = _Asked([None] * count, count, timeout_s, spoke, decided)
-        self._wheel.setdefault(spoke, {})[asked] = None
-        self.deadline = min(self.deadline, spoke * SPOKE_S)
+            return asked
+        self._calls[asked] = None
         self._count += count
         if self.closed:
             self._settle_all(asked, Outcome(Fate.REFUSED, rule="disk", reason=self.closed))
@@ -182,11 +177,12 @@ class Proposals:
                 entries = self._pending[term] = [self._new_entry()]
             self._fill(asked, bundle, entries)
         self._ring()
+        return asked
 
     def _new_entry(self) -> _Filling:
         return _Filling(Batcher(self._entry_bytes_max))
 
-    def _fill(self, asked: _Asked, bundle: Bundle, entries: list[_Filling]) -> None:
+    def _fill(self, asked: PendingCall, bundle: Bundle, entries: list[_Filling]) -> None:
         """Put all of a call into an entry that may hold it, or each of it, or refuse it."""
         entry = entries[-1]
         written_by_all = examine_all(bundle)
@@ -275,31 +271,21 @@ class Proposals:
             for _, shares in (self._waiting.pop(waiting_index), *self._displaced.pop(waiting_index, ())):
                 self._settle_each(shares, outcome)
 
-    def expire(self, now: float) -> None:
-        """Answer the calls whose time is over."""
-        if now < self.deadline:
-            return
-        for spoke in [spoke for spoke in self._wheel if spoke * SPOKE_S <= now]:
-            for asked in self._wheel.pop(spoke):
-                self._expire(asked)
-        self.deadline = min(self._wheel, default=math.inf) * SPOKE_S
+    def expire(self, asked: PendingCall, timeout_s: float) -> None:
+        """Stop waiting for a call, unless it is already decided."""
+        if asked.undecided:
+            self._withdraw(asked)
+            reason = f"appended but not known to be committed after {timeout_s:g} s; check whether it was applied before retrying"
+            self._settle_all(asked, Outcome(Fate.UNKNOWN, rule="timeout", reason=reason))
 
     def abandon(self, why: str) -> None:
         """Answer every call now: nothing more will be heard of the log here."""
         reason = f"appended but not known to be committed, and {why}; check whether it was applied before retrying"
-        for asked in [asked for spoke in self._wheel.values() for asked in spoke]:
+        for asked in list(self._calls):
             self._withdraw(asked)
             self._settle_all(asked, Outcome(Fate.UNKNOWN, rule=LOST, reason=reason))
 
-    def _expire(self, asked: _Asked) -> None:
-        self._withdraw(asked)
-        reason = (
-            f"appended but not known to be committed after {asked.timeout_s:g} s; "
-            "check whether it was applied before retrying"
-        )
-        self._settle_all(asked, Outcome(Fate.UNKNOWN, rule="timeout", reason=reason))
-
-    def _withdraw(self, asked: _Asked) -> None:
+    def _withdraw(self, asked: PendingCall) -> None:
         """What never reached the core is certainly not appended."""
         outcome = Outcome(Fate.REFUSED, rule="timeout", reason="the leader was too busy to accept it in time")
         for fillings in self._pending.values():
@@ -309,7 +295,7 @@ class Proposals:
                 for share in withdrawn:
                     self._settle(share, outcome)
 
-    def _settle_all(self, asked: _Asked, outcome: Outcome) -> None:
+    def _settle_all(self, asked: PendingCall, outcome: Outcome) -> None:
         """The same for all that is not decided yet of this call."""
         if asked.undecided:
             asked.outcomes = [outcome if known is None else known for known in asked.outcomes]
@@ -329,21 +315,14 @@ class Proposals:
             asked.outcomes[share.first : share.first + share.count] = outcomes
             self._tell_when_decided(asked, share.count)
 
-    def _tell_when_decided(self, asked: _Asked, newly: int) -> None:
+    def _tell_when_decided(self, asked: PendingCall, newly: int) -> None:
         asked.undecided -= newly
         if not asked.undecided:
             self._count -= len(asked.outcomes)
             if not self._count:
                 self._none_waits.ring()
-            self._forget(asked)
+            del self._calls[asked]
             asked.decided(tuple(asked.outcomes))  # type: ignore[arg-type]
-
-    def _forget(self, asked: _Asked) -> None:
-        spoke = self._wheel.get(asked.spoke)
-        if spoke is not None:  # None: it is being expired
-            del spoke[asked]
-            if not spoke:
-                del self._wheel[asked.spoke]
 
 
 def _encoded(transaction: Transaction) -> bytes:

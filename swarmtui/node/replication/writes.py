@@ -7,16 +7,13 @@ what was sent and not answered is *unknown* and never sent twice.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
-from typing import Any
+from collections.abc import Awaitable, Callable, Sequence
 
-import attrs
 import trio
 
 from swarmtui.node.replication.consensus import Consensus
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, Outcome, Propose, Proposed
-from swarmtui.wire.responder import Pending
 from swarmtui.wire.rules import LOST, NO_LEADER, NO_QUORUM, NOT_LEADER, TRANSFER, WRONG_TERM
 
 ELECTION_TIMEOUTS_MAX = 2  # a write waits for a leader this long
@@ -52,26 +49,6 @@ class Writes:
         self._forward = forward
         self._reachable = reachable
         self._patience_s = ELECTION_TIMEOUTS_MAX * election_timeout_s
-
-    def begin(self, call: Propose) -> Pending | Coroutine[Any, Any, Proposed]:
-        """The answer. Where this node leads it comes about without a task that waits for it; unless the lead is lost before
-        the call is appended, then a task goes on with it."""
-        leader, term = self._consensus.leadership
-        if leader != self._node_id:
-            return self.propose(call)
-        pending = Pending()
-        timeout_s = min(call.timeout_s, PROPOSAL_TIMEOUT_MAX_S)
-        deadline = NODE_CLOCK.now() + timeout_s
-
-        def decided(outcomes: tuple[Outcome, ...]) -> None:
-            if isinstance(self._or_retry(outcomes), str):
-                left_s = deadline - NODE_CLOCK.now()
-                pending.leave_to(self.propose(attrs.evolve(call, timeout_s=left_s)))
-            else:
-                pending.give(Proposed(self._with_arithmetic(outcomes)))
-
-        self._consensus.proposals.begin(call.bundle, term, timeout_s, decided)
-        return pending
 
     async def propose(self, call: Propose) -> Proposed:
         timeout_s = min(call.timeout_s, PROPOSAL_TIMEOUT_MAX_S)

@@ -84,7 +84,7 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=2.0, help="measured, of each run")
     parser.add_argument("--warm-up", type=float, default=0.4, help="seconds before them that count for nothing")
-    parser.add_argument("--only", choices=[one.name for one in CONTENDERS], action="append")
+    parser.add_argument("--only", choices=[make().name for make in CONTENDERS], action="append")
     parser.add_argument("--beside", type=Path, action="append", default=[], metavar="CHECKOUT", help="another version")
     parser.add_argument("--no-reads", action="store_true")
     parser.add_argument("--cell", type=cell, action="append", help="only writes, IN_FLIGHT or IN_FLIGHTxCONNECTIONS")
