@@ -18,10 +18,10 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.framework.request_log import RequestLog
-from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged
+from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
 from swarmtui.commands.teaching.own_cluster import own_cluster, with_check_timings
 from swarmtui.commands.teaching.player import Player
-from swarmtui.interpreter.captured_run import run_order
+from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.lessons.course import Course, Turn
@@ -58,7 +58,9 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
                 return DONE
             code = _show_in_console(directory, lesson, player, request, share)
     if code == DONE:
-        after = f"; next: swarmtui lesson run {lesson.number + 1}" if 0 < lesson.number < len(packaged()) else ""
+        after = (
+            f"; next: swarmtui lesson run {lesson.number + 1}" if 0 < lesson.number < len(packaged_lessons()) else ""
+        )
         context.out.show(Line(f"deleted the {lesson.noun}'s cluster{after}"))
     return code
 
@@ -85,7 +87,7 @@ def check_command(argv: Sequence[str]) -> None:
 
 async def run_command(cluster: Cluster, argv: Sequence[str], request_log: RequestLog) -> str:
     # Nothing has to stay running after the command, because the cluster ends with the lesson.
-    answer = await run_order(cluster, argv, stays=False, request_log=request_log)
+    answer = await run_captured(cluster, argv, stays=False, request_log=request_log)
     return (answer.error or f"exit code {answer.exit_code}") if answer.exit_code else ""
 
 

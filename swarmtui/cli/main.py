@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED, USAGE
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
-from swarmtui.interpreter.streams import open_missing_streams, replace_unsayable, silence
+from swarmtui.interpreter.streams import open_missing_streams, replace_unencodable, silence
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -51,7 +51,7 @@ def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> i
 
 
 def _print_help(text: str) -> int:
-    replace_unsayable()
+    replace_unencodable()
     sys.stdout.write(text + "\n")
     return DONE
 

@@ -152,9 +152,9 @@ async def _execute(
     try:
         directory = select(context, scope_of(command, arguments)).directory
     except ProjectNotStarted as error:
-        from swarmtui.interpreter.stopped_cluster import tear_down_nothing
+        from swarmtui.interpreter.stopped_cluster import skip_teardown
 
-        if tear_down_nothing(context, command, arguments, str(error)):
+        if skip_teardown(context, command, arguments, str(error)):
             return
         raise
     if not context.machine.is_running(directory):

@@ -36,9 +36,9 @@ def main() -> int:
     if argv[:1] == ["up"]:
         gc.set_threshold(UP_COLLECTS_AFTER)
     if is_completion_request(argv):
-        from swarmtui.interpreter.completion import answer
+        from swarmtui.interpreter.completion import print_completions
 
-        return answer(argv[1:])
+        return print_completions(argv[1:])
     from swarmtui.cli.main import main as run_command_line
 
     atexit.register(gc.freeze)

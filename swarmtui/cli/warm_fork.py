@@ -27,7 +27,7 @@ from swarmtui.cli.main import run_parsed
 from swarmtui.cli.start import is_completion_request
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.host.forking.forks import close_files
-from swarmtui.interpreter.completion import answer
+from swarmtui.interpreter.completion import print_completions
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.platforms.linux_calls import limit_of, peer_of
@@ -125,7 +125,7 @@ def _run(connection: socket.socket, imported: str) -> int:
 def _prepare_command(argv: list[str], when_done: Callable[[], None], *, reads_terminal: bool) -> Callable[[], int]:
     """Return a function that runs this command line. Raises Declined."""
     if is_completion_request(argv):
-        return lambda: answer(argv[1:])
+        return lambda: print_completions(argv[1:])
     try:
         parsed = parse(argv)
     except UsageProblem:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 FILE = os.path.join(os.path.dirname(__file__), "index.json")
 
 
-class Word(NamedTuple):
+class IndexedParameter(NamedTuple):
     """The fields of a `command.Parameter` that parsing and help need."""
 
     name: str
@@ -34,13 +34,13 @@ class Word(NamedTuple):
     has_reader: bool = False
 
 
-class Entry(NamedTuple):
+class IndexedCommand(NamedTuple):
     """The fields of a `command.Command` that parsing and help need."""
 
     name: tuple[str, ...]
     summary: str
     detail: str = ""
-    parameters: tuple[Word, ...] = ()
+    parameters: tuple[IndexedParameter, ...] = ()
     risk: str = "read"
     undo: str = ""
     examples: tuple[str, ...] = ()
@@ -52,49 +52,51 @@ class Entry(NamedTuple):
 
 
 COMMON = (
-    Word("cluster", "Cluster name or directory", ("--cluster",), metavar="NAME|DIR", completes="cluster"),
-    Word(
+    IndexedParameter("cluster", "Cluster name or directory", ("--cluster",), metavar="NAME|DIR", completes="cluster"),
+    IndexedParameter(
         "format", "table, json, plain or a template such as {{.ID}}", ("--format",), metavar="table|json|plain|TEMPLATE"
     ),
-    Word("help", "Show this help", ("-h", "--help"), is_flag=True, default=False),
+    IndexedParameter("help", "Show this help", ("-h", "--help"), is_flag=True, default=False),
 )
 
 
-def common_of(command: Entry | Command) -> list[Word]:
+def common_options(command: IndexedCommand | Command) -> list[IndexedParameter]:
     """Return the options common to all commands, except those whose flags this command defines itself."""
     own = {name for parameter in command.parameters for name in parameter.flags}
     return [parameter for parameter in COMMON if not own & set(parameter.flags)]
 
 
-def text_of(commands: Mapping[tuple[str, ...], Command], groups: Mapping[str, str]) -> str:
+def render_index(commands: Mapping[tuple[str, ...], Command], groups: Mapping[str, str]) -> str:
     """Render the contents of `index.json`, with one line per command."""
-    lines = [json.dumps(_filled(Entry, command), ensure_ascii=False) for command in commands.values()]
+    lines = [
+        json.dumps(_non_default_fields(IndexedCommand, command), ensure_ascii=False) for command in commands.values()
+    ]
     return f'{{"groups": {json.dumps(groups)}, "commands": [\n' + ",\n".join(lines) + "\n]}\n"
 
 
-def _filled(kind: type[Entry | Word], thing: Any) -> dict[str, Any]:
+def _non_default_fields(kind: type[IndexedCommand | IndexedParameter], thing: Any) -> dict[str, Any]:
     """Return the fields of a command or parameter that differ from their defaults."""
     values = {name: getattr(thing, name) for name in kind._fields if name != "has_reader"}
-    if kind is Entry:
-        values["parameters"] = [_filled(Word, parameter) for parameter in thing.parameters]
+    if kind is IndexedCommand:
+        values["parameters"] = [_non_default_fields(IndexedParameter, parameter) for parameter in thing.parameters]
         values["foreign"] = dict(thing.foreign)
     elif thing.reader is not None:
         values["has_reader"] = True
     return {name: value for name, value in values.items() if value not in (kind._field_defaults.get(name), [])}
 
 
-def _read() -> tuple[dict[str, str], dict[tuple[str, ...], Entry]]:
+def _load_index() -> tuple[dict[str, str], dict[tuple[str, ...], IndexedCommand]]:
     with open(FILE, encoding="utf-8") as file:
         written = json.load(file)
-    entries = [_entry(**fields) for fields in written["commands"]]
+    entries = [_parse_command(**fields) for fields in written["commands"]]
     return written["groups"], {entry.name: entry for entry in entries}
 
 
-def _entry(name: list[str], parameters: list[dict[str, Any]] | None = None, **fields: Any) -> Entry:
-    words = tuple(Word(**{**word, "flags": tuple(word.get("flags", ()))}) for word in parameters or ())
+def _parse_command(name: list[str], parameters: list[dict[str, Any]] | None = None, **fields: Any) -> IndexedCommand:
+    words = tuple(IndexedParameter(**{**word, "flags": tuple(word.get("flags", ()))}) for word in parameters or ())
     fields["examples"] = tuple(fields.get("examples", ()))
-    return Entry(tuple(name), parameters=words, **fields)
+    return IndexedCommand(tuple(name), parameters=words, **fields)
 
 
-GROUPS, INDEX = _read()
+GROUPS, INDEX = _load_index()
 """The summary of each command group, and every command by name, in the order of `--help`."""

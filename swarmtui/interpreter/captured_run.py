@@ -33,7 +33,7 @@ from swarmtui.util.exception_groups import leading_error
 if TYPE_CHECKING:
     from swarmtui.docker_swarm.client import DockerSwarm
 
-ORDER_SECONDS = 60.0
+COMMAND_TIMEOUT_S = 60.0
 OUTPUT_WIDTH_MIN = 74  # columns
 PAGE_FRAME_WIDTH = 6  # columns taken by the frame of the console's output page
 
@@ -46,7 +46,7 @@ class WithoutProgress(Terminal):
             super().show(item)
 
 
-def refusal_of_other_cluster(words: Sequence[str], directory: Path | None) -> Answer | None:
+def refuse_other_cluster(words: Sequence[str], directory: Path | None) -> Answer | None:
     """Return an error if the command line selects a cluster other than the console's, which is in `directory`."""
     try:
         parsed = parse(words)
@@ -73,11 +73,11 @@ def _selects_only(parsed: Parsed, directory: Path | None) -> bool:
     return directory is not None and is_same(selected.directory, directory)
 
 
-async def run_order(
+async def run_captured(
     cluster: Cluster, words: Sequence[str], *, stays: bool = True, request_log: RequestLog | None = None
 ) -> Answer:
     """Run a command line on this cluster and capture its output. Failures are returned, never raised."""
-    if refused := refusal_of_other_cluster(words, cluster.directory):
+    if refused := refuse_other_cluster(words, cluster.directory):
         return refused
 
     async def run(command: Command, arguments: Arguments, out: Output) -> None:
@@ -87,10 +87,10 @@ async def run_order(
             context.request_log = request_log
         await run_connected(command, context, arguments)
 
-    return await _capture(words, run, lambda: cluster.clock.move_on_after(ORDER_SECONDS))
+    return await _capture(words, run, lambda: cluster.clock.move_on_after(COMMAND_TIMEOUT_S))
 
 
-async def run_docker_order(swarm: DockerSwarm, words: Sequence[str], agreed: str = "") -> Answer:
+async def run_captured_on_docker(swarm: DockerSwarm, words: Sequence[str], agreed: str = "") -> Answer:
     """Run a command line on a Docker swarm and capture its output.
 
     A command that needs confirmation only returns its question, unless the user has already `agreed` to that question.
@@ -110,7 +110,7 @@ async def run_docker_order(swarm: DockerSwarm, words: Sequence[str], agreed: str
         context = Context(out=out, place=place, machine=ThisMachine(), found_swarm=swarm, confirm=confirm, stays=True)
         await run_on_docker(command, context, arguments)
 
-    answer = await _capture(words, run, lambda: trio.move_on_after(ORDER_SECONDS), swarm.context)
+    answer = await _capture(words, run, lambda: trio.move_on_after(COMMAND_TIMEOUT_S), swarm.context)
     return attrs.evolve(answer, question=unanswered[0]) if unanswered else answer
 
 
@@ -149,17 +149,17 @@ async def _capture(
         return Answer(
             3,
             tuple(out.getvalue().splitlines()),
-            f"timed out after {ORDER_SECONDS:g} s; the operation may still complete",
+            f"timed out after {COMMAND_TIMEOUT_S:g} s; the operation may still complete",
         )
     said = error_stream.getvalue().strip()
     return Answer(code, tuple(out.getvalue().splitlines()), said.replace("swarmtui: ", ""))
 
 
-def command_words() -> tuple[str, ...]:
+def console_command_names() -> tuple[str, ...]:
     """Return the names of the commands that the console offers."""
     return tuple(command.words for command in REGISTRY.values() if command.in_console)
 
 
-def docker_command_words() -> tuple[str, ...]:
+def docker_console_command_names() -> tuple[str, ...]:
     """Return the names of the commands that the console offers on a Docker swarm."""
     return tuple(command.words for command in REGISTRY.values() if command.in_console and command.on_docker)

@@ -9,17 +9,17 @@ import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from swarmtui.commands.index import COMMON, GROUPS, INDEX, Entry, Word, common_of
-from swarmtui.interpreter.completion_names import Answer, names_of
+from swarmtui.commands.index import COMMON, GROUPS, INDEX, IndexedCommand, IndexedParameter, common_options
+from swarmtui.interpreter.completion_names import Completion, complete_names
 from swarmtui.interpreter.global_options import DOCKER_OPTIONS, GLOBAL_OPTIONS
 
-BREAKS = "=:"  # bash splits words at these characters and replaces only the last part
-FILE = Answer("", "file")  # tells the shell to complete file names
-Names = Callable[[str, str, str], Iterable[Answer]]
+BASH_WORD_BREAKS = "=:"  # bash splits words at these characters and replaces only the last part
+FILE = Completion("", "file")  # tells the shell to complete file names
+NameLookup = Callable[[str, str, str], Iterable[Completion]]
 """Looks up names by (cluster, kind, prefix). The cluster "" is that of the working directory."""
 
 
-def answer(words: Sequence[str]) -> int:
+def print_completions(words: Sequence[str]) -> int:
     """Run `swarmtui __complete SHELL WORD…`: print each completion of the last word, a tab, and its description.
 
     Bash passes the whole command line as one word.
@@ -28,8 +28,10 @@ def answer(words: Sequence[str]) -> int:
     behind = 0
     if shell == "bash":
         words = split_line(words[0])
-        behind = max((words[-1].rfind(mark) + 1 for mark in BREAKS), default=0) if words else 0
-    for found in filter(lambda found: found.word.isprintable(), answers(words, names_of)):  # keys may contain newlines
+        behind = max((words[-1].rfind(mark) + 1 for mark in BASH_WORD_BREAKS), default=0) if words else 0
+    for found in filter(
+        lambda found: found.word.isprintable(), completions(words, complete_names)
+    ):  # keys may contain newlines
         sys.stdout.write(f"{found.word[behind:]}\t{found.text}\n")
     return 0
 
@@ -48,22 +50,22 @@ def split_line(line: str) -> list[str]:
     return []
 
 
-def answers(words: Sequence[str], names: Names) -> list[Answer]:
+def completions(words: Sequence[str], names: NameLookup) -> list[Completion]:
     """Return the completions of the last word."""
     if not words:
         return []
     *before, begun = words
-    return [found for found in _every(before, begun, names) if found.word.startswith(begun) or found == FILE]
+    return [found for found in _candidates(before, begun, names) if found.word.startswith(begun) or found == FILE]
 
 
-def _every(before: list[str], begun: str, names: Names) -> Iterator[Answer]:
+def _candidates(before: list[str], begun: str, names: NameLookup) -> Iterator[Completion]:
     cluster = ""
     while before and before[0].startswith("-"):  # the global options
         flag, equals, value = before.pop(0).partition("=")
-        option = _option_of(flag, GLOBAL_OPTIONS)
+        option = _find_option(flag, GLOBAL_OPTIONS)
         if option is not None and not option.is_flag:
             if not before and not equals:
-                yield from _values(option, begun, names, "")
+                yield from _complete_value(option, begun, names, "")
                 return
             value = value if equals else before.pop(0)
             names = _no_names if option.name == "docker" else names
@@ -74,14 +76,14 @@ def _every(before: list[str], begun: str, names: Names) -> Iterator[Answer]:
     while before and (*prefix, before[0]) in _PREFIXES:
         prefix = (*prefix, before.pop(0))
     if not before:
-        yield from _commands_after(prefix)
+        yield from _complete_subcommand(prefix)
         if not prefix and begun.startswith("-"):
-            yield from _flags((*COMMON, *DOCKER_OPTIONS), ())
+            yield from _complete_flag((*COMMON, *DOCKER_OPTIONS), ())
     if prefix in INDEX:
-        yield from _of_command(INDEX[prefix], before, begun, names, cluster)
+        yield from _complete_argument(INDEX[prefix], before, begun, names, cluster)
 
 
-def _no_names(cluster: str, kind: str, begun: str) -> Iterable[Answer]:
+def _no_names(cluster: str, kind: str, begun: str) -> Iterable[Completion]:
     """Offer no names for a Docker swarm, because pressing Tab must not log in to another machine."""
     return ()
 
@@ -89,17 +91,19 @@ def _no_names(cluster: str, kind: str, begun: str) -> Iterable[Answer]:
 _PREFIXES = {name[:length] for name in INDEX for length in range(1, len(name) + 1)}
 
 
-def _commands_after(prefix: tuple[str, ...]) -> Iterator[Answer]:
+def _complete_subcommand(prefix: tuple[str, ...]) -> Iterator[Completion]:
     length = len(prefix)
     for word in dict.fromkeys(name[length] for name in INDEX if name[:length] == prefix and len(name) > length):
         name = (*prefix, word)
-        yield Answer(word, INDEX[name].summary if name in INDEX else GROUPS[word])
+        yield Completion(word, INDEX[name].summary if name in INDEX else GROUPS[word])
 
 
-def _of_command(entry: Entry, before: Sequence[str], begun: str, names: Names, cluster: str) -> Iterator[Answer]:
-    options = [*(word for word in entry.parameters if word.flags), *common_of(entry)]
+def _complete_argument(
+    entry: IndexedCommand, before: Sequence[str], begun: str, names: NameLookup, cluster: str
+) -> Iterator[Completion]:
+    options = [*(word for word in entry.parameters if word.flags), *common_options(entry)]
     values: list[str] = []
-    waiting: Word | None = None  # an option whose value comes next
+    waiting: IndexedParameter | None = None  # an option whose value comes next
     for word in before:
         if waiting is not None:
             if word == "=":  # bash splits --option=value into three words
@@ -110,37 +114,37 @@ def _of_command(entry: Entry, before: Sequence[str], begun: str, names: Names, c
             yield FILE
             return
         elif word.startswith("-") and word != "-":
-            option = _option_of(word, options)
+            option = _find_option(word, options)
             waiting = option if option is not None and not option.is_flag and "=" not in word else None
         else:
             values.append(word)
     flag, equals, value = begun.partition("=")
     if waiting is not None:
-        yield from _values(waiting, begun, names, cluster)
+        yield from _complete_value(waiting, begun, names, cluster)
     elif begun.startswith("-") and equals:
-        option = _option_of(flag, options)
-        found = _values(option, value, names, cluster) if option is not None else ()
-        yield from (Answer(f"{flag}={one.word}", one.text) for one in found if one.word)
+        option = _find_option(flag, options)
+        found = _complete_value(option, value, names, cluster) if option is not None else ()
+        yield from (Completion(f"{flag}={one.word}", one.text) for one in found if one.word)
     elif begun.startswith("-"):
-        yield from _flags(options, before)
-    elif (parameter := _position(entry, len(values))) is not None:
-        yield from (one for one in _values(parameter, begun, names, cluster) if one.word not in values)
+        yield from _complete_flag(options, before)
+    elif (parameter := _positional_at(entry, len(values))) is not None:
+        yield from (one for one in _complete_value(parameter, begun, names, cluster) if one.word not in values)
     elif values and any(word.rest for word in entry.parameters):
         yield FILE  # a program and its arguments
 
 
-def _option_of(word: str, options: Iterable[Word]) -> Word | None:
+def _find_option(word: str, options: Iterable[IndexedParameter]) -> IndexedParameter | None:
     return next((option for option in options if word.partition("=")[0] in option.flags), None)
 
 
-def _flags(options: Iterable[Word], written: Sequence[str]) -> Iterator[Answer]:
+def _complete_flag(options: Iterable[IndexedParameter], written: Sequence[str]) -> Iterator[Completion]:
     """Yield the long form of each option, except for non-repeatable options that are already on the line."""
     for option in options:
         if option.repeated or not set(option.flags) & set(written):
-            yield Answer(option.flags[-1], option.help)
+            yield Completion(option.flags[-1], option.help)
 
 
-def _position(entry: Entry, position: int) -> Word | None:
+def _positional_at(entry: IndexedCommand, position: int) -> IndexedParameter | None:
     """Return the positional parameter at this position, if there is one."""
     places = [word for word in entry.parameters if not word.flags and not word.rest]
     if position < len(places):
@@ -148,11 +152,11 @@ def _position(entry: Entry, position: int) -> Word | None:
     return places[-1] if places and places[-1].repeated else None
 
 
-def _values(parameter: Word, begun: str, names: Names, cluster: str) -> Iterator[Answer]:
+def _complete_value(parameter: IndexedParameter, begun: str, names: NameLookup, cluster: str) -> Iterator[Completion]:
     """Yield a parameter's possible values. Lower-case words in its metavar, as in `manager|worker`, are literals."""
-    yield from (Answer(word) for word in parameter.metavar.split("|") if word == word.lower())
+    yield from (Completion(word) for word in parameter.metavar.split("|") if word == word.lower())
     if parameter.completes == "file":
         yield FILE
     elif parameter.completes:
         end = "=" if "=" in parameter.metavar else ""
-        yield from (Answer(found.word + end, found.text) for found in names(cluster, parameter.completes, begun))
+        yield from (Completion(found.word + end, found.text) for found in names(cluster, parameter.completes, begun))

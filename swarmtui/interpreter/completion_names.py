@@ -9,28 +9,28 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
 
-ANSWER_LIMIT_S = 2.0  # short, because the user is waiting at the prompt
+TIMEOUT_S = 2.0  # short, because the user is waiting at the prompt
 ROLES = ("leader", "follower", "worker")
 HOST_FILE = os.path.join(".swarmtui", "host.json")  # exists while a cluster is running
 
 
-class Answer(NamedTuple):
+class Completion(NamedTuple):
     """A completion and its description."""
 
     word: str
     text: str = ""
 
 
-def names_of(cluster: str, kind: str, begun: str) -> Iterator[Answer]:
+def complete_names(cluster: str, kind: str, begun: str) -> Iterator[Completion]:
     """Yield the names of objects of this kind. Yield nothing if the cluster is not running or does not respond."""
     if kind == "cluster":
         from swarmtui.client.discovery import list_clusters
 
-        yield from (Answer(found.name, str(found.directory.parent)) for found in list_clusters())
+        yield from (Completion(found.name, str(found.directory.parent)) for found in list_clusters())
     elif kind == "context":
-        yield from (Answer(name, "Docker context") for name in _docker_contexts())
-    elif cluster or os.environ.get("SWARMTUI_CLUSTER") or seems_to_run():
-        yield from _asked(cluster, kind, begun)
+        yield from (Completion(name, "Docker context") for name in _docker_contexts())
+    elif cluster or os.environ.get("SWARMTUI_CLUSTER") or cluster_seems_running():
+        yield from _fetch_names_blocking(cluster, kind, begun)
 
 
 def _docker_contexts() -> list[str]:
@@ -38,24 +38,22 @@ def _docker_contexts() -> list[str]:
 
     try:
         command = ("docker", "context", "ls", "--quiet")
-        return subprocess.run(
-            command, capture_output=True, text=True, timeout=ANSWER_LIMIT_S, check=True
-        ).stdout.split()
+        return subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=True).stdout.split()
     except (OSError, subprocess.SubprocessError):
         return []
 
 
-def seems_to_run() -> bool:
+def cluster_seems_running() -> bool:
     """Whether the cluster of this directory or a parent, or the built-in default cluster, seems to be running."""
-    place = _here()
+    place = _working_directory()
     while not os.path.exists(os.path.join(place, HOST_FILE)):
         if place == os.path.dirname(place):
-            return _default_seems_to_run()
+            return _default_cluster_seems_running()
         place = os.path.dirname(place)
     return True
 
 
-def _here() -> str:
+def _working_directory() -> str:
     """Return the working directory, or the root if it was deleted."""
     try:
         return os.getcwd()
@@ -63,27 +61,27 @@ def _here() -> str:
         return os.path.sep
 
 
-def _default_seems_to_run() -> bool:
+def _default_cluster_seems_running() -> bool:
     """Check the Linux and macOS state directories directly, because `platformdirs` is slow to import."""
     states = (os.environ.get("XDG_STATE_HOME") or "~/.local/state", "~/Library/Application Support")
     return any(os.path.exists(os.path.expanduser(f"{state}/swarmtui/demo/{HOST_FILE}")) for state in states)
 
 
-def _asked(cluster: str, kind: str, begun: str) -> list[Answer]:
+def _fetch_names_blocking(cluster: str, kind: str, begun: str) -> list[Completion]:
     import trio
 
     from swarmtui.util.errors import ExpectedError
     from swarmtui.util.exception_groups import leading_error
 
     try:
-        return trio.run(_ask, cluster, kind, begun)
+        return trio.run(_connect_and_fetch, cluster, kind, begun)
     except Exception as group:
         if not isinstance(leading_error(group), ExpectedError):
             raise
         return []
 
 
-async def _ask(cluster: str, kind: str, begun: str) -> list[Answer]:
+async def _connect_and_fetch(cluster: str, kind: str, begun: str) -> list[Completion]:
     from pathlib import Path
 
     import trio
@@ -91,22 +89,22 @@ async def _ask(cluster: str, kind: str, begun: str) -> list[Answer]:
     from swarmtui.commands.machine.machine import ThisMachine
 
     machine = ThisMachine()
-    async with machine.connect(machine.find(cluster or None, Path(_here()))) as connected:
-        with trio.move_on_after(ANSWER_LIMIT_S):
-            return await names_in(connected, kind, begun)
+    async with machine.connect(machine.find(cluster or None, Path(_working_directory()))) as connected:
+        with trio.move_on_after(TIMEOUT_S):
+            return await fetch_names(connected, kind, begun)
     return []
 
 
-async def names_in(cluster: Cluster, kind: str, begun: str) -> list[Answer]:
+async def fetch_names(cluster: Cluster, kind: str, begun: str) -> list[Completion]:
     """Fetch the names of the nodes, services, tasks, stacks, keys, secrets or configs, or of all possible targets."""
     from swarmtui.objects.records import Node, Service, Task
     from swarmtui.wire.node_calls import Consistency
 
     if kind == "key":
-        return [Answer(found.key) for found in await cluster.kv.list(begun, consistency=Consistency.STALE)]
+        return [Completion(found.key) for found in await cluster.kv.list(begun, consistency=Consistency.STALE)]
     if kind in ("secret", "config"):
         return [
-            Answer(found.name, kind)
+            Completion(found.name, kind)
             for found in await (cluster.secrets if kind == "secret" else cluster.configs).list()
         ]
     if kind == "stack":
@@ -114,15 +112,15 @@ async def names_in(cluster: Cluster, kind: str, begun: str) -> list[Answer]:
 
         services = (await cluster.records("service", consistency=Consistency.VIEW)).records
         stacks = {stack_of(one.spec.labels) for one in services if isinstance(one, Service)}
-        return [Answer(name, kind) for name in sorted(stacks - {""})]
+        return [Completion(name, kind) for name in sorted(stacks - {""})]
     tables = {"node": ("node",), "service": ("service",)}.get(kind, ("node", "service", "task"))
     records = (await cluster.records(*tables, consistency=Consistency.VIEW)).records
     nodes = {record.id: record.name for record in records if isinstance(record, Node)}
     return [
-        *(Answer(name, "node") for name in (*nodes.values(), *ROLES) if nodes and kind != "task"),
-        *(Answer(record.name, "service") for record in records if isinstance(record, Service)),
+        *(Completion(name, "node") for name in (*nodes.values(), *ROLES) if nodes and kind != "task"),
+        *(Completion(record.name, "service") for record in records if isinstance(record, Service)),
         *(
-            Answer(record.name_on(nodes.get(record.node_id, "")), "task")
+            Completion(record.name_on(nodes.get(record.node_id, "")), "task")
             for record in records
             if isinstance(record, Task) and not record.status.state.is_terminal
         ),

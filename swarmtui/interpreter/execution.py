@@ -50,13 +50,13 @@ async def run_connected(command: Command, context: Context, arguments: Arguments
         if command.effect is None:
             await command.run(context, arguments)
         else:
-            from swarmtui.commands.query.confirmation import obey  # most commands never need it
+            from swarmtui.commands.query.confirmation import confirm_and_run  # most commands never need it
 
-            await obey(context, command, arguments)
+            await confirm_and_run(context, command, arguments)
     except Exception as error:
-        from swarmtui.commands.query.quorum_advice import with_way_back  # imported only on failure
+        from swarmtui.commands.query.quorum_advice import with_quorum_advice  # imported only on failure
 
-        raise await with_way_back(context, error) from None
+        raise await with_quorum_advice(context, error) from None
 
 
 def internal_error_text(error: BaseException) -> str:

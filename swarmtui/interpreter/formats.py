@@ -105,12 +105,12 @@ def to_json(value: Any, ascii_only: bool = False) -> str:
     return json.dumps(value, ensure_ascii=ascii_only, separators=(",", ":"), default=str)
 
 
-def fill(parts: Sequence[str | Field], value: Mapping[str, Any]) -> str:
+def render_template(parts: Sequence[str | Field], value: Mapping[str, Any]) -> str:
     """Render a template. Raises WrongUsage, which lists the available fields, if a field does not exist."""
-    return "".join(part if isinstance(part, str) else _field(part, value) for part in parts)
+    return "".join(part if isinstance(part, str) else _render_field(part, value) for part in parts)
 
 
-def _field(field: Field, value: Mapping[str, Any]) -> str:
+def _render_field(field: Field, value: Mapping[str, Any]) -> str:
     path = field.path
     found: Any = value
     for position, name in enumerate(path):
@@ -136,7 +136,7 @@ def listing_lines(listing: Listing, form: Format, *, quiet: bool, width: int | N
     if form.style is Style.JSON:
         return [to_json(row.values, form.ascii_only) for row in listing.rows]
     if form.style is Style.TEMPLATE and not form.headings:
-        return [fill(form.parts, row.values) for row in listing.rows]
+        return [render_template(form.parts, row.values) for row in listing.rows]
     if form.style is Style.TEMPLATE:
         return _template_table(listing, form)
     cells = [[one_line(row.cell(column.field)) for column in listing.columns] for row in listing.rows]
@@ -149,10 +149,10 @@ def listing_lines(listing: Listing, form: Format, *, quiet: bool, width: int | N
 def _template_table(listing: Listing, form: Format) -> list[str]:
     headings = {column.field: column.heading for column in listing.columns}
     title = "".join(
-        part if isinstance(part, str) else headings.get(".".join(part.path), heading_of(part.path))
+        part if isinstance(part, str) else headings.get(".".join(part.path), default_heading(part.path))
         for part in form.parts
     )
-    rows = [title.split("\t"), *(fill(form.parts, _as_cells(row)).split("\t") for row in listing.rows)]
+    rows = [title.split("\t"), *(render_template(form.parts, _as_cells(row)).split("\t") for row in listing.rows)]
     return table_lines(rows, (), None)
 
 
@@ -160,7 +160,7 @@ def _as_cells(row: Row) -> Mapping[str, Any]:
     return {**row.values, **row.cells}
 
 
-def heading_of(path: Sequence[str]) -> str:
+def default_heading(path: Sequence[str]) -> str:
     """Derive a heading from a field name: `CurrentState` becomes `CURRENT STATE`."""
     return re.sub(r"(?<=[a-z])(?=[A-Z])", " ", path[-1] if path else "").upper()
 
@@ -177,7 +177,7 @@ def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width:
         _shrink(widths, shrinkable, width)
     lines = []
     for row in rows:
-        parts = [_cut(cell, widths[column]) for column, cell in enumerate(row)]
+        parts = [_truncate(cell, widths[column]) for column, cell in enumerate(row)]
         padded = [
             part + " " * (max(widths[column] + CELL_PADDING, CELL_WIDTH_MIN) - cell_width(part))
             for column, part in enumerate(parts[:-1])
@@ -194,7 +194,7 @@ def _shrink(widths: list[int], shrinkable: Sequence[int], width: int) -> None:
             widths[column] = max(SHRUNK_WIDTH_MIN, widths[column] - (total - width))
 
 
-def _cut(text: str, width: int) -> str:
+def _truncate(text: str, width: int) -> str:
     if cell_width(text) <= width:
         return text
     kept = ""

@@ -4,31 +4,35 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarmtui.commands.index import COMMON, Word
+from swarmtui.commands.index import COMMON, IndexedParameter
 
 PROJECT_OPTIONS = (
-    Word(
+    IndexedParameter(
         "file", "Project file; repeat to merge files", ("-f", "--file"), metavar="FILE", repeated=True, completes="file"
     ),
-    Word("project_name", "Project name", ("-p", "--project-name"), metavar="NAME", completes="cluster"),
-    Word("project_directory", "Project directory", ("--project-directory",), metavar="DIR", completes="file"),
-    Word("profile", "Enable a profile", ("--profile",), metavar="NAME", repeated=True),
-    Word(
+    IndexedParameter("project_name", "Project name", ("-p", "--project-name"), metavar="NAME", completes="cluster"),
+    IndexedParameter(
+        "project_directory", "Project directory", ("--project-directory",), metavar="DIR", completes="file"
+    ),
+    IndexedParameter("profile", "Enable a profile", ("--profile",), metavar="NAME", repeated=True),
+    IndexedParameter(
         "env_file", "Read this file instead of .env", ("--env-file",), metavar="FILE", repeated=True, completes="file"
     ),
 )
 DOCKER_OPTIONS = (
-    Word("docker", "Use the real swarm of this Docker context", ("--docker",), metavar="CONTEXT", completes="context"),
-    Word("write", "Allow changes to that swarm", ("--write",), is_flag=True),
+    IndexedParameter(
+        "docker", "Use the real swarm of this Docker context", ("--docker",), metavar="CONTEXT", completes="context"
+    ),
+    IndexedParameter("write", "Allow changes to that swarm", ("--write",), is_flag=True),
 )
 GLOBAL_OPTIONS = (
     *PROJECT_OPTIONS,
     *DOCKER_OPTIONS,
-    Word("ansi", "Use colours: auto or never", ("--ansi",), metavar="WHEN"),
-    Word("progress", "Progress output: auto or plain", ("--progress",), metavar="TYPE"),
-    Word("compatibility", "Ignored; deploy settings always apply", ("--compatibility",), is_flag=True),
+    IndexedParameter("ansi", "Use colours: auto or never", ("--ansi",), metavar="WHEN"),
+    IndexedParameter("progress", "Progress output: auto or plain", ("--progress",), metavar="TYPE"),
+    IndexedParameter("compatibility", "Ignored; deploy settings always apply", ("--compatibility",), is_flag=True),
     *COMMON,
-    Word("version", "Show the version", ("-V", "--version"), is_flag=True),
+    IndexedParameter("version", "Show the version", ("-V", "--version"), is_flag=True),
 )
 BY_FLAG = {flag: option for option in GLOBAL_OPTIONS for flag in option.flags}
 CHOICES = {"ansi": ("auto", "never"), "progress": ("auto", "plain")}

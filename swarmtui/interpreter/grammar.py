@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
-from swarmtui.commands.index import INDEX, Entry, Word, common_of
+from swarmtui.commands.index import INDEX, IndexedCommand, IndexedParameter, common_options
 from swarmtui.interpreter.compose_alternatives import ARGUMENTS as COMPOSE_ARGUMENTS
 from swarmtui.interpreter.compose_alternatives import COMMANDS as COMPOSE_COMMANDS
 from swarmtui.interpreter.compose_alternatives import alternative
@@ -61,7 +61,7 @@ class Parsed(NamedTuple):
 
     @property
     def command(self) -> Command | None:
-        return _command(self.name) if self.name else None
+        return _load_command(self.name) if self.name else None
 
     @property
     def arguments(self) -> Arguments:
@@ -70,7 +70,7 @@ class Parsed(NamedTuple):
         return Arguments(self.values)
 
 
-def _command(name: tuple[str, ...]) -> Command:
+def _load_command(name: tuple[str, ...]) -> Command:
     from swarmtui.commands.registry import REGISTRY
 
     return REGISTRY[name]
@@ -108,38 +108,38 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
         flag = words[0].partition("=")[0]
         if reason := alternative("", flag):
             raise UsageProblem(_unsupported(flag, reason))
-        raise UsageProblem(f"no such option: {flag}{_nearest(flag, [one for one in BY_FLAG if one.startswith('--')])}")
+        raise UsageProblem(f"no such option: {flag}{_suggest(flag, [one for one in BY_FLAG if one.startswith('--')])}")
     cluster, form, help_asked = options.get("cluster"), options.get("format"), "help" in options
     project = {one.name: options[one.name] for one in PROJECT_OPTIONS if one.name in options}
     if words[:1] == ["help"]:
         help_asked, words = True, words[1:]
-    command, rest = _find(words)
+    command, rest = _find_command(words)
     if command is None:
         shows_help = help_asked or bool(words)
         text = group_help(tuple(words)) if shows_help else None
-        return Parsed(cluster=cluster, format=_format(form, ()), help=text, project=project)
+        return Parsed(cluster=cluster, format=_parse_format_option(form, ()), help=text, project=project)
     if help_asked:
         return Parsed(command.name, help=command_help(command))
     if "docker" in options:
         command = _attached_by_default(command)
-    parsed = _parsed(command, rest, cluster, form)
+    parsed = _parse_arguments(command, rest, cluster, form)
     is_plain = options.get("ansi") == "never" or options.get("progress") == "plain"
     return parsed._replace(project=project, is_plain=is_plain or bool(parsed.values.get("no_color")))
 
 
-def _attached_by_default(command: Entry) -> Entry:
+def _attached_by_default(command: IndexedCommand) -> IndexedCommand:
     """Turn `--detach` off by default: on a Docker swarm every command waits for its result, even `stack deploy`."""
     parameters = (one._replace(default=False) if one.name == "detach" else one for one in command.parameters)
     return command._replace(parameters=tuple(parameters))
 
 
-def _find(words: list[str]) -> tuple[Entry | None, list[str]]:
+def _find_command(words: list[str]) -> tuple[IndexedCommand | None, list[str]]:
     """Split the arguments into the command that they name and the rest. The command is None for a bare group."""
     prefix: tuple[str, ...] = ()
     while True:
         command = INDEX.get(prefix)
         longer = words[len(prefix) : len(prefix) + 1]
-        if command is not None and not (longer and longer[0] in words_after(prefix)):
+        if command is not None and not (longer and longer[0] in subcommands(prefix)):
             return command, words[len(prefix) :]
         if len(prefix) == len(words):
             return None, []
@@ -147,24 +147,24 @@ def _find(words: list[str]) -> tuple[Entry | None, list[str]]:
         if word in ("-h", "--help") and prefix:
             del words[len(prefix) :]
             return None, []
-        choices = words_after(prefix)
+        choices = subcommands(prefix)
         if word not in choices:
             if not prefix and word in COMPOSE_COMMANDS:
                 raise UsageProblem(_unsupported(f"{word} command", COMPOSE_COMMANDS[word]))
             what = " ".join(prefix)
             kind = f"unknown {what} command" if prefix else "unknown command"
-            raise UsageProblem(f"{kind} {word!r}{_nearest_command(prefix, word, choices)}", prefix)
+            raise UsageProblem(f"{kind} {word!r}{_suggest_command(prefix, word, choices)}", prefix)
         prefix = (*prefix, word)
 
 
-def words_after(prefix: tuple[str, ...]) -> tuple[str, ...]:
+def subcommands(prefix: tuple[str, ...]) -> tuple[str, ...]:
     """Return the subcommands of a command prefix such as `("service",)`."""
     length = len(prefix)
     found = (name[length] for name in INDEX if name[:length] == prefix and len(name) > length)
     return tuple(dict.fromkeys(found))
 
 
-def _nearest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str]) -> str:
+def _suggest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str]) -> str:
     if not prefix and word in SYNONYMS:
         return f"; use: {PROGRAM} {SYNONYMS[word]}"
     if not prefix and word in COMPOSE_PROGRAMS:
@@ -172,10 +172,10 @@ def _nearest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str])
     elsewhere = [repr(" ".join(name)) for name in INDEX if word in name[1:]]
     if elsewhere and not prefix:
         return f"; did you mean {' or '.join(elsewhere[:SUGGESTIONS_MAX])}?"
-    return _nearest(word, [choice for choice in choices if _may_be_meant(word, (*prefix, choice))])
+    return _suggest(word, [choice for choice in choices if _may_suggest(word, (*prefix, choice))])
 
 
-def _may_be_meant(word: str, name: tuple[str, ...]) -> bool:
+def _may_suggest(word: str, name: tuple[str, ...]) -> bool:
     """Whether to suggest this command for a mistyped word.
 
     A harmful command is suggested only if the first letter matches, so that `top` never suggests `stop`.
@@ -185,7 +185,7 @@ def _may_be_meant(word: str, name: tuple[str, ...]) -> bool:
     return INDEX[name].risk not in ("fault", "destroys")
 
 
-def _nearest(word: str, choices: Sequence[str]) -> str:
+def _suggest(word: str, choices: Sequence[str]) -> str:
     begun = [choice for choice in choices if len(word) >= 2 and choice.startswith(word)]
     close = did_you_mean(word, begun, repr, cutoff=0) if len(begun) == 1 else did_you_mean(word, choices, repr)
     return f"; {close}" if close else ""
@@ -194,11 +194,11 @@ def _nearest(word: str, choices: Sequence[str]) -> str:
 # ---------------------------------------------------------------------------------------------- one command, by click
 
 
-def _parsed(command: Entry, words: list[str], cluster: str | None, form: str | None) -> Parsed:
+def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | None, form: str | None) -> Parsed:
     rest_parameter = next((parameter for parameter in command.parameters if parameter.rest), None)
     after: tuple[str, ...] = ()
     if rest_parameter is not None and rest_parameter.bare:
-        words, after = _divided(command, words)
+        words, after = _split_off_program(command, words)
     elif rest_parameter is not None and "--" in words:
         position = words.index("--")
         words, after = words[:position], tuple(words[position + 1 :])
@@ -210,13 +210,13 @@ def _parsed(command: Entry, words: list[str], cluster: str | None, form: str | N
         stop = words.index("--") if "--" in words else len(words)
         if {"--help", "-h"} & set(words[:stop]):
             return Parsed(command.name, help=command_help(command))
-    words, switched = _switched(command, words)
+    words, switched = _extract_boolean_flags(command, words)
     try:
         context = _click_command(command).make_context(command.words, list(words))
     except click.NoSuchOption as error:
         raise UsageProblem(_no_such_option(command, error), command.name) from None
     except click.UsageError as error:
-        text = _lower(error.format_message())
+        text = _lower_first(error.format_message())
         if rest_parameter is not None and not after and text.startswith("got unexpected"):
             text = f"the command to run goes after --: {usage(command)}"
         elif command.words in COMPOSE_ARGUMENTS and text.startswith(("got unexpected", "missing argument")):
@@ -231,15 +231,15 @@ def _parsed(command: Entry, words: list[str], cluster: str | None, form: str | N
         raise UsageProblem("--cluster needs a value", command.name)
     form = values.pop("format", None) or form
     values.pop("help", None)
-    return Parsed(command.name, values, cluster, _format(form, command.name))
+    return Parsed(command.name, values, cluster, _parse_format_option(form, command.name))
 
 
-def _switched(command: Entry, words: list[str]) -> tuple[list[str], dict[str, bool]]:
+def _extract_boolean_flags(command: IndexedCommand, words: list[str]) -> tuple[list[str], dict[str, bool]]:
     """Extract flags written as in Docker's `--detach=false`, which click cannot parse.
 
     Return the remaining arguments, and the values of those flags and of the flags that are on by default.
     """
-    options = {name: one for one in (*command.parameters, *common_of(command)) for name in one.flags}
+    options = {name: one for one in (*command.parameters, *common_options(command)) for name in one.flags}
     switched = {one.name: True for one in command.parameters if one.is_flag and one.default}
     others: list[str] = []
     left = iter(words)
@@ -257,12 +257,14 @@ def _switched(command: Entry, words: list[str]) -> tuple[list[str], dict[str, bo
     return others, switched
 
 
-def _divided(command: Entry, words: list[str]) -> tuple[list[str], tuple[str, ...]]:
+def _split_off_program(command: IndexedCommand, words: list[str]) -> tuple[list[str], tuple[str, ...]]:
     """Split the arguments into the command's own and those of the program to run.
 
     The program starts after the last positional parameter or, if there is none, at the first unknown argument.
     """
-    options = {name: parameter for parameter in (*command.parameters, *common_of(command)) for name in parameter.flags}
+    options = {
+        name: parameter for parameter in (*command.parameters, *common_options(command)) for name in parameter.flags
+    }
     places = sum(not parameter.flags and not parameter.rest for parameter in command.parameters)
     position = 0
     while not places and position < len(words) and words[position].partition("=")[0] in options:
@@ -275,7 +277,7 @@ def _divided(command: Entry, words: list[str]) -> tuple[list[str], tuple[str, ..
     return words[:position], tuple(after[1:] if after[:1] == ["--"] else after)
 
 
-def _takes_next_word(word: str, options: Mapping[str, Word]) -> bool:
+def _takes_next_word(word: str, options: Mapping[str, IndexedParameter]) -> bool:
     """Whether the option's value is the next argument: true for `--user` and `-Tu`, false for `-uroot`."""
     is_short = word.startswith("-") and not word.startswith("--")
     flags = [f"-{letter}" for letter in word[1:]] if is_short else [word]
@@ -287,12 +289,12 @@ def _unsupported(word: str, reason: str) -> str:
     return f"Docker's {word} is not supported: {reason}"
 
 
-def _no_such_option(command: Entry, error: click.NoSuchOption) -> str:
+def _no_such_option(command: IndexedCommand, error: click.NoSuchOption) -> str:
     if BY_FLAG.get(error.option_name) in DOCKER_OPTIONS:
         return f"{error.option_name} goes before the command: {PROGRAM} --docker CONTEXT [--write] {command.words}"
     reason = command.foreign.get(error.option_name) or alternative(command.words, error.option_name)
     if reason is None:
-        text = _lower(error.format_message())
+        text = _lower_first(error.format_message())
         values = [word.metavar for word in command.parameters if not word.flags]
         first = error.option_name[1:2]
         if command.words == "kill" and (first.isdecimal() or first.isupper()):  # a signal, as for kill(1)
@@ -306,7 +308,7 @@ def _no_such_option(command: Entry, error: click.NoSuchOption) -> str:
     return _unsupported(error.option_name, reason)
 
 
-def _format(text: str | None, help_words: Sequence[str]) -> Format:
+def _parse_format_option(text: str | None, help_words: Sequence[str]) -> Format:
     try:
         return parse_format(text)
     except InvalidFormat as error:
@@ -318,21 +320,21 @@ def _is_utf8(word: str) -> bool:
     return not any("\ud800" <= character <= "\udfff" for character in word)
 
 
-def _lower(text: str) -> str:
+def _lower_first(text: str) -> str:
     return text[:1].lower() + text[1:]
 
 
-class _Read(click.ParamType):  # type: ignore[type-arg] # generic only since click 8.5
+class _ReaderType(click.ParamType):  # type: ignore[type-arg] # generic only since click 8.5
     """A click type that parses with a parameter's `reader` and turns its ValueError into a usage error."""
 
-    def __init__(self, command: Entry, word: Word) -> None:
+    def __init__(self, command: IndexedCommand, word: IndexedParameter) -> None:
         self.name = word.metavar or word.name
         self._command, self._word = command.name, word.name
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         if not isinstance(value, str):
             return value
-        (reader,) = (one.reader for one in _command(self._command).parameters if one.name == self._word)
+        (reader,) = (one.reader for one in _load_command(self._command).parameters if one.name == self._word)
         assert reader is not None
         try:
             return reader(value)
@@ -340,14 +342,14 @@ class _Read(click.ParamType):  # type: ignore[type-arg] # generic only since cli
             self.fail(str(error), param, ctx)
 
 
-def _click_command(command: Entry) -> click.Command:
-    every = (*command.parameters, *common_of(command))
+def _click_command(command: IndexedCommand) -> click.Command:
+    every = (*command.parameters, *common_options(command))
     parameters = [_click_parameter(command, parameter) for parameter in every if not parameter.rest]
     return click.Command(command.words, params=parameters, add_help_option=False)
 
 
-def _click_parameter(command: Entry, parameter: Word) -> click.Parameter:
-    kind = _Read(command, parameter) if parameter.has_reader else click.STRING
+def _click_parameter(command: IndexedCommand, parameter: IndexedParameter) -> click.Parameter:
+    kind = _ReaderType(command, parameter) if parameter.has_reader else click.STRING
     if not parameter.flags:
         return click.Argument(
             [parameter.name],

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from swarmtui.commands.index import GROUPS, INDEX, Entry, Word, common_of
+from swarmtui.commands.index import GROUPS, INDEX, IndexedCommand, IndexedParameter, common_options
 from swarmtui.interpreter.global_options import GLOBAL_OPTIONS
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ SECTIONS: Mapping[str, tuple[str, ...]] = {
 """The top-level commands by purpose, for `swarmtui --help` and the command reference."""
 
 
-def usage(command: Entry | Command) -> str:
+def usage(command: IndexedCommand | Command) -> str:
     """Return a usage line such as `swarmtui service scale [OPTIONS] SERVICE=REPLICAS...`."""
     words = [PROGRAM, *command.name]
     if any(parameter.flags for parameter in command.parameters):
@@ -61,7 +61,7 @@ def usage(command: Entry | Command) -> str:
     return " ".join(words)
 
 
-def command_help(command: Entry | Command) -> str:
+def command_help(command: IndexedCommand | Command) -> str:
     """Format the help of one command in Docker's layout."""
     formatter = click.HelpFormatter(max_width=HELP_WIDTH_MAX, width=_width())
     formatter.write(f"Usage:  {usage(command)}\n\n")
@@ -73,9 +73,9 @@ def command_help(command: Entry | Command) -> str:
     if any(text for _, text in named):
         with formatter.section("Arguments"):
             formatter.write_dl([(name, text) for name, text in named if text])
-    options = [*(parameter for parameter in command.parameters if parameter.flags), *common_of(command)]
+    options = [*(parameter for parameter in command.parameters if parameter.flags), *common_options(command)]
     with formatter.section("Options"):
-        formatter.write_dl([(_option_words(parameter), _option_help(parameter)) for parameter in options])
+        formatter.write_dl([(_option_syntax(parameter), _option_help(parameter)) for parameter in options])
     if command.undo:
         formatter.write_paragraph()
         formatter.write_text(f"Undo: {command.undo}")
@@ -86,14 +86,14 @@ def command_help(command: Entry | Command) -> str:
     return formatter.getvalue().rstrip("\n")
 
 
-def _option_words(parameter: Word | Parameter) -> str:
+def _option_syntax(parameter: IndexedParameter | Parameter) -> str:
     short = [name for name in parameter.flags if not name.startswith("--")]
     long = [name for name in parameter.flags if name.startswith("--")]
     text = (f"{short[0]}, " if short else "    ") + ", ".join(long)
     return text.rstrip(", ") + ("" if parameter.is_flag else f" {parameter.metavar}")
 
 
-def _option_help(parameter: Word | Parameter) -> str:
+def _option_help(parameter: IndexedParameter | Parameter) -> str:
     if parameter.is_flag or parameter.default in (None, False):
         return parameter.help
     return f"{parameter.help} (default {parameter.default})"
@@ -118,7 +118,7 @@ def group_help(prefix: tuple[str, ...] = ()) -> str:
             with formatter.section(title):
                 formatter.write_dl([(word.ljust(column), _summary(word)) for word in words])
         with formatter.section("Options before the command"):
-            formatter.write_dl([(_option_words(option), option.help) for option in GLOBAL_OPTIONS])
+            formatter.write_dl([(_option_syntax(option), option.help) for option in GLOBAL_OPTIONS])
     formatter.write(f"\nRun '{' '.join((PROGRAM, *prefix))} COMMAND --help' for more information on a command.\n")
     return formatter.getvalue().rstrip("\n")
 

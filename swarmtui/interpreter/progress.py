@@ -53,10 +53,10 @@ class PlainProgress:
                 if self._states.get(line.name) != line.state:
                     self._states[line.name] = line.state
                     detail = "" if line.mark is SlotMark.FAILED else line.detail  # the error follows in full
-                    self._say(f"{line.name}: {line.state}{_after(detail)}")
+                    self._say(f"{line.name}: {line.state}{_in_parentheses(detail)}")
             return
         text = progress.text or next((f"{slot.name}: {slot.text}" for slot in progress.slots if slot.trouble), "")
-        said = f"{progress.title}: {progress.running} of {progress.wanted} {progress.word}{_after(text)}"
+        said = f"{progress.title}: {progress.running} of {progress.wanted} {progress.word}{_in_parentheses(text)}"
         if said != self._said:
             self._said = said
             self._say(said)
@@ -94,7 +94,7 @@ class LiveProgress:
             self._project = None if progress.done else progress
         else:
             rows = _slot_rows(progress, size.lines)
-        rows = [(_cut(text, size.columns - 1), mark) for text, mark in rows]
+        rows = [(_truncate(text, size.columns - 1), mark) for text, mark in rows]
         if not self._drawn:
             self._write("".join(f"{self._painted(row)}\n" for row in rows))
         elif rows != self._drawn:
@@ -152,7 +152,7 @@ class LiveProgress:
     def _to_top(self) -> str:
         """Return the escape sequence that moves the cursor to the top of the block, allowing for rewrapped lines."""
         columns = self._size().columns
-        count = sum(max(1, -(-sum(map(_cells, text)) // columns)) for text, _ in self._drawn)
+        count = sum(max(1, -(-sum(map(_cell_width, text)) // columns)) for text, _ in self._drawn)
         return _UP.format(count=count)
 
     def _size(self) -> os.terminal_size:
@@ -168,7 +168,7 @@ class LiveProgress:
 
 def _slot_rows(progress: Progress, height: int) -> list[_Row]:
     total = f"overall progress: {progress.running} out of {progress.wanted} {progress.unit}"
-    rows: list[_Row] = [(total + _after(one_line(progress.text)), None)]
+    rows: list[_Row] = [(total + _in_parentheses(one_line(progress.text)), None)]
     if len(progress.slots) <= min(SLOTS_SHOWN_MAX, height - 2):
         texts = table_lines([(f"{slot.name}:", one_line(slot.text)) for slot in progress.slots], (), None)
         rows += zip(texts, (slot.mark for slot in progress.slots), strict=True)
@@ -181,13 +181,13 @@ def _most_urgent(lines: Sequence[ProgressLine], count: int) -> list[ProgressLine
     return [line for line in lines if line in chosen]
 
 
-def _after(text: str) -> str:
+def _in_parentheses(text: str) -> str:
     return f" ({text})" if text else ""
 
 
-def _cut(text: str, columns: int) -> str:
-    return text[: sum(used <= columns for used in accumulate(map(_cells, text)))]
+def _truncate(text: str, columns: int) -> str:
+    return text[: sum(used <= columns for used in accumulate(map(_cell_width, text)))]
 
 
-def _cells(character: str) -> int:
+def _cell_width(character: str) -> int:
     return 2 if unicodedata.east_asian_width(character) in "WF" else 1

@@ -36,10 +36,10 @@ async def run_without_cluster(context: Context, command: Command, arguments: Arg
     if not manifest.compose_project or may_have_containers:
         return False
     in_project = attrs.evolve(context, place=attrs.evolve(context.place, selector=str(directory)))
-    return tear_down_nothing(in_project, command, arguments, f"{manifest.name} is not running")
+    return skip_teardown(in_project, command, arguments, f"{manifest.name} is not running")
 
 
-def tear_down_nothing(context: Context, command: Command, arguments: Arguments, why: str) -> bool:
+def skip_teardown(context: Context, command: Command, arguments: Arguments, why: str) -> bool:
     """Let `stop` and `rm` succeed in a project that is down, as in Compose. Return False for any other command."""
     if command.words not in _TEARDOWN:
         return False
@@ -91,7 +91,7 @@ async def _stop(context: Context, arguments: Arguments, run: LastRun) -> None:
 
 async def _rm(context: Context, arguments: Arguments, run: LastRun) -> None:
     from swarmtui.commands.machine.stopped_containers import remove_stopped_containers  # loads an HTTP client
-    from swarmtui.commands.verbs.rm import agree_to_remove
+    from swarmtui.commands.verbs.rm import confirm_removal
 
     tables = await fetch(context, "service", "task")
     named = [find_service(word, tables.services) for word in arguments.texts("names")]
@@ -100,7 +100,7 @@ async def _rm(context: Context, arguments: Arguments, run: LastRun) -> None:
     if not services:
         context.out.show(Note("no stopped services"))
         return
-    agree_to_remove(context, arguments, services)
+    confirm_removal(context, arguments, services)
     await remove_stopped_containers(run.directory, context.machine.manifest(run.directory).id, services)
     run.remove_tasks(set(services.values()))
     for name in services:

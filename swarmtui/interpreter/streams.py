@@ -25,7 +25,7 @@ def silence(stream: IO[str]) -> None:
     os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
 
 
-def replace_unsayable() -> None:
+def replace_unencodable() -> None:
     """Make the standard streams replace characters that they cannot encode, instead of raising."""
     for stream in (sys.stdout, sys.stderr):
         reconfigure = getattr(stream, "reconfigure", None)

@@ -28,9 +28,9 @@ from swarmtui.commands.framework.output import (
     Progress,
     ProjectProgress,
 )
-from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, fill, listing_lines, to_json
+from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, listing_lines, render_template, to_json
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress
-from swarmtui.interpreter.streams import replace_unsayable
+from swarmtui.interpreter.streams import replace_unencodable
 from swarmtui.util.screen_text import for_terminal, one_line
 
 PROGRAM = "swarmtui"
@@ -129,7 +129,7 @@ class Terminal:
             if item.data is None or self.error_is_terminal:
                 self._say(item.text, item.own)
             else:
-                _put(self.error, item.data)
+                _write_raw(self.error, item.data)
         elif for_people and item.data is not None and not (item.text and self.width is not None):
             self._bytes(item.data)
         elif item.escapable and self.form.ascii_only:
@@ -141,14 +141,14 @@ class Terminal:
         if self.form.style is Style.JSON:
             self._write(to_json(value, self.form.ascii_only))
         elif self.form.style is Style.TEMPLATE:
-            self._write(fill(self.form.parts, self._fit(value)))
+            self._write(render_template(self.form.parts, self._fit(value)))
         else:
             self._write(text, own, shade if self.shades else None)
 
     def _inspection(self, item: Inspection) -> None:
         if self.form.style is Style.TEMPLATE:
             for value in item.objects:
-                self._write(fill(self.form.parts, self._fit(value)))
+                self._write(render_template(self.form.parts, self._fit(value)))
         elif self.form.style is Style.JSON:
             for value in item.objects:
                 self._write(to_json(value, self.form.ascii_only))
@@ -164,7 +164,7 @@ class Terminal:
         if self.width is not None:
             self._write(data.decode(errors="replace").removesuffix("\n"))
         else:
-            _put(self.out, data)
+            _write_raw(self.out, data)
 
     def _write(self, text: str, own: int = 0, shade: int | None = None) -> None:
         head, rest = text[:own], text[own:]
@@ -187,7 +187,7 @@ class Terminal:
         return [self._fit(one) for one in value] if isinstance(value, (list, tuple)) else value
 
 
-def _put(stream: IO[str], data: bytes) -> None:
+def _write_raw(stream: IO[str], data: bytes) -> None:
     """Write bytes unchanged, or decoded if the stream accepts only text."""
     buffer = getattr(stream, "buffer", None)
     if buffer is None:
@@ -200,7 +200,7 @@ def _put(stream: IO[str], data: bytes) -> None:
 
 def shell_terminal(form: Format, *, quiet: bool, environment: Mapping[str, str]) -> Terminal:
     """Create the `Terminal` for this process's standard streams."""
-    replace_unsayable()
+    replace_unencodable()
     says_everything = codecs.lookup(sys.stdout.encoding or "ascii").name == "utf-8"
     is_smart = environment.get("TERM", "").lower() not in DUMB_TERMINALS
     draws = sys.stderr.isatty() and is_smart

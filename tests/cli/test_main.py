@@ -112,7 +112,7 @@ def test_whatever_may_cost_the_quorum_goes_past_whoever_asks(swarmtui, monkeypat
     async def refuse(*_: Any) -> None:
         raise CommandFailed("nothing was changed")
 
-    monkeypatch.setattr("swarmtui.commands.query.confirmation.obey", refuse)
+    monkeypatch.setattr("swarmtui.commands.query.confirmation.confirm_and_run", refuse)
     assert swarmtui("kill n1") == Outcome(1, "", "swarmtui: nothing was changed\n")
     assert swarmtui("status").code == 0
 

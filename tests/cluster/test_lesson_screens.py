@@ -9,7 +9,7 @@ from typing import TypeVar
 
 import pytest
 
-from swarmtui.commands.teaching.catalogue import packaged
+from swarmtui.commands.teaching.catalogue import packaged_lessons
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.console.real_terminal import RealTerminal, on_terminal
 
@@ -164,7 +164,7 @@ def student_of(cluster: RealCluster, name: str) -> Iterator[Student]:
     assert not list(cluster.directory.glob("state/*/lessons/*"))
 
 
-@pytest.mark.parametrize("name", packaged())
+@pytest.mark.parametrize("name", packaged_lessons())
 def test_what_the_text_points_at_is_on_the_screen(cluster, name):
     with student_of(cluster, name) as student:
         student.checks(CLAIMS[name])

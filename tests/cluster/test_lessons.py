@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.commands.teaching.catalogue import packaged
+from swarmtui.commands.teaching.catalogue import packaged_lessons
 from tests.lessons.test_files import BEGINNING
 
 pytestmark = pytest.mark.cluster
 
 
 @pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=() if name == "split-vote" else pytest.mark.soak) for name in packaged()]
+    "name", [pytest.param(name, marks=() if name == "split-vote" else pytest.mark.soak) for name in packaged_lessons()]
 )
 def test_a_lesson_passes_its_check_and_leaves_nothing(cluster, name):
     said = cluster.run("lesson", "run", "--check", name).stdout

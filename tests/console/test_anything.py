@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from swarmtui.commands.framework.quorum import Health, Quorum
+from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
 from swarmtui.console.actions.risk import predict
 from swarmtui.console.drawing.ink import Pen, fit
 from swarmtui.console.keys.commands import Invocation
@@ -46,7 +46,7 @@ def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
         picture = model.picture(cluster.now)
         quorum = picture.quorum
         assert 0 <= quorum.up <= quorum.voters == 5
-        assert (quorum.health is Health.NO_QUORUM) == (quorum.known and quorum.up < majority(5))
+        assert (quorum.health is QuorumHealth.NO_QUORUM) == (quorum.known and quorum.up < majority(5))
         assert not quorum.held or picture.leadership.name
         assert all(service.running <= len(picture.tasks) for service in picture.services)
         for name in NAMES:
@@ -76,7 +76,7 @@ def test_the_health_label_agrees_with_the_quorum_sentence(voters: int, up: int, 
     quorum = Quorum(voters, min(up, voters), held)
     text = f"{quorum.word} {quorum.sentence}"
     assert ("no writes" in text) == (quorum.up < quorum.needed or not held)
-    if quorum.health is Health.MAY_FAIL:
+    if quorum.health is QuorumHealth.MAY_FAIL:
         assert text.startswith(f"{quorum.may_fail} MAY FAIL ")
         assert text.endswith(f" {quorum.may_fail} may fail")
 

@@ -6,7 +6,7 @@ import pytest
 
 from swarmtui.commands.framework.effects import Effect
 from swarmtui.console.keys.commands import Invocation, question_for
-from swarmtui.interpreter.captured_run import run_order
+from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.objects.records import Service
 from tests.commands.fakes import FakeCluster
 
@@ -17,7 +17,7 @@ async def test_env_without_a_value_is_read_from_the_consoles_environment(
     cluster = FakeCluster(tmp_path / ".swarmtui")
     monkeypatch.setenv("FOO", "from the shell")
     words = ("service", "create", "-d", "--name", "web", "-e", "FOO", "--", "sleep", "100")
-    answer = await run_order(cluster, words)  # type: ignore[arg-type]
+    answer = await run_captured(cluster, words)  # type: ignore[arg-type]
     assert answer.exit_code == 0
     service = cluster.store.by_name(Service, "web")
     assert service is not None

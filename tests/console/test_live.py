@@ -22,7 +22,7 @@ import psutil
 import pytest
 
 from swarmtui.client.discovery import read_manifest
-from swarmtui.commands.framework.quorum import Health
+from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.model.node_condition import NodeCondition
@@ -80,7 +80,7 @@ class Console:
     async def whole(self) -> None:
         def is_whole(picture: Any) -> bool:
             is_short = any(service.is_short for service in picture.services)
-            return picture.quorum.health is Health.HEALTHY and bool(picture.services) and not is_short
+            return picture.quorum.health is QuorumHealth.HEALTHY and bool(picture.services) and not is_short
 
         await self.until("a healthy cluster with all its services", is_whole)
 
@@ -184,7 +184,7 @@ def test_the_console_stays_live_while_the_host_is_stopped(live: RealCluster) -> 
         try:
             await console.until("the host's silence said", lambda p: not p.host_answers)
             assert console.picture.connection is Connection.LIVE
-            assert console.picture.quorum.health is Health.HEALTHY
+            assert console.picture.quorum.health is QuorumHealth.HEALTHY
         finally:
             os.kill(live.host_pid(), signal.SIGCONT)
         await console.until("the host again", lambda p: p.host_answers)

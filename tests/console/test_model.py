@@ -9,7 +9,7 @@ import attrs
 import pytest
 
 import swarmtui.console.model
-from swarmtui.commands.framework.quorum import Health, Quorum
+from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
 from swarmtui.console.actions.risk import predict
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.faults import largest_side
@@ -75,7 +75,7 @@ def test_elapsed_times_use_at_most_two_units(seconds: float, text: str) -> None:
 
 def test_a_healthy_cluster_says_who_leads_and_that_services_run(observed) -> None:
     picture = observed.picture()
-    assert picture.quorum.health is Health.HEALTHY
+    assert picture.quorum.health is QuorumHealth.HEALTHY
     assert (picture.leadership.name, picture.leadership.term) == ("n1", 7)
     assert [service.name for service in picture.services] == ["agent", "flaky", "ticker", "web"]
     assert not any(service.is_short for service in picture.services)
@@ -121,7 +121,7 @@ def test_losing_the_quorum_says_what_is_needed_and_that_tasks_go_on(observed) ->
         observed.cluster.apply_command("kill", name)
         observed.cluster.step(2.0)
     picture = observed.picture()
-    assert picture.quorum.health is Health.NO_QUORUM
+    assert picture.quorum.health is QuorumHealth.NO_QUORUM
     assert picture.quorum.sentence == "2 of 5 up, 3 needed: no writes"
     assert "tasks on live nodes keep running" in picture.banner.parts
     assert picture.banner.ink == "bad"
@@ -194,7 +194,7 @@ def test_the_picture_is_stale_when_all_nodes_are_silent(observed) -> None:
     picture = observed.picture()
     assert picture.connection is Connection.STALE
     assert picture.connection_since == pytest.approx(last_heard)
-    assert picture.quorum.health is Health.UNKNOWN
+    assert picture.quorum.health is QuorumHealth.UNKNOWN
     assert picture.services  # the last known state is still shown
 
 

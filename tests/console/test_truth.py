@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.framework.quorum import Health
+from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, MarkSeen, NodeLost, RecordsSeen
 from swarmtui.console.model.picture import Connection
@@ -34,7 +34,7 @@ def test_a_leader_cut_off_with_a_minority_is_doubted_at_once(observed) -> None:
     observed.cluster.emit_marks()
     cut_off(observed, "n1", "n2")
     picture = observed.picture()
-    assert picture.quorum.health is Health.NO_LEADER
+    assert picture.quorum.health is QuorumHealth.NO_LEADER
     assert picture.leadership.name == ""
     assert picture.leadership.claims == (("n1", 7),)
     assert picture.node("n1").condition is NodeCondition.DOUBTED
@@ -62,7 +62,7 @@ def test_a_leader_that_reports_no_quorum_is_not_shown_as_leader(observed) -> Non
     observed.model.fold(MarkSeen("n1", mark), observed.now)
     minority_leader = observed.model.situation(observed.now).minority_leader
     assert minority_leader.sentence == "n1 reaches 2 of 5 managers: it cannot commit"
-    assert observed.picture().quorum.health is Health.NO_LEADER
+    assert observed.picture().quorum.health is QuorumHealth.NO_LEADER
 
 
 def test_a_manager_promoted_again_is_counted_under_its_new_member_id(observed) -> None:

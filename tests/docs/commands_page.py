@@ -102,5 +102,5 @@ def _cell(text: str) -> str:
 
 
 if __name__ == "__main__":
-    Path(index.FILE).write_text(index.text_of(REGISTRY, GROUPS))
+    Path(index.FILE).write_text(index.render_index(REGISTRY, GROUPS))
     PAGE.write_text(page())

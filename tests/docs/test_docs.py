@@ -36,7 +36,7 @@ def test_the_commands_page_is_up_to_date() -> None:
 
 def test_the_commands_index_is_up_to_date() -> None:
     written = Path(index.FILE).read_text()
-    assert written == index.text_of(REGISTRY, GROUPS), "write it anew: python -m tests.docs.commands_page"
+    assert written == index.render_index(REGISTRY, GROUPS), "write it anew: python -m tests.docs.commands_page"
 
 
 @pytest.mark.parametrize("table", KEYS)

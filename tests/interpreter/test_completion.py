@@ -13,8 +13,8 @@ import pytest
 from swarmtui.client.discovery import default_base
 from swarmtui.commands.index import INDEX
 from swarmtui.commands.verbs.completion import SCRIPTS
-from swarmtui.interpreter.completion import FILE, Answer, answers, split_line
-from swarmtui.interpreter.completion_names import names_in, names_of, seems_to_run
+from swarmtui.interpreter.completion import FILE, Answer, completions, split_line
+from swarmtui.interpreter.completion_names import cluster_seems_running, complete_names, fetch_names
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create, Put
 from swarmtui.objects.records import Service
@@ -36,7 +36,7 @@ def offered(line: str, cluster: str = "") -> list[str]:
         assert where == cluster
         return [Answer(name) for name in THERE[kind]]
 
-    return [found.word for found in answers(split_line(f"swarmtui {line}"), names)]
+    return [found.word for found in completions(split_line(f"swarmtui {line}"), names)]
 
 
 @pytest.mark.parametrize(
@@ -96,9 +96,9 @@ def test_names_are_those_of_the_cluster_that_the_line_chooses() -> None:
 def test_every_command_and_option_is_offered_with_what_it_does() -> None:
     for entry in INDEX.values():
         *before, last = entry.name
-        found = {one.word: one.text for one in answers([*before, last], lambda *_: ())}
+        found = {one.word: one.text for one in completions([*before, last], lambda *_: ())}
         assert found[last] == entry.summary
-        flags = {one.word for one in answers([*entry.name, "--"], lambda *_: ())}
+        flags = {one.word for one in completions([*entry.name, "--"], lambda *_: ())}
         assert {option.flags[-1] for option in entry.parameters if option.flags} <= flags
 
 
@@ -128,7 +128,7 @@ async def test_names_come_from_the_cluster(tmp_path: Path) -> None:
         "task": ["web", "web.1"],
         "key": ["color"],
     }.items():
-        assert [found.word for found in await names_in(cluster, kind, "")] == names
+        assert [found.word for found in await fetch_names(cluster, kind, "")] == names
 
 
 def test_a_cluster_is_asked_only_where_one_seems_to_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -137,14 +137,14 @@ def test_a_cluster_is_asked_only_where_one_seems_to_run(tmp_path: Path, monkeypa
     below = tmp_path / "project" / "src"
     below.mkdir(parents=True)
     monkeypatch.chdir(below)
-    assert not seems_to_run()
+    assert not cluster_seems_running()
     for base in (default_base(), below.parent):
         host = base / ".swarmtui" / "host.json"
         host.parent.mkdir(parents=True)
         host.touch()
-        assert seems_to_run()
+        assert cluster_seems_running()
         host.unlink()
-        assert not seems_to_run()
+        assert not cluster_seems_running()
 
 
 def test_a_directory_that_was_deleted_has_no_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -153,8 +153,8 @@ def test_a_directory_that_was_deleted_has_no_cluster(tmp_path: Path, monkeypatch
     (gone := tmp_path / "gone").mkdir()
     monkeypatch.chdir(gone)
     gone.rmdir()
-    assert list(names_of("", "node", "")) == []
-    assert list(names_of("shop", "node", "")) == []
+    assert list(complete_names("", "node", "")) == []
+    assert list(complete_names("shop", "node", "")) == []
 
 
 def test_without_a_cluster_little_is_imported(tmp_path: Path) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.index import INDEX, common_of
+from swarmtui.commands.index import INDEX, common_options
 from swarmtui.interpreter.compose_alternatives import COMMANDS, OPTIONS
 from swarmtui.interpreter.global_options import BY_FLAG
 from swarmtui.interpreter.grammar import UsageProblem, parse, split_line
@@ -26,7 +26,7 @@ def options_of(verb):
     if not verb:
         return BY_FLAG
     entry = INDEX[(verb,)]
-    return {flag: one for one in (*entry.parameters, *common_of(entry)) for flag in one.flags}
+    return {flag: one for one in (*entry.parameters, *common_options(entry)) for flag in one.flags}
 
 
 def assert_refused(*words):

@@ -12,7 +12,7 @@ import pytest
 from swarmtui.commands import registry
 from swarmtui.commands.registry import GROUPS, REGISTRY
 from swarmtui.interpreter.formats import Style
-from swarmtui.interpreter.grammar import UsageProblem, parse, split_line, words_after
+from swarmtui.interpreter.grammar import UsageProblem, parse, split_line, subcommands
 from swarmtui.interpreter.help_text import command_help, group_help
 
 
@@ -218,7 +218,7 @@ def test_the_registry_names_every_command_of_every_module():
 
 def test_every_noun_has_a_line_and_every_line_a_noun():
     assert {name[0] for name in REGISTRY if len(name) > 1} == set(GROUPS)
-    assert words_after(("node",)) == ("ls", "inspect", "ps", "update", "promote", "demote", "rm")
+    assert subcommands(("node",)) == ("ls", "inspect", "ps", "update", "promote", "demote", "rm")
 
 
 def test_later_issues_commands_are_not_registered():

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.cli.lesson import check_command
-from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged
+from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
 from swarmtui.lessons.figures import Condition, fill_placeholders
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.parsing.tables import InvalidClusterFile
@@ -26,7 +26,7 @@ text = "Two."
 
 
 def test_each_lesson_has_notes_a_reset_and_one_number_to_read():
-    lessons = [find_lesson(name, Path(), check_command) for name in packaged()]
+    lessons = [find_lesson(name, Path(), check_command) for name in packaged_lessons()]
     assert [lesson.number for lesson in lessons] == list(range(1, 13))
     assert [lessons[at].name for at in (0, 1, 8, 9)] == ["first-election", "kill-leader", "catch-up", "one-write"]
     for lesson in lessons:
@@ -37,7 +37,7 @@ def test_each_lesson_has_notes_a_reset_and_one_number_to_read():
 
 
 def test_no_packaged_lesson_relies_on_slow_motion_which_would_end():
-    lessons = [load_tour(check_command), *(find_lesson(name, Path()) for name in packaged())]
+    lessons = [load_tour(check_command), *(find_lesson(name, Path()) for name in packaged_lessons())]
     commands = {command for lesson in lessons for step in (lesson.setup, *lesson.steps) for command in step.run}
     assert {command for command in commands if command.startswith("pace")} == {"pace stop", "pace 1"}
 

@@ -11,7 +11,7 @@ import pytest
 
 from swarmtui.commands.deploy.cluster_files import Choice, project_texts, read_project_files
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.teaching.catalogue import packaged
+from swarmtui.commands.teaching.catalogue import packaged_lessons
 from swarmtui.console.theming import BrokenTheme, parse_theme
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.objects.codec import encode
@@ -77,7 +77,7 @@ def test_extreme_values_in_cluster_toml_cause_no_internal_error(tmp_path):
 
 
 def test_extreme_values_in_a_lesson_cause_no_internal_error():
-    for text in variants(packaged()["kill-leader"].read_text()):
+    for text in variants(packaged_lessons()["kill-leader"].read_text()):
         with contextlib.suppress(InvalidClusterFile):
             parse_lesson(text, "mine", lambda words: None)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from swarmtui.cli.main import main
 from swarmtui.client.recording_file import RecordingReader
-from swarmtui.commands.framework.quorum import Health
+from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.model.node_condition import NodeCondition
 
@@ -20,7 +20,7 @@ def test_the_recording_replays_its_partition_and_failover() -> None:
     replay.read_on(math.inf)
     assert not replay.reader.damage
     first = replay.hold().picture
-    assert (first.quorum.health, len(first.nodes), first.service("web").running) == (Health.HEALTHY, 6, 3)
+    assert (first.quorum.health, len(first.nodes), first.service("web").running) == (QuorumHealth.HEALTHY, 6, 3)
     old = first.leadership.name
 
     replay.leap(1)
@@ -31,8 +31,8 @@ def test_the_recording_replays_its_partition_and_failover() -> None:
     replay.go_to("lost contact")
     assert replay.hold().picture.node(old).condition is NodeCondition.FOLLOWER
     replay.go_to("fault kill")
-    assert replay.hold().picture.quorum.health is Health.NO_LEADER
-    assert replay.show(replay.ends).picture.quorum.health is Health.HEALTHY
+    assert replay.hold().picture.quorum.health is QuorumHealth.NO_LEADER
+    assert replay.show(replay.ends).picture.quorum.health is QuorumHealth.HEALTHY
 
 
 def test_the_recordings_frames_and_events_can_be_exported(tmp_path: Path, capfd, monkeypatch) -> None:

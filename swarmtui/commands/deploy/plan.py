@@ -22,7 +22,7 @@ from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.selection.files import NO_PROJECT, PIPED_NAME, file_in
+from swarmtui.commands.selection.files import NO_PROJECT, PIPED_NAME, project_file_in
 from swarmtui.commands.selection.project import Selection, select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.objects.manifest import Manifest
@@ -187,7 +187,7 @@ def _plan(context: Context, options: UpOptions) -> UpPlan:
             return UpPlan(base, bare_cluster_file(name, options.managers, options.workers))
         except InvalidClusterFile as error:
             raise refusal(error, "") from None
-    if unused := file_in(base):
+    if unused := project_file_in(base):
         named = shlex.quote(os.path.relpath(unused, context.place.start))
         without = f"using the cluster in {base}, which was created without a file"
         return UpPlan(base, None, (), f"{without}; to use {unused}: swarmtui up -f {named}")

@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.query.convergence import convergence_of, ways_on
+from swarmtui.commands.query.convergence import convergence_of, paused_update_advice
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.services import wait_for_orders, wait_for_services
@@ -83,7 +83,7 @@ class Restarts:
         if standing.outdated or standing.kept:
             raise CommandFailed(
                 f"cannot restart {service.name}: its update is paused, and the tasks that still run the "
-                f"other version would get the one that failed; {ways_on(service, tables.tasks, standing)}"
+                f"other version would get the one that failed; {paused_update_advice(service, tables.tasks, standing)}"
             )
 
 

@@ -14,7 +14,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import remove_volumes, volume_sizes
-from swarmtui.commands.query.confirmation import is_typed
+from swarmtui.commands.query.confirmation import is_interactive
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
@@ -85,7 +85,7 @@ async def confirm_deletion(
     volumes = [*list_volumes(directory), *more]
     if volumes:
         context.out.show(Note(f"volumes to be deleted: {', '.join(map(str, volumes))}"))
-    if arguments.flag(YES.name) or context.confirm is None or not is_typed():
+    if arguments.flag(YES.name) or context.confirm is None or not is_interactive():
         return
     if unsaved := await describe_unsaved(context, directory):
         context.out.show(Note(unsaved))

@@ -6,13 +6,13 @@ from collections.abc import Callable, Sequence
 
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import YES, Arguments, Context, QuorumEffect
-from swarmtui.commands.framework.effects import Effect, View, standing
+from swarmtui.commands.framework.effects import Effect, View, describe_quorum
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.util.screen_text import one_line
 
 
 def quorum_unchanged(view: View) -> list[str]:
-    return [f"quorum is not affected: {standing(view)}"]
+    return [f"quorum is not affected: {describe_quorum(view)}"]
 
 
 def needs_confirmation(context: Context, arguments: Arguments) -> bool:

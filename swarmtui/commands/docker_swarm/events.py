@@ -15,7 +15,7 @@ from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.query.event_lines import EVENT_FILTER, event_filter, event_line
 from swarmtui.commands.query.filters import any_of
-from swarmtui.commands.query.time_span import asked_span
+from swarmtui.commands.query.time_span import requested_span
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.poller import Link, Poller, Update
 from swarmtui.objects.events import EVENT_KINDS, Event
@@ -26,7 +26,7 @@ async def show(context: Context, arguments: Arguments) -> None:
     is_wanted, now = event_filter(arguments), context.wall()
     if any_of(arguments.repeated(EVENT_FILTER), "node"):
         raise WrongUsage("the events of a Docker swarm do not come from single nodes; filter by text=NODE instead")
-    span = asked_span(arguments, now)
+    span = requested_span(arguments, now)
     end = min(now if arguments.flag("no_follow") else math.inf, math.inf if span.until is None else span.until)
 
     def show_event(event: Event) -> None:

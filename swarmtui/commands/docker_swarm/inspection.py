@@ -9,7 +9,7 @@ import attrs
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Inspection
-from swarmtui.commands.query.listing_options import fail_for, look_up
+from swarmtui.commands.query.listing_options import look_up, report_missing
 from swarmtui.commands.query.listings import manager_status
 from swarmtui.commands.query.pretty import pretty_node, pretty_service
 from swarmtui.commands.query.targets import find_node, find_service, resolve_node
@@ -29,7 +29,7 @@ async def services(context: Context, arguments: Arguments) -> None:
         for one, raw in zip(found, objects, strict=True)
     )
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))
-    fail_for(context, missing)
+    report_missing(context, missing)
 
 
 def _shown_spec(raw: dict[str, Any], record: Service) -> ServiceSpec:
@@ -55,4 +55,4 @@ async def nodes(context: Context, arguments: Arguments) -> None:
     objects = [await context.swarm.get(f"/nodes/{node.id}") for node in found]
     pretty = (pretty_node(node, manager_status(node, view.status)) for node in found)
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))
-    fail_for(context, missing)
+    report_missing(context, missing)

@@ -16,9 +16,9 @@ from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import LinePrinter, LogRequest
-from swarmtui.commands.logs.merging import Live
-from swarmtui.commands.logs.sources import Source, source_of, with_stacks_expanded
-from swarmtui.commands.logs.task_output import LATE_S
+from swarmtui.commands.logs.merging import LiveMerger
+from swarmtui.commands.logs.sources import Source, make_source, with_stacks_expanded
+from swarmtui.commands.logs.task_output import UNTIL_GRACE_S
 from swarmtui.commands.query.targets import EVERY_KIND, Kind, node_names, resolve
 from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.errors import SwarmError
@@ -103,8 +103,8 @@ class _LogReader:
     async def follow(self, services: Sequence[Service]) -> None:
         if len(services) > FOLLOWED_MAX:
             raise WrongUsage(f"cannot follow {len(services)} services of a Docker swarm; name at most {FOLLOWED_MAX}")
-        live, until = Live(self._printer.show), self._request.span.until
-        with trio.move_on_after(math.inf if until is None else max(0.0, until - self._context.wall()) + LATE_S):
+        live, until = LiveMerger(self._printer.show), self._request.span.until
+        with trio.move_on_after(math.inf if until is None else max(0.0, until - self._context.wall()) + UNTIL_GRACE_S):
             async with trio.open_nursery() as printing:
                 printing.start_soon(live.run)
                 async with trio.open_nursery() as nursery:
@@ -112,7 +112,7 @@ class _LogReader:
                         nursery.start_soon(self._follow_one, service, live)
                 printing.cancel_scope.cancel()
 
-    async def _follow_one(self, service: Service, live: Live) -> None:
+    async def _follow_one(self, service: Service, live: LiveMerger) -> None:
         async def report(line: LogLine | LogGap) -> None:
             if found := await self._accept(service, line):
                 live.hold(found[0], [found[1]])
@@ -136,7 +136,7 @@ class _LogReader:
             return None
         if line.task_id not in self._tasks:
             await self._look_up(service, line)
-        source = source_of(self._tasks[line.task_id], self._node_names, self._arguments)
+        source = make_source(self._tasks[line.task_id], self._node_names, self._arguments)
         return source, OutputLine(line.time, "stdout" if line.stream == STDOUT else "stderr", line.text)
 
     async def _look_up(self, service: Service, line: LogLine) -> None:

@@ -14,12 +14,18 @@ from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
-from swarmtui.commands.framework.effects import View, draining, joining, leaving, losing_nodes
+from swarmtui.commands.framework.effects import (
+    View,
+    predict_demotion,
+    predict_drain,
+    predict_node_loss,
+    predict_promotion,
+)
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options import node as node_options
-from swarmtui.commands.query.drain_losses import losses_by_drain
+from swarmtui.commands.query.drain_losses import drain_warnings
 from swarmtui.commands.query.targets import resolve_node
 from swarmtui.docker_swarm.changes import Change, begin_change
 from swarmtui.docker_swarm.errors import OutcomeUnknown, Refused
@@ -75,7 +81,7 @@ async def _change(
         changes[node.name] = with_labels(change.setting(values), arguments)
     names = [name for name, change in changes.items() if change.is_needed]
     drained = nodes if values.get(AVAILABILITY) is Availability.DRAIN else ()
-    losses = [loss for node in drained for loss in await losses_by_drain(context, node.id)]
+    losses = [loss for node in drained for loss in await drain_warnings(context, node.id)]
     if names:
         _check_role(values, names, view)
         details = [f"{name}: {line}" for name in names for line in changes[name].describe()]
@@ -101,7 +107,7 @@ async def _change(
 
 
 def _check_role(values: Values, names: Sequence[str], view: View) -> None:
-    if values.get(ROLE) is NodeRole.WORKER and (effect := leaving(view, names)).loses_quorum:
+    if values.get(ROLE) is NodeRole.WORKER and (effect := predict_demotion(view, names)).loses_quorum:
         raise CommandFailed(f"cannot demote {', '.join(names)}: {effect.text}")
     for node in view.nodes if values.get(ROLE) is NodeRole.MANAGER else ():
         if node.name in names and node.role is NodeRole.WORKER and node.status.state is not NodeState.READY:
@@ -113,20 +119,24 @@ def _effects(values: Values, names: Sequence[str], view: View) -> list[str]:
     lines = []
     if values.get(AVAILABILITY) is Availability.DRAIN:
         lines = _drain_effects(view, names)
-    if ROLE in values and (text := (joining if values[ROLE] is NodeRole.MANAGER else leaving)(view, names).text):
+    if ROLE in values and (
+        text := (predict_promotion if values[ROLE] is NodeRole.MANAGER else predict_demotion)(view, names).text
+    ):
         return [*lines, text]
     return [*lines, *quorum_unchanged(view)]
 
 
 def _drain_effects(view: View, names: Sequence[str]) -> list[str]:
-    """Describe the effects of a drain. Services that never restart are not moved; `losses_by_drain` reports those."""
-    stranded = draining(view, names)
+    """Describe the effects of a drain. Services that never restart are not moved; `drain_warnings` reports those."""
+    stranded = predict_drain(view, names)
     restarted = {
         one.name
         for one in view.services
         if one.spec.task_template.restart_policy.condition is not RestartCondition.NONE
     }
-    moved = sorted(restarted.intersection(losing_nodes(view, names).last_replicas).difference(stranded.last_replicas))
+    moved = sorted(
+        restarted.intersection(predict_node_loss(view, names).last_replicas).difference(stranded.last_replicas)
+    )
     return [stranded.text, f"{', '.join(moved)} will be down until a task has started on another node" if moved else ""]
 
 

@@ -11,7 +11,7 @@ from swarmtui.commands.docker_swarm.reader import read_view, swarm_status
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.service_health import standings_of, troubles_of
-from swarmtui.commands.query.status_text import status_values, text_of_status
+from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.docker_swarm.errors import NoLeader
 from swarmtui.objects.counting import down_nodes, task_counts
 
@@ -20,7 +20,7 @@ async def show(context: Context, arguments: Arguments) -> None:
     try:
         view = await read_view(context.swarm, tasks=True)
     except NoLeader as error:
-        values = status_values(swarm_status(context.swarm, Quorum(0, 0, 0, held=False, known=False)))
+        values = status_json(swarm_status(context.swarm, Quorum(0, 0, 0, held=False, known=False)))
         values["quorum"] |= dict.fromkeys(("voters", "needed", "reachable"))
         text = (
             f"{context.swarm.context}: NO LEADER\n{error}\nDocker lists no nodes or services until a leader is elected"
@@ -34,5 +34,5 @@ async def show(context: Context, arguments: Arguments) -> None:
             attrs.evolve(one, see=with_context(one.see, status.name))
             for one in troubles_of(standings, None, context.wall())
         ]
-        values, text = status_values(status, troubles), text_of_status(status, troubles=troubles, is_local=False)
+        values, text = status_json(status, troubles), format_status(status, troubles=troubles, is_local=False)
     context.out.show(Document({**values, "term": None}, text))

@@ -8,7 +8,7 @@ from typing import Any
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
-async def together(*asks: Callable[[], Awaitable[Any]]) -> list[Any]:
+async def gather(*asks: Callable[[], Awaitable[Any]]) -> list[Any]:
     """Run the calls concurrently and return their results in order. The first error cancels the rest and is raised."""
     results: list[Any] = [None] * len(asks)
 

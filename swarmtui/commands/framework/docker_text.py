@@ -7,7 +7,7 @@ import itertools
 from swarmtui.objects.specs import EndpointSpec, PortConfig
 from swarmtui.util.screen_text import one_line as one_line
 
-ID_SHOWN = 12  # characters of an ID that tables show
+SHORT_ID_LENGTH = 12  # characters of an ID that tables show
 
 
 def counted(number: int, noun: str) -> str:
@@ -56,10 +56,10 @@ def ago(then: float, now: float) -> str:
 
 
 def short_id(id: str, no_trunc: bool = False) -> str:
-    return id if no_trunc else id[:ID_SHOWN]
+    return id if no_trunc else id[:SHORT_ID_LENGTH]
 
 
-def port_words(endpoint: EndpointSpec, default_address: str = "*") -> str:
+def format_ports(endpoint: EndpointSpec, default_address: str = "*") -> str:
     """Format ports as `*:8080->80/tcp`, or as `*:8080->auto/tcp` if each task has its own port.
 
     Three or more consecutive ports are shown as a range.

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.client.targets import LIVE_MANAGER_STATES, Names
-from swarmtui.commands.framework.quorum import Health, quorum_of
+from swarmtui.commands.framework.quorum import QuorumHealth, quorum_of
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task
@@ -77,34 +77,40 @@ class Effect:
         return self.loses_quorum or bool(self.last_replicas)
 
 
-def losing_nodes(view: View, names: Collection[str], task_ids: Collection[str] = (), *, pauses: bool = False) -> Effect:
+def predict_node_loss(
+    view: View, names: Collection[str], task_ids: Collection[str] = (), *, pauses: bool = False
+) -> Effect:
     """Predict the effect of killing, stopping or pausing these nodes and tasks."""
     up = _voters_up(view)
     lost = [name for name in names if name in up]
-    before = _reachable(view)
-    after = max(0, before - _most_heard(up, view.cuts) + _most_heard(up.difference(lost), view.cuts))
+    before = _count_reachable(view)
+    after = max(
+        0, before - _largest_connected_group(up, view.cuts) + _largest_connected_group(up.difference(lost), view.cuts)
+    )
     on_nodes = _tasks_on(view, names)
-    endings = _endings(view, on_nodes | set(task_ids))
+    endings = _services_losing_all_tasks(view, on_nodes | set(task_ids))
     if pauses:  # the managers do not replace a paused task on a healthy node
-        moved = _endings(view, on_nodes)
+        moved = _services_losing_all_tasks(view, on_nodes)
         endings = tuple(one if one in moved else attrs.evolve(one, comes_back=False) for one in endings)
-    return _effect(view, before, after, lost, "a node comes back", endings)
+    return _build_effect(view, before, after, lost, "a node comes back", endings)
 
 
-def ending_services(view: View, services: Collection[Service], how_long: str = "permanently") -> Effect:
+def predict_service_stop(view: View, services: Collection[Service], how_long: str = "permanently") -> Effect:
     """Predict the effect of stopping all tasks of these services."""
     ids = {service.id for service in services}
     ended = {task.id for task in view.tasks if task.service_id in ids}
-    endings = tuple(attrs.evolve(ending, comes_back=False) for ending in _endings(view, ended, of_any_mode=True))
-    text = "; ".join(f"{ending.service}: {_tasks_end(ending.running)} {how_long}" for ending in endings)
+    endings = tuple(
+        attrs.evolve(ending, comes_back=False) for ending in _services_losing_all_tasks(view, ended, of_any_mode=True)
+    )
+    text = "; ".join(f"{ending.service}: {_describe_ended_tasks(ending.running)} {how_long}" for ending in endings)
     return Effect(text, endings=endings)
 
 
-def _tasks_end(count: int) -> str:
+def _describe_ended_tasks(count: int) -> str:
     return "its only running task ends" if count == 1 else f"all {count} running tasks end"
 
 
-def leaving(view: View, names: Collection[str]) -> Effect:
+def predict_demotion(view: View, names: Collection[str]) -> Effect:
     """Predict the effect of demoting these managers."""
     voters = {node.name for node in view.status.nodes if node.role == "manager"}
     lost = sorted(voters & set(names))
@@ -115,30 +121,32 @@ def leaving(view: View, names: Collection[str]) -> Effect:
     if len(up) < needed:
         text = f"{after} managers would be left, {needed} needed, {len(up)} reachable: no quorum"
         return Effect(text, loses_quorum=True)
-    spare = _spare_sentence(len(up) - needed)
+    spare = _describe_spare(len(up) - needed)
     leads = f"{view.status.leader} is the leader and transfers leadership; " if view.status.leader in lost else ""
     return Effect(f"{leads}managers {len(voters)} -> {after}; {needed} needed: {spare}")
 
 
-def joining(view: View, names: Collection[str]) -> Effect:
+def predict_promotion(view: View, names: Collection[str]) -> Effect:
     """Predict the effect of promoting these running nodes."""
     voters = {node.name for node in view.status.nodes if node.role == "manager"}
     new = set(names) - voters
     if not new:
         return Effect()
     after = len(voters | new)
-    spare = _spare_sentence(len(_voters_up(view) | new) - majority(after))
+    spare = _describe_spare(len(_voters_up(view) | new) - majority(after))
     return Effect(f"managers {len(voters)} -> {after}; {majority(after)} needed: {spare}")
 
 
-def removing(view: View, names: Collection[str]) -> Effect:
+def predict_node_removal(view: View, names: Collection[str]) -> Effect:
     """Predict the effect of removing these nodes from the swarm: managers are demoted, and all their tasks end."""
-    effect = leaving(view, names)
-    endings = _endings(view, _tasks_on(view, names))
-    return attrs.evolve(effect, text="; ".join(filter(None, [effect.text, _until_moved(endings)])), endings=endings)
+    effect = predict_demotion(view, names)
+    endings = _services_losing_all_tasks(view, _tasks_on(view, names))
+    return attrs.evolve(
+        effect, text="; ".join(filter(None, [effect.text, _describe_endings(endings)])), endings=endings
+    )
 
 
-def splitting(view: View, groups: Sequence[Collection[str]]) -> Effect:
+def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
     """Predict the effect of a partition between these groups of nodes.
 
     Unlisted nodes join the last group or, if there is only one group, form a second one.
@@ -150,32 +158,32 @@ def splitting(view: View, groups: Sequence[Collection[str]]) -> Effect:
         sides.append(rest)
     else:
         sides[-1] |= rest
-    largest = max(sides, key=lambda side: _most_heard(side & up, view.cuts))
-    before = _reachable(view)
-    after = min(before, _most_heard(largest & up, view.cuts))
-    return _effect(view, before, after, sorted(up - largest), "it is healed", ())
+    largest = max(sides, key=lambda side: _largest_connected_group(side & up, view.cuts))
+    before = _count_reachable(view)
+    after = min(before, _largest_connected_group(largest & up, view.cuts))
+    return _build_effect(view, before, after, sorted(up - largest), "it is healed", ())
 
 
-def cutting(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
+def predict_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
     """Predict the effect of cutting these links. A one-way cut counts fully, as it drops the request or the
     response.
     """
     up = _voters_up(view)
     cut = frozenset(map(frozenset, pairs))
-    before = _reachable(view)
-    after = min(before, _most_heard(up, view.cuts | cut))
+    before = _count_reachable(view)
+    after = min(before, _largest_connected_group(up, view.cuts | cut))
     touched = sorted(name for pair in cut for name in pair if name in up)
-    return _effect(view, before, after, touched, "it is healed", ())
+    return _build_effect(view, before, after, touched, "it is healed", ())
 
 
-def draining(view: View, names: Collection[str]) -> Effect:
+def predict_drain(view: View, names: Collection[str]) -> Effect:
     """Predict the effect of draining these nodes, which affects only the services that no other node can run."""
     gone = {*names, *(node.name for node in view.status.nodes if node.state in ("down", "stopped"))}
     others = [node for node in view.nodes if node.name not in gone and is_available(node)]
     placements = {service.name: service.spec.task_template.placement for service in view.services}
     endings = tuple(
         attrs.evolve(ending, comes_back=False)
-        for ending in _endings(view, _tasks_on(view, names), of_any_mode=True)
+        for ending in _services_losing_all_tasks(view, _tasks_on(view, names), of_any_mode=True)
         if not any(satisfies(node, placements[ending.service]) for node in others)
     )
     down = f"{', '.join(ending.service for ending in endings)} will stay down" if endings else ""
@@ -185,28 +193,26 @@ def draining(view: View, names: Collection[str]) -> Effect:
     return Effect(f"{down}: no other node satisfies the placement constraints" if down else "", endings=endings)
 
 
-def standing(view: View) -> str:
+def describe_quorum(view: View) -> str:
     """Describe the quorum, as in `5 of 5 managers reachable, 3 needed: 2 may fail`."""
     quorum = view.status.quorum
-    return (
-        f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {spare_words(view.status)}"
-    )
+    return f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {describe_tolerance(view.status)}"
 
 
-def spare_words(status: ClusterStatus) -> str:
+def describe_tolerance(status: ClusterStatus) -> str:
     """Describe how many more managers may fail: `2 may fail`, `at risk`, `no quorum`, `no leader` or `electing`.
 
     Return `unknown` if the managers that did not respond could have a leader among them.
     """
     quorum = quorum_of(status)
-    if quorum.health is Health.UNKNOWN:
+    if quorum.health is QuorumHealth.UNKNOWN:
         return "unknown"
     if quorum.health.stops_writes:
         return quorum.word.lower()
     return f"{quorum.may_fail} may fail" if quorum.may_fail else "at risk"
 
 
-def _effect(
+def _build_effect(
     view: View, before: int, after: int, voters: Sequence[str], until: str, endings: tuple[Ending, ...]
 ) -> Effect:
     quorum = view.status.quorum
@@ -217,28 +223,28 @@ def _effect(
     loses = after < quorum.needed
     if before != after or sentences:
         sentences.append(f"reachable voters {before} of {quorum.voters} -> {after} of {quorum.voters}")
-        outcome = f"writes stop until {until}" if loses else _spare_sentence(after - quorum.needed)
+        outcome = f"writes stop until {until}" if loses else _describe_spare(after - quorum.needed)
         sentences.append(f"{quorum.needed} needed: {outcome}")
     return Effect(
-        "; ".join(filter(None, [*sentences, _until_moved(endings)])),
+        "; ".join(filter(None, [*sentences, _describe_endings(endings)])),
         loses and (before != after or bool(voters)),
         endings,
         Voters(before, after, quorum.voters, quorum.needed) if before != after else None,
     )
 
 
-def _reachable(view: View) -> int:
+def _count_reachable(view: View) -> int:
     """Count the managers that a write can reach. `status` polls each one directly, so it also counts isolated ones."""
     reachable = view.status.quorum.reachable
-    return min(reachable, _most_heard(_voters_up(view), view.cuts)) if view.cuts else reachable
+    return min(reachable, _largest_connected_group(_voters_up(view), view.cuts)) if view.cuts else reachable
 
 
-def _most_heard(names: Collection[str], cuts: Collection[frozenset[str]]) -> int:
+def _largest_connected_group(names: Collection[str], cuts: Collection[frozenset[str]]) -> int:
     """Return the size of the largest group that one of these managers can reach, including itself."""
     return max((sum(frozenset((name, other)) not in cuts for other in names) for name in names), default=0)
 
 
-def _until_moved(endings: Sequence[Ending]) -> str:
+def _describe_endings(endings: Sequence[Ending]) -> str:
     if not endings:
         return ""
     names = ", ".join(ending.service for ending in endings)
@@ -246,7 +252,7 @@ def _until_moved(endings: Sequence[Ending]) -> str:
     return f"{names} {'loses its' if len(endings) == 1 else 'lose their'} last running task{until}"
 
 
-def _spare_sentence(spare: int) -> str:
+def _describe_spare(spare: int) -> str:
     return f"{spare} more may fail" if spare else "one more failure stops writes"
 
 
@@ -259,14 +265,14 @@ def _tasks_on(view: View, names: Collection[str]) -> set[str]:
     return {task.id for task in view.tasks if task.node_id in ids}
 
 
-def _endings(view: View, ended: set[str], *, of_any_mode: bool = False) -> tuple[Ending, ...]:
+def _services_losing_all_tasks(view: View, ended: set[str], *, of_any_mode: bool = False) -> tuple[Ending, ...]:
     """Return the running services that would have no task left without the task IDs in `ended`.
 
     Global services are skipped unless `of_any_mode`, because they need no task on a node that is gone.
     """
     running: dict[str, list[str]] = {}
     for task in view.tasks:
-        if _runs(task):
+        if _is_running(task):
             running.setdefault(task.service_id, []).append(task.id)
     endings = []
     for service in sorted(view.services, key=lambda service: service.name):
@@ -280,5 +286,5 @@ def _endings(view: View, ended: set[str], *, of_any_mode: bool = False) -> tuple
     return tuple(endings)
 
 
-def _runs(task: Task) -> bool:
+def _is_running(task: Task) -> bool:
     return task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING

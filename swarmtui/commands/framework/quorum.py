@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
 
 
-class Health(enum.Enum):
+class QuorumHealth(enum.Enum):
     UNKNOWN = "UNKNOWN"  # too few managers respond
     HEALTHY = "HEALTHY"
     MAY_FAIL = "MAY FAIL"  # shown with its number: `1 MAY FAIL`
@@ -28,11 +28,11 @@ class Health(enum.Enum):
 
     @property
     def takes_writes(self) -> bool:
-        return self in (Health.HEALTHY, Health.MAY_FAIL, Health.AT_RISK)
+        return self in (QuorumHealth.HEALTHY, QuorumHealth.MAY_FAIL, QuorumHealth.AT_RISK)
 
     @property
     def stops_writes(self) -> bool:
-        return not self.takes_writes and self is not Health.UNKNOWN
+        return not self.takes_writes and self is not QuorumHealth.UNKNOWN
 
 
 @attrs.frozen
@@ -59,27 +59,27 @@ class Quorum:
         return max(0, self.up - self.needed)
 
     @property
-    def health(self) -> Health:
+    def health(self) -> QuorumHealth:
         if not self.known or not self.voters:
-            return Health.UNKNOWN
+            return QuorumHealth.UNKNOWN
         if self.up < self.needed:
-            return Health.NO_QUORUM
+            return QuorumHealth.NO_QUORUM
         if not self.held:
-            return Health.ELECTING if self.has_candidate else Health.NO_LEADER
+            return QuorumHealth.ELECTING if self.has_candidate else QuorumHealth.NO_LEADER
         if self.up == self.voters:
-            return Health.HEALTHY  # even with one or two managers, where none may fail
-        return Health.MAY_FAIL if self.may_fail else Health.AT_RISK
+            return QuorumHealth.HEALTHY  # even with one or two managers, where none may fail
+        return QuorumHealth.MAY_FAIL if self.may_fail else QuorumHealth.AT_RISK
 
     @property
     def word(self) -> str:
-        if self.health is Health.MAY_FAIL:
+        if self.health is QuorumHealth.MAY_FAIL:
             return f"{self.may_fail} MAY FAIL"
         return str(self.health.value)
 
     @property
     def sentence(self) -> str:
         """A description such as `5 of 5 up, 3 needed: 2 may fail`."""
-        if self.health is Health.UNKNOWN:
+        if self.health is QuorumHealth.UNKNOWN:
             return (
                 f"{self.up} of {self.voters} answer, {self.needed} needed: not known" if self.up else "no node answers"
             )

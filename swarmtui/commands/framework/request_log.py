@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from swarmtui.objects.records import KeyValue
 
 REQUESTS_MAX = 10
-LETTERS_MAX = 16  # characters shown of a key or value
+CHARACTERS_MAX = 16  # characters shown of a key or value
 UNSET = "unset"
 
 
@@ -73,4 +73,4 @@ def value_text(record: KeyValue | None) -> str:
 
 def _abbreviated(value: bytes) -> str:
     text = value.decode(errors="replace") or '""'
-    return text if len(text) <= LETTERS_MAX else text[: LETTERS_MAX - 1] + "…"
+    return text if len(text) <= CHARACTERS_MAX else text[: CHARACTERS_MAX - 1] + "…"

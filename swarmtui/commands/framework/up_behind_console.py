@@ -9,7 +9,7 @@ import attrs
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import ProjectProgress, Recorder
 
-PATIENCE_S = 5.0  # how long to wait for health; after that, the console shows what is wrong
+HEALTH_TIMEOUT_S = 5.0  # how long to wait for health; after that, the console shows what is wrong
 
 Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
 """Starts the cluster, applies the project, invokes the callback, then waits up to the given seconds for health."""
@@ -32,7 +32,7 @@ class RestOfUp:
     async def run(self) -> None:
         """Run the steps. If `error` is set afterwards, the console must close."""
         try:
-            await self._steps(self._context, PATIENCE_S, self._applied)
+            await self._steps(self._context, HEALTH_TIMEOUT_S, self._applied)
         except Exception as error:
             if not self._is_applied:  # later errors may be caused by what the user does in the console
                 self.error = error
@@ -45,4 +45,4 @@ class RestOfUp:
         if self.error is not None:
             raise self.error
         if not self._is_applied:
-            await self._steps(context, PATIENCE_S, self._applied)
+            await self._steps(context, HEALTH_TIMEOUT_S, self._applied)

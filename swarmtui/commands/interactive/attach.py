@@ -26,7 +26,7 @@ class NotReached(Exception):
     """The task or its container engine cannot be reached. The message is meant for the user."""
 
 
-class Typed:
+class DetachFilter:
     """Detects the detach sequence in keyboard input. A partial match is withheld until it completes or fails."""
 
     def __init__(self, keys: bytes) -> None:
@@ -48,7 +48,7 @@ class Typed:
         return bytes(passed)
 
 
-class OtherEnd(Protocol):
+class TaskEndpoint(Protocol):
     """The task's side of an attachment. It accepts `type`, `size` and `eof` frames, and yields `shown`, then `exit`."""
 
     async def tell(self, **frame: Any) -> None: ...
@@ -56,7 +56,7 @@ class OtherEnd(Protocol):
 
 
 @attrs.frozen
-class Task:
+class LauncherEndpoint:
     """An attachment to a process task, through its launcher's socket."""
 
     stream: trio.SocketStream
@@ -67,7 +67,7 @@ class Task:
             await self.stream.send_all(pack(frame))
 
     def frames(self) -> AsyncIterator[dict[str, Any]]:
-        return _frames(self.stream)
+        return _receive_frames(self.stream)
 
 
 async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -> int:
@@ -77,10 +77,10 @@ async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -
     except OSError as error:
         raise NotReached(f"cannot connect to the task: {error.strerror or error}") from None
     async with stream:
-        return await relay_terminal(Task(stream), is_terminal=is_terminal, keys=keys)
+        return await relay_terminal(LauncherEndpoint(stream), is_terminal=is_terminal, keys=keys)
 
 
-async def relay_terminal(task: OtherEnd, *, is_terminal: bool, keys: bytes | None) -> int:
+async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes | None) -> int:
     """Relay until the task exits and return its exit code as a shell would, or return 0 when `keys` are typed.
 
     If `keys` is None, standard input is not read.
@@ -91,9 +91,9 @@ async def relay_terminal(task: OtherEnd, *, is_terminal: bool, keys: bytes | Non
     with raw_terminal() if is_raw else contextlib.nullcontext():
         async with trio.open_nursery() as nursery:
             if is_terminal:
-                nursery.start_soon(_tell_size, task)
+                nursery.start_soon(_send_size_changes, task)
             if keys is not None:
-                nursery.start_soon(_pass_on, task, Typed(keys), is_raw, nursery.cancel_scope)
+                nursery.start_soon(_forward_input, task, DetachFilter(keys), is_raw, nursery.cancel_scope)
             async for frame in task.frames():
                 if isinstance(shown := frame.get("shown"), str):
                     write_all(STANDARD_OUTPUT, shown.encode("latin-1"))
@@ -103,7 +103,7 @@ async def relay_terminal(task: OtherEnd, *, is_terminal: bool, keys: bytes | Non
     return status if status >= 0 else 128 - status
 
 
-async def _frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, Any]]:
+async def _receive_frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, Any]]:
     reader = FrameReader()
     with contextlib.suppress(trio.BrokenResourceError, BadFrame):
         async for data in stream:
@@ -112,7 +112,7 @@ async def _frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, Any]]:
                     yield frame
 
 
-async def _pass_on(task: OtherEnd, typed: Typed, is_raw: bool, scope: trio.CancelScope) -> None:
+async def _forward_input(task: TaskEndpoint, typed: DetachFilter, is_raw: bool, scope: trio.CancelScope) -> None:
     """Forward standard input to the task, and cancel `scope` on the detach sequence."""
     with contextlib.suppress(trio.BrokenResourceError):
         while data := await read_input():
@@ -125,6 +125,6 @@ async def _pass_on(task: OtherEnd, typed: Typed, is_raw: bool, scope: trio.Cance
         await task.tell(eof=True)
 
 
-async def _tell_size(task: OtherEnd) -> None:
+async def _send_size_changes(task: TaskEndpoint) -> None:
     with contextlib.suppress(trio.BrokenResourceError):
         await follow_size(lambda rows, columns: task.tell(size=[rows, columns]))

@@ -27,8 +27,8 @@ from swarmtui.engine.named_volumes import compose_volumes
 from swarmtui.engine.volume_engines import VOLUME_ENGINES_NAME, volume_engines
 from swarmtui.objects.manifest import Manifest
 
-USAGE_LIMIT_S = 5.0
-SIZES_LIMIT_S = 10.0  # the engine measures all its volumes, not only ours
+USAGE_TIMEOUT_S = 5.0
+SIZES_TIMEOUT_S = 10.0  # the engine measures all its volumes, not only ours
 
 
 @contextlib.asynccontextmanager
@@ -56,8 +56,8 @@ async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> 
 
 
 @attrs.frozen
-class _Container:
-    """Implements `attach.OtherEnd` for a container."""
+class _ContainerEndpoint:
+    """Implements `attach.TaskEndpoint` for a container."""
 
     _engine: Engine
     _id: str
@@ -84,7 +84,7 @@ async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None
         engine.awaiting(id) as exit_code,
         contextlib.aclosing(await engine.attach(id, is_terminal=is_terminal)) as attachment,
     ):
-        has_ended = await relay_terminal(_Container(engine, id, attachment), is_terminal=is_terminal, keys=keys)
+        has_ended = await relay_terminal(_ContainerEndpoint(engine, id, attachment), is_terminal=is_terminal, keys=keys)
         return await exit_code() if has_ended else 0
 
 
@@ -93,7 +93,7 @@ async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None
 
 async def usage_of_container(address: str, id: str) -> Usage | None:
     """Return a container's resource usage, or None if it has exited or the engine does not respond."""
-    with trio.move_on_after(USAGE_LIMIT_S), contextlib.suppress(NotReached):
+    with trio.move_on_after(USAGE_TIMEOUT_S), contextlib.suppress(NotReached):
         async with engine_at(address) as engine:
             return read_usage(await engine.stats(id))
     return None
@@ -131,9 +131,9 @@ async def volume_sizes(directory: Path, cluster_id: str) -> dict[str, int | None
     """Return the size in bytes of each of the cluster's volumes, or None where it is unknown. Raises NotReached."""
     found: dict[str, int | None] = {}
     for address in volume_engines(directory):
-        async with _keeper(address, directory) as engine:
+        async with _engine_for_volumes(address, directory) as engine:
             names, sizes = await _own_volumes(engine, directory, cluster_id), {}
-            with trio.move_on_after(SIZES_LIMIT_S), contextlib.suppress(EngineRefused):
+            with trio.move_on_after(SIZES_TIMEOUT_S), contextlib.suppress(EngineRefused):
                 sizes = await engine.volume_sizes() if names else {}
             found |= {name: sizes.get(name) for name in names}
     return found
@@ -143,7 +143,7 @@ async def remove_volumes(directory: Path, manifest: Manifest) -> list[str]:
     """Remove a stopped cluster's volumes. Return Compose's own volumes, which are kept. Raises NotReached."""
     kept = []
     for address in volume_engines(directory):
-        async with _keeper(address, directory) as engine:
+        async with _engine_for_volumes(address, directory) as engine:
             for name in await _own_volumes(engine, directory, manifest.id):
                 await engine.remove_volume(name)
             if manifest.uses_compose_volumes:
@@ -152,7 +152,7 @@ async def remove_volumes(directory: Path, manifest: Manifest) -> list[str]:
 
 
 @contextlib.asynccontextmanager
-async def _keeper(address: str, directory: Path) -> AsyncIterator[Engine]:
+async def _engine_for_volumes(address: str, directory: Path) -> AsyncIterator[Engine]:
     try:
         async with engine_at(address) as engine:
             yield engine

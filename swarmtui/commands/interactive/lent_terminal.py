@@ -8,7 +8,7 @@ import termios
 from contextlib import suppress
 
 
-class LentTerminal:
+class SavedTerminal:
     """Saves the terminal's state before a program uses it. Does nothing unless we are in the terminal's foreground."""
 
     def __init__(self) -> None:

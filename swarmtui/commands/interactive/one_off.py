@@ -34,7 +34,7 @@ from swarmtui.objects.states import NodeRole
 
 __all__ = ["CannotRun", "Program", "Project", "as_user", "one_off"]
 
-OF_CLUSTERS = (
+CLUSTER_VARIABLES = (
     "SWARMTUI_CLUSTER",
     "SWARMTUI_NODE_STATE",
     "SWARMTUI_NODE",
@@ -60,7 +60,7 @@ class Project:
 
     def surroundings(self, shell: Mapping[str, str]) -> Surroundings:
         """Return the environment that a task would have on the first node."""
-        manifest = self.manifest or _not_made(self.file)
+        manifest = self.manifest or _placeholder_manifest(self.file)
         node = manifest.nodes[0]
         return Surroundings(manifest, node, Layout(self.base / DIRECTORY_NAME).node(node.name).directory, shell)
 
@@ -83,11 +83,11 @@ def one_off(
     try:
         private.mkdir(mode=0o700)
         write_files(private.with_name(SECRETS_NAME), project.files)
-        task = _task(service, command)
+        task = _make_task(service, command)
         if project.manifest is not None:
             make_task_credentials(around, private)
-        program = make_program(task, around, _port(service, around.manifest), private, project.addresses)
-        left_out = {MARK, *(() if project.manifest is not None else OF_CLUSTERS)}
+        program = make_program(task, around, _choose_port(service, around.manifest), private, project.addresses)
+        left_out = {MARK, *(() if project.manifest is not None else CLUSTER_VARIABLES)}
         env = {key: value for key, value in program.env.items() if key not in left_out}
         argv = (*program.argv[:-1], *command) if command else program.argv  # keep any wrapper that switches the user
         yield attrs.evolve(program, argv=argv, env=env)
@@ -97,13 +97,13 @@ def one_off(
         shutil.rmtree(private.parent, ignore_errors=True)
 
 
-def _not_made(file: str) -> Manifest:
+def _placeholder_manifest(file: str) -> Manifest:
     """Return a placeholder manifest for a project that has no cluster yet."""
     node = NodeEntry(id="", name="n1", role=NodeRole.MANAGER, address="")
     return Manifest(id="", name="", profile="", created_at=time.time(), nodes=(node,), cluster_file=file)
 
 
-def _task(service: ServiceSpec, command: Sequence[str]) -> Task:
+def _make_task(service: ServiceSpec, command: Sequence[str]) -> Task:
     """Build a task that is never stored or scheduled. With `command`, the service's own program need not exist."""
     template = service.task_template
     args = ("/bin/sh",) if command else template.container_spec.args
@@ -117,7 +117,7 @@ def _task(service: ServiceSpec, command: Sequence[str]) -> Task:
     )
 
 
-def _port(service: ServiceSpec, manifest: Manifest) -> int:
+def _choose_port(service: ServiceSpec, manifest: Manifest) -> int:
     ports, container = service.endpoint_spec.ports, service.task_template.container_spec
     fixed = next((port.target_port for port in ports if port.target_port), 0)
     if fixed or not has_own_port(ports, container):

@@ -67,7 +67,7 @@ async def one_off_container(
         with scratch_directory(project.base, "run") as private:
             async with engine_at(find_engine(shell)) as engine:
                 image = await have_images(engine, task.spec.container_spec, shell, tell)
-                config = _as_requested(make_config(task, around, "", ports, image), request, labels)
+                config = _apply_request(make_config(task, around, "", ports, image), request, labels)
                 write_files(Path(private, SECRETS_NAME), project.files)
                 add_secrets(config, task, Path(private), image)
                 name = f"{around.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"
@@ -98,7 +98,7 @@ def _can_publish(port: PortConfig) -> bool:
     return not error
 
 
-def _as_requested(config: dict[str, Any], request: Request, labels: Mapping[str, str]) -> dict[str, Any]:
+def _apply_request(config: dict[str, Any], request: Request, labels: Mapping[str, str]) -> dict[str, Any]:
     variables = dict(entry.split("=", 1) for entry in config["Env"]) | dict(request.variables)
     return {
         **config,

@@ -10,7 +10,7 @@ import trio
 from swarmtui.commands.framework.command import Arguments, Context, option
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.logs.sources import Source
-from swarmtui.commands.query.time_span import Span, asked_span
+from swarmtui.commands.query.time_span import Span, requested_span
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine
 
 PREVIEW_S = 0.25  # how long an unfinished line must stay unchanged before `-f` shows it
@@ -47,7 +47,7 @@ class LogRequest:
 
     @classmethod
     def of(cls, arguments: Arguments, now: float, apart: bool) -> LogRequest:
-        span = asked_span(arguments, now)
+        span = requested_span(arguments, now)
         tail = arguments.get(TAIL)
         return cls(
             span,

@@ -1,6 +1,6 @@
 """Merges the past and live output of several tasks in chronological order.
 
-`Past` prints each stored line as soon as no other task can have an earlier one. `Live` delays each new line briefly, so
+`PastMerger` prints each stored line as soon as no other task can have an earlier one. `LiveMerger` delays each new line briefly, so
 that earlier lines from slower nodes can overtake it.
 """
 
@@ -18,9 +18,9 @@ import trio
 from swarmtui.commands.logs.sources import Source
 from swarmtui.wire.task_calls import OutputLine
 
-ORDER_S = 0.05  # how long a live line waits for earlier lines of other tasks
+REORDER_WINDOW_S = 0.05  # how long a live line waits for earlier lines of other tasks
 HELD_LINES_MAX = 1000  # buffered past lines per task
-STALLED_S = 10.0  # timeout for the next lines of a task that has already responded
+STALL_TIMEOUT_S = 10.0  # timeout for the next lines of a task that has already responded
 
 Show = Callable[[Source, OutputLine], None]
 
@@ -42,7 +42,7 @@ class _Backlog:
         return self.latest
 
 
-class Past:
+class PastMerger:
     """Merges the stored output of several tasks by time, while it streams in.
 
     Memory is bounded: each task buffers at most HELD_LINES_MAX lines plus one response. A task whose node does not
@@ -98,7 +98,7 @@ class Past:
                 continue
             silent = [backlog for backlog in self._awaited.values() if not backlog.heard]
             self._news = trio.Event()
-            with trio.move_on_after(patience_s if silent else STALLED_S) as patience:
+            with trio.move_on_after(patience_s if silent else STALL_TIMEOUT_S) as patience:
                 await self._news.wait()
             if patience.cancelled_caught:
                 for backlog in silent or list(self._awaited.values()):
@@ -134,8 +134,8 @@ class Past:
 
 
 @attrs.define
-class Live:
-    """Delays live lines by ORDER_S and prints them sorted by time. One task's lines always keep their order."""
+class LiveMerger:
+    """Delays live lines by REORDER_WINDOW_S and prints them sorted by time. One task's lines always keep their order."""
 
     show: Show
     _held: list[_HeldLine] = attrs.field(factory=list)
@@ -156,7 +156,7 @@ class Live:
             while True:
                 await self._bell.wait()
                 oldest = self._held[0].came_at
-                await trio.sleep_until(oldest + ORDER_S)
+                await trio.sleep_until(oldest + REORDER_WINDOW_S)
                 self._show_what_came_by(oldest)
         finally:
             self._show_what_came_by(math.inf)

@@ -13,7 +13,7 @@ from swarmtui.wire.task_calls import OutputLine
 
 
 @attrs.define
-class Place:
+class ReadPosition:
     """A position in a task's output: the time of the last line read, and the number of lines read with that time."""
 
     time: float

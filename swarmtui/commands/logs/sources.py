@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.query.listings import shown_name
+from swarmtui.commands.query.listings import task_display_name
 from swarmtui.commands.query.targets import EVERY_KIND, Kind, TaskTarget, UnknownTarget, node_names, resolve, tasks_of
 from swarmtui.objects.records import Task
 from swarmtui.objects.stacks import stack_of
@@ -29,7 +29,7 @@ class Source:
     since: float = 0.0
 
 
-def sources_of(
+def resolve_sources(
     words: Sequence[str], view: View, arguments: Arguments, kinds: Collection[Kind] = EVERY_KIND, since: float = 0.0
 ) -> list[Source]:
     """Return the started tasks that these arguments select, or all of them without arguments, oldest first.
@@ -48,7 +48,7 @@ def sources_of(
             named.append(target.task)
     found = {source.task.id: source for source in as_sources(wanted, names, arguments, since)}
     found |= {source.task.id: source for source in as_sources(named, names, arguments)}
-    return sorted(found.values(), key=_age)
+    return sorted(found.values(), key=_age_key)
 
 
 def with_stacks_expanded(words: Sequence[str], view: View, kinds: Collection[Kind] = EVERY_KIND) -> list[str]:
@@ -66,7 +66,7 @@ def with_stacks_expanded(words: Sequence[str], view: View, kinds: Collection[Kin
     return expanded
 
 
-def _age(source: Source) -> tuple[int, str]:
+def _age_key(source: Source) -> tuple[int, str]:
     return source.task.spec_version, source.task.id
 
 
@@ -81,12 +81,12 @@ def as_sources(
         and task.status.state >= TaskState.STARTING
         and not (task.status.state.is_terminal and task.status.timestamp < since)
     }
-    return sorted((source_of(task, names, arguments, since) for task in ran.values()), key=_age)
+    return sorted((make_source(task, names, arguments, since) for task in ran.values()), key=_age_key)
 
 
-def source_of(task: Task, names: Mapping[str, str], arguments: Arguments, since: float = 0.0) -> Source:
+def make_source(task: Task, names: Mapping[str, str], arguments: Arguments, since: float = 0.0) -> Source:
     shown_names = {} if arguments.flag("no_resolve") else names
     with_id = arguments.flag("no_trunc") and not arguments.flag("no_task_ids")
-    name = shown_name(task, shown_names) + (f".{task.id}" if with_id else "")
+    name = task_display_name(task, shown_names) + (f".{task.id}" if with_id else "")
     prefix = f"{name}@{shown_names.get(task.node_id, task.node_id)}"
-    return Source(task, shown_name(task, names), names.get(task.node_id, task.node_id), prefix, since)
+    return Source(task, task_display_name(task, names), names.get(task.node_id, task.node_id), prefix, since)

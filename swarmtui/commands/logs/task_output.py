@@ -19,9 +19,9 @@ from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import TAIL, LinePrinter, LogRequest
-from swarmtui.commands.logs.merging import Live, Past, Show
-from swarmtui.commands.logs.place import Place
-from swarmtui.commands.logs.sources import Source, as_sources, sources_of
+from swarmtui.commands.logs.merging import LiveMerger, PastMerger, Show
+from swarmtui.commands.logs.place import ReadPosition
+from swarmtui.commands.logs.sources import Source, as_sources, resolve_sources
 from swarmtui.commands.options.compose import NO_COLOR
 from swarmtui.commands.query.listing_options import NO_RESOLVE
 from swarmtui.commands.query.targets import EVERY_KIND, Kind
@@ -31,9 +31,9 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
 
 NEW_TASKS_POLL_S = 0.25
-PAST_PATIENCE_S = 2.0  # for each node's first response; a paused node never sends one
-FOLLOWED_PATIENCE_S = 0.5  # shorter with -f, where late lines are still printed
-LATE_S = 0.25  # for lines written just before --until to arrive
+FIRST_RESPONSE_TIMEOUT_S = 2.0  # for each node's first response; a paused node never sends one
+FOLLOW_FIRST_RESPONSE_TIMEOUT_S = 0.5  # shorter with -f, where late lines are still printed
+UNTIL_GRACE_S = 0.25  # for lines written just before --until to arrive
 RETRY_S = 0.5  # before reconnecting to a node
 
 Stream = Callable[[str, TaskOutput], AsyncIterator[OutputLines]]
@@ -75,16 +75,18 @@ async def show_logs(
     started_at = 0.0 if is_all else await _started_at(context)
 
     def find(now: View) -> list[Source]:
-        return sources_of(words, now, arguments, kinds, started_at)
+        return resolve_sources(words, now, arguments, kinds, started_at)
 
     if wanted.follow:
         view = await fetch_view(context, "node", "service", "task")
         await _follow(context, wanted, view, find(view), find, lines)
     elif words:
-        await _ask_once(context, wanted, find(await fetch_view(context, "node", "service", "task")), lines.show)
+        await _show_from_nodes(context, wanted, find(await fetch_view(context, "node", "service", "task")), lines.show)
     else:  # without targets to resolve, skip the status, which polls every node
         tables = await fetch(context, "node", "task")
-        await _ask_once(context, wanted, as_sources(tables.tasks, tables.node_names, arguments, started_at), lines.show)
+        await _show_from_nodes(
+            context, wanted, as_sources(tables.tasks, tables.node_names, arguments, started_at), lines.show
+        )
     lines.finish()
     if started_at and wanted.tail and not lines.any:
         context.out.show(Note("no output since the cluster started; for earlier output, use: logs --all"))
@@ -95,7 +97,7 @@ async def show_stored_logs(context: Context, arguments: Arguments, stream: Strea
     wanted = attrs.evolve(LogRequest.of(arguments, context.wall(), apart=False), follow=False)
     lines, view = LinePrinter(context, wanted), await fetch_view(context, "node", "service", "task")
     since = 0.0 if arguments.flag("all") or wanted.span.since is not None else started_at
-    sources = sources_of(arguments.texts("targets"), view, arguments, since=since)
+    sources = resolve_sources(arguments.texts("targets"), view, arguments, since=since)
     await _show_once(context, wanted, sources, lines.show, stream, math.inf)
     lines.finish()
 
@@ -109,11 +111,11 @@ async def _started_at(context: Context) -> float:
     return started_at if started_at <= context.wall() else 0.0
 
 
-async def _ask_once(context: Context, wanted: LogRequest, sources: Sequence[Source], show: Show) -> None:
+async def _show_from_nodes(context: Context, wanted: LogRequest, sources: Sequence[Source], show: Show) -> None:
     paused = await paused_nodes(context.cluster)
     skipped = {source.prefix: source.node_name for source in sources if source.task.node_id in paused}
     sources = [source for source in sources if source.task.node_id not in paused]
-    await _show_once(context, wanted, sources, show, context.cluster.stream, PAST_PATIENCE_S)
+    await _show_once(context, wanted, sources, show, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S)
     for prefix, node in skipped.items():
         context.out.show(Note(f"{prefix}: {node} is paused, so its output is not shown"))
 
@@ -121,16 +123,16 @@ async def _ask_once(context: Context, wanted: LogRequest, sources: Sequence[Sour
 async def _show_once(
     context: Context, wanted: LogRequest, sources: Sequence[Source], show: Show, stream: Stream, patience_s: float
 ) -> None:
-    past, notes = Past(show, sources), _Notes(context)
+    past, notes = PastMerger(show, sources), _MissingOutputNotes(context)
 
     async def read(source: Source) -> None:
         if wanted.last_before_end:
             last: deque[OutputLine] = deque(maxlen=wanted.tail)
-            async for said in _answers(context, notes, wanted, source, stream):
+            async for said in _stream_task_output(context, notes, wanted, source, stream):
                 last.extend(said.lines)
             await past.hold(source, last)
         else:
-            async for said in _answers(context, notes, wanted, source, stream):
+            async for said in _stream_task_output(context, notes, wanted, source, stream):
                 await past.hold(source, said.lines)
         past.is_here(source)
 
@@ -153,11 +155,11 @@ async def _follow(
     lines: LinePrinter,
 ) -> None:
     seen = {source.task.id for source in sources}
-    past, live, notes = Past(lines.show, sources), Live(lines.show), _Notes(context)
-    limit_s = math.inf if wanted.span.until is None else wanted.span.until - context.wall() + LATE_S
+    past, live, notes = PastMerger(lines.show, sources), LiveMerger(lines.show), _MissingOutputNotes(context)
+    limit_s = math.inf if wanted.span.until is None else wanted.span.until - context.wall() + UNTIL_GRACE_S
 
     async def follow_one(source: Source) -> None:
-        async for said in _answers(context, notes, wanted, source, context.cluster.stream):
+        async for said in _stream_task_output(context, notes, wanted, source, context.cluster.stream):
             if not past.holds_up(source):
                 live.hold(source, said.lines)
                 continue
@@ -170,7 +172,7 @@ async def _follow(
     async def look_for_new() -> None:
         while True:
             await trio.sleep(NEW_TASKS_POLL_S)
-            for source in await _sources_now(context, view, find):
+            for source in await _refresh_sources(context, view, find):
                 if source.task.id not in seen:
                     seen.add(source.task.id)
                     nursery.start_soon(follow_one, source)
@@ -179,7 +181,7 @@ async def _follow(
         async with trio.open_nursery() as nursery:
             for source in sources:
                 nursery.start_soon(follow_one, source)
-            await past.show_all(FOLLOWED_PATIENCE_S)
+            await past.show_all(FOLLOW_FIRST_RESPONSE_TIMEOUT_S)
             nursery.start_soon(live.run)
             if not wanted.raw:  # programs that parse raw output need whole lines
                 nursery.start_soon(lines.preview)
@@ -188,7 +190,7 @@ async def _follow(
     past.show_held()  # --until may have cancelled the merge
 
 
-async def _sources_now(context: Context, before: View, find: Callable[[View], list[Source]]) -> list[Source]:
+async def _refresh_sources(context: Context, before: View, find: Callable[[View], list[Source]]) -> list[Source]:
     """Resolve the targets again, returning nothing if that fails for now or the target is gone.
 
     Raises NoHost or NoCluster once the cluster has stopped.
@@ -203,7 +205,7 @@ async def _sources_now(context: Context, before: View, find: Callable[[View], li
 
 
 @attrs.define
-class _Notes:
+class _MissingOutputNotes:
     """Explains why tasks have no output, printing each distinct note once.
 
     Notes about past output are held back, and dropped if another task of the same service has output.
@@ -247,14 +249,14 @@ class _Notes:
         return {task.id: task.status.error for task in tables.tasks}
 
 
-async def _answers(
-    context: Context, notes: _Notes, wanted: LogRequest, source: Source, stream: Stream
+async def _stream_task_output(
+    context: Context, notes: _MissingOutputNotes, wanted: LogRequest, source: Source, stream: Stream
 ) -> AsyncIterator[OutputLines]:
     """Stream one task's lines within the time span, reporting missing output as a note.
 
     With -f, reconnect after a lost connection and resume after the last line received.
     """
-    place = Place(source.since if wanted.span.since is None else wanted.span.since)
+    place = ReadPosition(source.since if wanted.span.since is None else wanted.span.since)
     tail = OUTPUT_TAIL_MAX if wanted.last_before_end else wanted.tail
     trouble = ""
     while True:

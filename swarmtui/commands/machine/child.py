@@ -23,7 +23,7 @@ import attrs
 import trio
 
 from swarmtui.commands.framework.errors import FailedWith
-from swarmtui.commands.interactive.lent_terminal import LentTerminal
+from swarmtui.commands.interactive.lent_terminal import SavedTerminal
 from swarmtui.paths import PACKAGE_PARENT
 from swarmtui.platforms.processes import LIBRARY_PATH
 
@@ -54,7 +54,7 @@ async def run_program(
     own_group = not os.isatty(STANDARD_INPUT)
     handled = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]
     with trio.open_signal_receiver(*handled) as signals:
-        terminal = LentTerminal()
+        terminal = SavedTerminal()
         program = _start(argv, environment, own_group, directory)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_forward_signals, signals, program, own_group)

@@ -26,43 +26,46 @@ def parse_reference(text: str) -> FileReference:
     return reference
 
 
-def _adding(kind: str, flag: str) -> Parameter:
+def _add_option(kind: str, flag: str) -> Parameter:
     text = f"Expose a {kind} to the tasks: NAME, or source=NAME,target=FILE,mode=0400"
     return option(flag, text, metavar=kind.upper(), repeated=True, reader=parse_reference, completes=Completes(kind))
 
 
-def _removing(kind: str) -> Parameter:
+def _remove_option(kind: str) -> Parameter:
     return option(f"--{kind}-rm", f"Remove a {kind}", metavar="NAME", repeated=True, completes=Completes(kind))
 
 
-CREATE_FILES = tuple(_adding(kind, f"--{kind}") for kind in KINDS)
-UPDATE_FILES = tuple(one for kind in KINDS for one in (_adding(kind, f"--{kind}-add"), _removing(kind)))
+CREATE_FILES = tuple(_add_option(kind, f"--{kind}") for kind in KINDS)
+UPDATE_FILES = tuple(one for kind in KINDS for one in (_add_option(kind, f"--{kind}-add"), _remove_option(kind)))
 
 
 def with_files(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
     """Add and remove secrets and configs. `binding` fills in the IDs later. Raises WrongUsage or CommandFailed."""
-    secrets, configs = _edited(container.secrets, SECRET, arguments), _edited(container.configs, CONFIG, arguments)
+    secrets, configs = (
+        _edit_references(container.secrets, SECRET, arguments),
+        _edit_references(container.configs, CONFIG, arguments),
+    )
     changed = attrs.evolve(container, secrets=secrets, configs=configs)
     if fault := next(reference_faults(changed), ""):
         raise WrongUsage(fault)
     return changed
 
 
-async def binding(context: Context, arguments: Arguments) -> Callable[[ServiceSpec], ServiceSpec]:
+async def make_binder(context: Context, arguments: Arguments) -> Callable[[ServiceSpec], ServiceSpec]:
     """Return a function that fills in the IDs of the secrets and configs that these options add to a spec."""
-    if not any(_added(kind, arguments) for kind in KINDS):
+    if not any(_added_references(kind, arguments) for kind in KINDS):
         return lambda spec: spec
     from swarmtui.client.secrets import reference_binder
 
     return await reference_binder(context.cluster)
 
 
-def _added(kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
+def _added_references(kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
     return tuple(arguments.by_name(kind) or arguments.by_name(f"{kind}_add") or ())
 
 
-def _edited(present: tuple[FileReference, ...], kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
-    removed, added = arguments.texts(f"{kind}_rm"), _added(kind, arguments)
+def _edit_references(present: tuple[FileReference, ...], kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
+    removed, added = arguments.texts(f"{kind}_rm"), _added_references(kind, arguments)
     for name in removed:
         if all(one.name != name for one in present):
             raise CommandFailed(f"the service has no {kind} {name!r} to remove")

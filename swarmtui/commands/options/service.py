@@ -185,13 +185,13 @@ UPDATE: tuple[Parameter, ...] = (
 )
 
 
-NOWHERE = Surroundings({})
+NO_SURROUNDINGS = Surroundings({})
 
 
-def created_spec(
+def build_spec(
     arguments: Arguments,
     name: str,
-    surroundings: Surroundings = NOWHERE,
+    surroundings: Surroundings = NO_SURROUNDINGS,
     say: Callable[[str], None] = lambda text: None,
 ) -> Spec:
     """Build the spec for `service create`, passing warnings to `say`. Raises WrongUsage or CommandFailed."""
@@ -207,8 +207,8 @@ def created_spec(
                 image=arguments.text("image"),
                 args=args,
                 env=merge_env(
-                    _env_of_files(arguments.texts("env_file"), surroundings, say),
-                    _env_of_words(arguments.texts("env"), surroundings),
+                    _env_from_files(arguments.texts("env_file"), surroundings, say),
+                    _env_from_arguments(arguments.texts("env"), surroundings),
                 ),
                 labels=dict(arguments.repeated(CONTAINER_LABEL)),
                 tty=arguments.flag("tty"),
@@ -216,7 +216,7 @@ def created_spec(
         ),
         mode=created_mode(arguments),
     )
-    spec = _with_common(spec, arguments)
+    spec = _with_common_options(spec, arguments)
     placement = attrs.evolve(
         spec.task_template.placement,
         constraints=arguments.texts("constraint"),
@@ -224,10 +224,10 @@ def created_spec(
     )
     spec = _with_ports(spec, arguments.repeated(PUBLISH))
     template = attrs.evolve(spec.task_template, placement=placement)
-    return _with_room_for_all(attrs.evolve(spec, task_template=with_image_label(template)))
+    return _check_fixed_port(attrs.evolve(spec, task_template=with_image_label(template)))
 
 
-def updated_spec(spec: Spec, arguments: Arguments, surroundings: Surroundings = NOWHERE) -> Spec:
+def updated_spec(spec: Spec, arguments: Arguments, surroundings: Surroundings = NO_SURROUNDINGS) -> Spec:
     """Apply the options of `service update` to `spec`. Raises WrongUsage."""
     container = spec.task_template.container_spec
     args = arguments.texts("command") or arguments.get(ARGS) or ()
@@ -238,15 +238,15 @@ def updated_spec(spec: Spec, arguments: Arguments, surroundings: Surroundings = 
         image=arguments.text("image") or container.image,
         env=merge_env(
             _without_keys(container.env, arguments.texts("env_rm")),
-            _env_of_words(arguments.texts("env_add"), surroundings),
+            _env_from_arguments(arguments.texts("env_add"), surroundings),
         ),
-        labels=_labels(container.labels, arguments, "container_label"),
+        labels=_edit_labels(container.labels, arguments, "container_label"),
     )
     placement = spec.task_template.placement
     placement = attrs.evolve(
         placement,
-        constraints=_edited(placement.constraints, arguments, "constraint"),
-        preferences=_edited(placement.preferences, arguments, "placement_pref"),
+        constraints=_add_and_remove(placement.constraints, arguments, "constraint"),
+        preferences=_add_and_remove(placement.preferences, arguments, "placement_pref"),
     )
     template = attrs.evolve(
         spec.task_template,
@@ -254,15 +254,15 @@ def updated_spec(spec: Spec, arguments: Arguments, surroundings: Surroundings = 
         placement=placement,
         force_update=spec.task_template.force_update + arguments.flag("force"),
     )
-    spec_new = attrs.evolve(spec, labels=_labels(spec.labels, arguments, "label"), task_template=template)
-    spec_new = _with_common(spec_new, arguments)
+    spec_new = attrs.evolve(spec, labels=_edit_labels(spec.labels, arguments, "label"), task_template=template)
+    spec_new = _with_common_options(spec_new, arguments)
     spec_new = _with_ports(spec_new, _edited_ports(spec.endpoint_spec.ports, arguments))
     template = with_image_label(spec_new.task_template, before=spec.task_template)
-    return _with_room_for_all(attrs.evolve(spec_new, task_template=template))
+    return _check_fixed_port(attrs.evolve(spec_new, task_template=template))
 
 
 def scaled_spec(spec: Spec, replicas: int) -> Spec:
-    return _with_room_for_all(_with_replicas(spec, replicas))
+    return _check_fixed_port(_with_replicas(spec, replicas))
 
 
 def _with_replicas(spec: Spec, replicas: int) -> Spec:
@@ -271,20 +271,20 @@ def _with_replicas(spec: Spec, replicas: int) -> Spec:
     return attrs.evolve(spec, mode=with_setting(spec.mode, "replicas", replicas))
 
 
-def _with_room_for_all(spec: Spec) -> Spec:
+def _check_fixed_port(spec: Spec) -> Spec:
     """Return the spec, or raise if its replicas would compete for one fixed port."""
     if why := why_one_task(spec):
         raise CommandFailed(f"{spec.name}: {why}")
     return spec
 
 
-def _with_common(spec: Spec, arguments: Arguments) -> Spec:
+def _with_common_options(spec: Spec, arguments: Arguments) -> Spec:
     """Apply the options that `create` and `update` share."""
     replicas = arguments.get(REPLICAS)
     if replicas is not None:
         spec = _with_replicas(spec, replicas)
     template = spec.task_template
-    container = _written(
+    container = _with_given_options(
         template.container_spec,
         arguments,
         dir="workdir",
@@ -292,7 +292,7 @@ def _with_common(spec: Spec, arguments: Arguments) -> Spec:
         stop_grace_period_ns="stop_grace_period",
     )
     container = with_files(with_health(container, arguments), arguments)
-    restart = _written(
+    restart = _with_given_options(
         template.restart_policy,
         arguments,
         condition="restart_condition",
@@ -302,21 +302,21 @@ def _with_common(spec: Spec, arguments: Arguments) -> Spec:
     )
     resources = attrs.evolve(
         template.resources,
-        limits=_written(
+        limits=_with_given_options(
             template.resources.limits, arguments, nano_cpus="limit_cpu", memory_bytes="limit_memory", pids="limit_pids"
         ),
-        reservations=_written(
+        reservations=_with_given_options(
             template.resources.reservations, arguments, nano_cpus="reserve_cpu", memory_bytes="reserve_memory"
         ),
     )
-    placement = _written(template.placement, arguments, max_replicas="replicas_max_per_node")
+    placement = _with_given_options(template.placement, arguments, max_replicas="replicas_max_per_node")
     template = attrs.evolve(
         template, container_spec=container, restart_policy=restart, resources=resources, placement=placement
     )
     return with_job_options(with_policies(attrs.evolve(spec, task_template=template), arguments), arguments)
 
 
-def _written(instance: Any, arguments: Arguments, **options: str) -> Any:
+def _with_given_options(instance: Any, arguments: Arguments, **options: str) -> Any:
     """Copy `instance`, setting each field whose option was given. `options` maps field names to option names."""
     changes = {field: value for field, name in options.items() if (value := arguments.by_name(name)) is not None}
     return attrs.evolve(instance, **changes)
@@ -347,7 +347,7 @@ def _edited_ports(ports: Iterable[PortConfig], arguments: Arguments) -> tuple[Po
     return (*kept, *added)
 
 
-def _edited(values: Sequence[str], arguments: Arguments, name: str) -> tuple[str, ...]:
+def _add_and_remove(values: Sequence[str], arguments: Arguments, name: str) -> tuple[str, ...]:
     removed = arguments.texts(f"{name}_rm")
     for value in removed:
         if value not in values:
@@ -356,7 +356,7 @@ def _edited(values: Sequence[str], arguments: Arguments, name: str) -> tuple[str
     return tuple(dict.fromkeys((*kept, *arguments.texts(f"{name}_add"))))
 
 
-def _labels(labels: Mapping[str, str], arguments: Arguments, name: str) -> dict[str, str]:
+def _edit_labels(labels: Mapping[str, str], arguments: Arguments, name: str) -> dict[str, str]:
     """Add and remove labels. Removing a missing label is an error, as in `docker node update`."""
     removed = arguments.texts(f"{name}_rm")
     for key in removed:
@@ -366,7 +366,7 @@ def _labels(labels: Mapping[str, str], arguments: Arguments, name: str) -> dict[
     return kept | dict(arguments.by_name(f"{name}_add") or ())
 
 
-def _env_of_words(entries: Iterable[str], surroundings: Surroundings) -> tuple[str, ...]:
+def _env_from_arguments(entries: Iterable[str], surroundings: Surroundings) -> tuple[str, ...]:
     """Expand --env entries as Docker does: a bare KEY is copied from the caller's environment, or dropped if unset."""
     here = surroundings.environment
     written = (
@@ -375,7 +375,7 @@ def _env_of_words(entries: Iterable[str], surroundings: Surroundings) -> tuple[s
     return tuple(written)
 
 
-def _env_of_files(names: Iterable[str], surroundings: Surroundings, say: Callable[[str], None]) -> tuple[str, ...]:
+def _env_from_files(names: Iterable[str], surroundings: Surroundings, say: Callable[[str], None]) -> tuple[str, ...]:
     entries: list[str] = []
     for name in names:
         try:

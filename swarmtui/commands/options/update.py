@@ -27,7 +27,7 @@ def parse_action(text: str) -> FailureAction:
     return as_choice(text, FailureAction)
 
 
-def parse_action_of_rollback(text: str) -> FailureAction:
+def parse_rollback_action(text: str) -> FailureAction:
     action = parse_action(text)
     if action is FailureAction.ROLLBACK:
         raise ValueError(f"{text!r} must be pause or continue: a rollback cannot be rolled back")
@@ -69,7 +69,7 @@ POLICIES: tuple[Parameter, ...] = (
         "--rollback-failure-action",
         "Action when a rollback fails (default pause)",
         metavar="pause|continue",
-        reader=parse_action_of_rollback,
+        reader=parse_rollback_action,
     ),
     option("--rollback-max-failure-ratio", "Fraction of tasks allowed to fail", metavar="RATIO", reader=parse_ratio),
     option(
@@ -91,12 +91,12 @@ def with_policies(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
     """Apply the given update and rollback options to `spec`, keeping the other settings."""
     return attrs.evolve(
         spec,
-        update_config=_written(spec.update_config, arguments, "update"),
-        rollback_config=_written(spec.rollback_config, arguments, "rollback"),
+        update_config=_with_given_options(spec.update_config, arguments, "update"),
+        rollback_config=_with_given_options(spec.rollback_config, arguments, "rollback"),
     )
 
 
-def _written(config: UpdateConfig, arguments: Arguments, of: str) -> UpdateConfig:
+def _with_given_options(config: UpdateConfig, arguments: Arguments, of: str) -> UpdateConfig:
     written = {field: arguments.by_name(f"{of}_{name}") for field, name in _FIELDS.items()}
     return attrs.evolve(config, **{field: value for field, value in written.items() if value is not None})
 

@@ -52,7 +52,7 @@ class DownProgress:
     async def keep_showing(self) -> None:
         while True:
             await trio.sleep(REFRESH_S)
-            self._running = {name: list(filter(_runs, tasks)) for name, tasks in self._running.items()}
+            self._running = {name: list(filter(_is_running, tasks)) for name, tasks in self._running.items()}
             self._show(is_down=False)
 
     def finish(self) -> None:
@@ -64,7 +64,7 @@ class DownProgress:
         self._out.show(ProjectProgress("down", (*lines, _line(self._name, is_down)), done=is_down))
 
 
-def _runs(task: TaskDirectory) -> bool:
+def _is_running(task: TaskDirectory) -> bool:
     status = task.load_status()
     return status is not None and not status.state.is_terminal
 

@@ -21,17 +21,17 @@ from swarmtui.commands.query.views import fetch_view
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
 
-LOOK_LIMIT_S = 3.0  # for predicting the effect; node commands must work even if the cluster does not respond
+PREDICTION_TIMEOUT_S = 3.0  # for predicting the effect; node commands must work even if the cluster does not respond
 
 
-async def obey(context: Context, command: Command, arguments: Arguments) -> None:
+async def confirm_and_run(context: Context, command: Command, arguments: Arguments) -> None:
     """Run a command, first prompting an interactive user if it is risky. Raises CommandFailed if the user declines."""
-    if command.effect is not None and not arguments.flag(YES.name) and context.confirm is not None and is_typed():
-        await _agree(context, command, arguments)
+    if command.effect is not None and not arguments.flag(YES.name) and context.confirm is not None and is_interactive():
+        await _confirm(context, command, arguments)
     await command.run(context, arguments)
 
 
-def is_typed() -> bool:
+def is_interactive() -> bool:
     """Whether this process was started from an interactive shell rather than by a script."""
     try:
         return os.getpgrp() == os.getpid() == os.tcgetpgrp(sys.stdin.fileno())
@@ -39,12 +39,12 @@ def is_typed() -> bool:
         return False
 
 
-async def _agree(context: Context, command: Command, arguments: Arguments) -> None:
+async def _confirm(context: Context, command: Command, arguments: Arguments) -> None:
     """Prompt for a risky effect, and prompt again if the effect changed while the user was deciding."""
     assert context.confirm is not None
     answered = ""
     while True:
-        effect = await _effect_now(context, command, arguments)
+        effect = await _predict_effect(context, command, arguments)
         if not effect.needs_confirmation or effect.text == answered:
             return
         context.out.show(Note(effect.text))
@@ -53,19 +53,19 @@ async def _agree(context: Context, command: Command, arguments: Arguments) -> No
         answered = effect.text
 
 
-async def _effect_now(context: Context, command: Command, arguments: Arguments) -> Effect:
+async def _predict_effect(context: Context, command: Command, arguments: Arguments) -> Effect:
     """Predict the command's effect. If the cluster cannot be read, predict none and let the command report that."""
-    with trio.move_on_after(LOOK_LIMIT_S):
+    with trio.move_on_after(PREDICTION_TIMEOUT_S):
         try:
             view = await fetch_view(context, "node", "service", "task")
-            view = attrs.evolve(view, cuts=cuts_of(await context.cluster.host.report(), context.wall()))
+            view = attrs.evolve(view, cuts=cut_links(await context.cluster.host.report(), context.wall()))
         except ExpectedError:
             return Effect()
         return effect_of(command, view, arguments)
     return Effect()
 
 
-def cuts_of(report: HostReport, now: float) -> frozenset[frozenset[str]]:
+def cut_links(report: HostReport, now: float) -> frozenset[frozenset[str]]:
     """Return the pairs of node names whose link is cut in at least one direction."""
     names = {node.node_id: node.name for node in report.nodes}
     return frozenset(

@@ -82,17 +82,19 @@ class Convergence:
 def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> Convergence:
     """Compute a service's convergence from its tasks. Tasks on down nodes count as gone."""
     if service.is_job and not service.stopped:
-        return _of_job(service, tasks)
+        return _job_convergence(service, tasks)
     nodes = list(nodes)
     down = down_nodes(nodes)
     by_id = {node.id: node for node in nodes}
-    own = [_with_loss(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
+    own = [_end_if_node_lost(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
     own = without_removed_slots(service, own)
     # Order by log index, not by time. A slot whose newest task is on a down node waits for a replacement.
     newest_of: dict[str, Task] = {}
     for task in sorted(own, key=lambda task: -task.spec_version):
         newest_of.setdefault(_slot_name(task, by_id), task)
-    own = [task for task in own if task.node_id not in down or _is_over(task, service, by_id.get(task.node_id))]
+    own = [
+        task for task in own if task.node_id not in down or _has_ended_for_good(task, service, by_id.get(task.node_id))
+    ]
     by_slot: dict[str, list[Task]] = {}
     for task in own:
         by_slot.setdefault(_slot_name(task, by_id), []).append(task)
@@ -107,20 +109,20 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
         )
         if not wanted_here:
             newest = newest_of[name]
-            is_over = _is_over(newest, service, by_id.get(newest.node_id))
+            is_over = _has_ended_for_good(newest, service, by_id.get(newest.node_id))
             if is_over and _gets_successor(newest, service):
                 progress.append(SlotProgress(name, SlotMark.WAITING, "new"))
             elif is_over:
                 ended.append(newest)
-                progress.append(_slot_that_ended(name, newest))
+                progress.append(_ended_slot_progress(name, newest))
             continue
         slot = _slot_progress(name, service, wanted_here, by_id)
         progress.append(slot)
         running += slot.mark is SlotMark.RUNNING
-        outdated += slot.mark in (SlotMark.MOVING, SlotMark.WAITING) and any(map(_runs, wanted_here))
+        outdated += slot.mark in (SlotMark.MOVING, SlotMark.WAITING) and any(map(_is_running, wanted_here))
         if slot.mark is SlotMark.FAILED:
             stuck.append(slot.text)
-            kept += any(map(_runs, wanted_here))
+            kept += any(map(_is_running, wanted_here))
     if service.stopped:
         return Convergence(service.name, (), 0, 0, running + surplus)
     wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(progress)
@@ -141,7 +143,7 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
     )
 
 
-def _with_loss(task: Task, node: Node | None) -> Task:
+def _end_if_node_lost(task: Task, node: Node | None) -> Task:
     """Mark a never-restarted replica as ended if its node is down or drained, since no agent reports that."""
     is_final = task.desired_state is TaskState.SHUTDOWN and task.spec.restart_policy.condition is RestartCondition.NONE
     if node is None or not task.slot or not is_final:
@@ -155,11 +157,11 @@ def _with_loss(task: Task, node: Node | None) -> Task:
     return attrs.evolve(task, status=attrs.evolve(task.status, state=TaskState.SHUTDOWN, error=why))
 
 
-def _of_job(service: Service, tasks: Iterable[Task]) -> Convergence:
+def _job_convergence(service: Service, tasks: Iterable[Task]) -> Convergence:
     """Compute the convergence of a job, which counts as settled as soon as it has started."""
     run = run_of(service, tasks)
     wanted = run.total if run.is_over else max(1, run.total)  # a global job has no slots at first
-    running, ended = sum(map(_runs, run.active)), wanted if run.is_over else run.completed + run.failed
+    running, ended = sum(map(_is_running, run.active)), wanted if run.is_over else run.completed + run.failed
     accounted = running + ended + len(run.stuck)
     return Convergence(
         service.name,
@@ -181,11 +183,11 @@ def _slot_name(task: Task, nodes: Mapping[str, Node]) -> str:
     return str(task.slot or (node.name if node is not None else "") or task.node_id)
 
 
-def _runs(task: Task) -> bool:
+def _is_running(task: Task) -> bool:
     return task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING
 
 
-def _is_over(task: Task, service: Service, node: Node | None) -> bool:
+def _has_ended_for_good(task: Task, service: Service, node: Node | None) -> bool:
     """Whether the task has ended and will not be restarted, so that it keeps its slot until an update."""
     stays = task.status.state.is_terminal and task.desired_state is TaskState.SHUTDOWN
     return stays and is_clean(task, service, node) and bool(task.slot or _takes_global_task(node, service))
@@ -206,7 +208,7 @@ def _has_failed(task: Task) -> bool:
     return task.status.state is not TaskState.COMPLETE
 
 
-def _slot_that_ended(name: str, task: Task) -> SlotProgress:
+def _ended_slot_progress(name: str, task: Task) -> SlotProgress:
     word = task.status.state.name.lower()
     if not _has_failed(task):
         return SlotProgress(name, SlotMark.WAITING, f"{word}, not restarted")
@@ -220,7 +222,7 @@ def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Ma
         clean or tasks, key=lambda task: (task.desired_state, task.status.state <= TaskState.RUNNING, task.spec_version)
     )
     state = task.status.state
-    if clean and _runs(task):
+    if clean and _is_running(task):
         return SlotProgress(name, SlotMark.RUNNING, "running")
     own_node = None if task.slot else nodes.get(task.node_id)
     awaits_own_node = own_node is not None and own_node.status.state is not NodeState.READY
@@ -233,7 +235,7 @@ def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Ma
     return SlotProgress(name, mark, state.name.lower())
 
 
-def ways_on(service: Service, own: Sequence[Task], standing: Convergence) -> str:
+def paused_update_advice(service: Service, own: Sequence[Task], standing: Convergence) -> str:
     """Suggest how to roll back, resume or retry a paused update."""
     has_new_version = service.previous_spec is not None and not service.restarted
     back = f"roll back with: swarmtui service rollback {service.name}, or " if has_new_version else ""

@@ -12,7 +12,7 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import RestartCondition, TaskState
 
 
-async def losses_by_drain(context: Context, node_id: str) -> list[Note]:
+async def drain_warnings(context: Context, node_id: str) -> list[Note]:
     """Return a warning for each service with tasks on this node whose restart condition is none, as in Compose."""
     before = await fetch(context, "service", "task", node_id=node_id)
     replicated = {service.id for service in before.services if isinstance(service.mode, ReplicatedMode)}

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Sequence
 
 import attrs
 
-from swarmtui.commands.framework.quorum import Health, Quorum
+from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
 from swarmtui.commands.query.service_health import Trouble
 
 
@@ -55,7 +55,7 @@ def headline(quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Rep
         kind = troubles[0].kind
         names = {trouble.service for trouble in troubles if trouble.kind is kind}
         return Headline(Cause.TROUBLE, kind.value.upper(), _subject(names))
-    if quorum.health is Health.HEALTHY and (short := [one for one in replicas if one.is_short]):
+    if quorum.health is QuorumHealth.HEALTHY and (short := [one for one in replicas if one.is_short]):
         word = f"{short[0].running}/{short[0].wanted}" if len(short) == 1 else "INCOMPLETE"
         return Headline(Cause.MISSING_TASKS, word, _subject([one.service for one in short]))
     return Headline(Cause.QUORUM, quorum.word)

@@ -60,7 +60,7 @@ def to_engine(record: Record) -> dict[str, Any]:
         "Version": {"Index": record.version},
         "CreatedAt": engine_time(record.created_at),
         "UpdatedAt": engine_time(record.updated_at),
-        **_REST[type(record)](record),
+        **_CONVERTERS[type(record)](record),
     }
 
 
@@ -380,7 +380,7 @@ def _lease(lease: Lease) -> dict[str, Any]:
     return {"Spec": {"Holder": lease.holder, "TTL": _nanoseconds(lease.ttl_s)}}
 
 
-_REST = cast(
+_CONVERTERS = cast(
     "dict[type[Record], Callable[[Record], dict[str, Any]]]",
     {
         Node: _node,

@@ -10,7 +10,7 @@ from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.container_state import ContainerState, container_state
 from swarmtui.commands.query.filters import filtered, parse_filter, task_filters
-from swarmtui.commands.query.listings import shown_name, task_listing
+from swarmtui.commands.query.listings import task_display_name, task_listing
 from swarmtui.commands.query.service_health import crash_loop_of
 from swarmtui.commands.query.views import Tables
 from swarmtui.objects.counting import down_nodes
@@ -27,19 +27,21 @@ NO_RESOLVE = flag("--no-resolve", "Show node IDs instead of names")
 CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state")
 
 
-def wanted_filters(arguments: Arguments) -> list[tuple[str, str]]:
+def given_filters(arguments: Arguments) -> list[tuple[str, str]]:
     """Return the filters given with --filter and --status."""
     return [*arguments.repeated(FILTER), *(("status", state) for state in arguments.repeated(STATUS))]
 
 
 def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) -> list[Task]:
-    names = {task.id: shown_name(task, {} if arguments.flag("no_resolve") else tables.node_names) for task in tasks}
+    names = {
+        task.id: task_display_name(task, {} if arguments.flag("no_resolve") else tables.node_names) for task in tasks
+    }
     down = down_nodes(tables.nodes)
     matches = {
         **task_filters(names, tables.node_names),
         "status": lambda task, value: container_state(task, down) == value,
     }
-    return filtered(tasks, wanted_filters(arguments), matches)
+    return filtered(tasks, given_filters(arguments), matches)
 
 
 def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: Iterable[Task]) -> None:
@@ -70,7 +72,7 @@ def look_up(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], li
     return found, missing
 
 
-def fail_for(context: Context, missing: Sequence[str]) -> None:
+def report_missing(context: Context, missing: Sequence[str]) -> None:
     """Print the errors from `look_up`, and raise SomeFailed if there are any."""
     for text in missing:
         context.out.show(Failure(text))

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import attrs
 
 from swarmtui.client.targets import LIVE_MANAGER_STATES
-from swarmtui.commands.framework.docker_text import ago, port_words, short_id
+from swarmtui.commands.framework.docker_text import ago, format_ports, short_id
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.container_state import container_state
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
@@ -57,7 +57,7 @@ TASK_COLUMNS = (
 
 
 @attrs.frozen
-class Shown:
+class RowFormat:
     """The settings for formatting rows: the current time, whether to truncate IDs, and whether the state is stale."""
 
     now: float
@@ -75,7 +75,7 @@ class Shown:
         return STALE if self.stale else {}
 
 
-def node_listing(nodes: Iterable[Node], status: ClusterStatus, shown: Shown, answering: str = "") -> Listing:
+def node_listing(nodes: Iterable[Node], status: ClusterStatus, shown: RowFormat, answering: str = "") -> Listing:
     """Build the table of `node ls`. `answering` is the ID of the manager that responded, Docker's "self"."""
     rows = []
     for node in sorted(nodes, key=lambda node: natural(node.name)):
@@ -106,7 +106,9 @@ def manager_status(node: Node, status: ClusterStatus) -> str:
     return "Reachable" if seen.state in (*LIVE_MANAGER_STATES, "learner") else "Unreachable"
 
 
-def service_listing(services: Iterable[Service], tasks: Sequence[Task], nodes: Iterable[Node], shown: Shown) -> Listing:
+def service_listing(
+    services: Iterable[Service], tasks: Sequence[Task], nodes: Iterable[Node], shown: RowFormat
+) -> Listing:
     """Build the table of `service ls`."""
     down = down_nodes(nodes)
     rows = []
@@ -116,7 +118,7 @@ def service_listing(services: Iterable[Service], tasks: Sequence[Task], nodes: I
             "ID": short_id(service.id, shown.no_trunc),
             "Name": service.name,
             "Mode": service.mode.WORD,
-            "Replicas": replicas_words(service, own, down),
+            "Replicas": format_replicas(service, own, down),
             "Image": shown.image(service.spec.task_template.container_spec.image),
             "Ports": _service_ports(service, shown),
             **shown.marks,
@@ -125,7 +127,7 @@ def service_listing(services: Iterable[Service], tasks: Sequence[Task], nodes: I
     return Listing(SERVICE_COLUMNS, rows)
 
 
-def replicas_words(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> str:
+def format_replicas(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> str:
     """Format the REPLICAS column: `3/5`, `3/5 (max 2 per node)`, `0/5 (stopped)` or `0/1 (1/1 completed)`."""
     own = list(own)
     running, wanted = listed_counts(service, own, down)
@@ -142,7 +144,7 @@ def replicas_words(service: Service, own: Iterable[Task], down: Collection[str] 
 def task_listing(
     tasks: Iterable[Task],
     nodes: Iterable[Node],
-    shown: Shown,
+    shown: RowFormat,
     *,
     resolve: bool = True,
     reasons: Mapping[str, str] = {},
@@ -155,7 +157,7 @@ def task_listing(
     tasks, nodes = list(tasks), list(nodes)
     node_names = {node.id: node.name for node in nodes}
     down = down_nodes(nodes)
-    names = {task.id: shown_name(task, node_names if resolve else {}) for task in tasks}
+    names = {task.id: task_display_name(task, node_names if resolve else {}) for task in tasks}
     rows, previous = [], None
 
     def order(task: Task) -> tuple[object, ...]:
@@ -193,34 +195,34 @@ def task_listing(
     return Listing(TASK_COLUMNS, rows)
 
 
-def shown_name(task: Task, node_names: Mapping[str, str]) -> str:
+def task_display_name(task: Task, node_names: Mapping[str, str]) -> str:
     """Return a task's display name: `web.2`, or `agent.n6` for a global service if the node's name is known."""
     return task.name_on(node_names.get(task.node_id, ""))
 
 
-def _service_ports(service: Service, shown: Shown) -> str:
+def _service_ports(service: Service, shown: RowFormat) -> str:
     """Format a service's ports, omitting the host-mode ports that Docker assigns to each task separately."""
     if not shown.on_docker:
-        return local_port_words(service.spec)
-    return port_words(EndpointSpec(tuple(port for port in service.spec.endpoint_spec.ports if port.published_port)))
+        return format_local_ports(service.spec)
+    return format_ports(EndpointSpec(tuple(port for port in service.spec.endpoint_spec.ports if port.published_port)))
 
 
-def local_port_words(spec: ServiceSpec) -> str:
+def format_local_ports(spec: ServiceSpec) -> str:
     """Format the ports of a service in a local cluster, where the default address is loopback."""
-    assigned = f"{LOOPBACK}:{number_words(ports)}/tcp" if (ports := slot_ports(spec)) else ""
-    return ", ".join(filter(None, (assigned, port_words(spec.endpoint_spec, LOOPBACK))))
+    assigned = f"{LOOPBACK}:{format_numbers(ports)}/tcp" if (ports := slot_ports(spec)) else ""
+    return ", ".join(filter(None, (assigned, format_ports(spec.endpoint_spec, LOOPBACK))))
 
 
-def number_words(numbers: Sequence[int]) -> str:
+def format_numbers(numbers: Sequence[int]) -> str:
     """Format sorted numbers as `5000`, `5000-5002` or `5001,5011`."""
     if len(numbers) > 1 and numbers[-1] - numbers[0] == len(numbers) - 1:
         return f"{numbers[0]}-{numbers[-1]}"
     return ",".join(map(str, numbers))
 
 
-def _task_ports(task: Task, shown: Shown) -> str:
+def _task_ports(task: Task, shown: RowFormat) -> str:
     if shown.on_docker:
-        return port_words(EndpointSpec(task.status.ports))
+        return format_ports(EndpointSpec(task.status.ports))
     if task.spec.is_container:
-        return port_words(EndpointSpec(task.ports), LOOPBACK)
+        return format_ports(EndpointSpec(task.ports), LOOPBACK)
     return ", ".join(f"{LOOPBACK}:{port}/tcp" for port in process_ports(task)) if task.status.pid > 0 else ""

@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.listings import number_words
+from swarmtui.commands.query.listings import format_numbers
 from swarmtui.commands.query.service_health import port_trouble_text
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import slot_ports
@@ -14,25 +14,25 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
 
 
-async def say_assigned_ports(context: Context) -> None:
+async def show_assigned_ports(context: Context) -> None:
     """Print the `PORT` assigned to each Procfile process, which the user cannot see in any project file."""
     services = (await fetch(context, "service")).services
     assigned = sorted((slot_ports(service.spec), service.name) for service in services if not service.stopped)
-    if words := [f"{name} {number_words(ports)}" for ports, name in assigned if ports]:
+    if words := [f"{name} {format_numbers(ports)}" for ports, name in assigned if ports]:
         context.out.show(Note(f"assigned PORT: {', '.join(words)}"))
 
 
-def ports_not_yet(report: HostReport) -> list[int]:
+def pending_ports(report: HostReport) -> list[int]:
     """Return the published ports that are not listening yet but have no error."""
     return [one.port for one in report.published if not one.listening and not one.trouble]
 
 
-def ports_in_trouble(report: HostReport, ports: Collection[int] | None = None) -> list[str]:
+def port_problems(report: HostReport, ports: Collection[int] | None = None) -> list[str]:
     """Describe each published port that has a problem, optionally only among `ports`."""
     return [port_trouble_text(one) for one in report.published if one.trouble and (ports is None or one.port in ports)]
 
 
-async def say_ports_in_trouble(context: Context, ports: Collection[int]) -> None:
+async def show_port_problems(context: Context, ports: Collection[int]) -> None:
     """Print a note for each of these ports that has a problem, unless the host process is unreachable."""
     if not ports:
         return
@@ -40,5 +40,5 @@ async def say_ports_in_trouble(context: Context, ports: Collection[int]) -> None
         report = await context.cluster.host.report()
     except ExpectedError:
         return
-    for text in ports_in_trouble(report, ports):
+    for text in port_problems(report, ports):
         context.out.show(Note(text))

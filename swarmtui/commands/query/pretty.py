@@ -6,9 +6,9 @@ import json
 import shlex
 from collections.abc import Iterable, Mapping
 
-from swarmtui.commands.framework.docker_text import one_line, port_words
+from swarmtui.commands.framework.docker_text import format_ports, one_line
 from swarmtui.commands.query.inspect_json import engine_time
-from swarmtui.commands.query.listings import local_port_words
+from swarmtui.commands.query.listings import format_local_ports
 from swarmtui.objects.health import pace_of
 from swarmtui.objects.quantities import format_duration_ns
 from swarmtui.objects.records import Config, Node, Secret, Service
@@ -67,7 +67,7 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     networks = ", ".join(" ".join((one.network.key, *one.addresses)) for one in container.networks)
     lines += [("Networks", networks)] if networks else []
     lines += [("NetworkMode", container.network_mode)] if container.network_mode else []
-    ports = port_words(spec.endpoint_spec) if on_docker else local_port_words(spec)
+    ports = format_ports(spec.endpoint_spec) if on_docker else format_local_ports(spec)
     lines += [("Ports", ports)] if ports else []
     return _aligned(lines)
 

@@ -1,6 +1,6 @@
 """Suggests the command that restores a lost quorum.
 
-`status` prints the advice, and `with_way_back` appends it to every no-quorum error. It depends on the managers:
+`status` prints the advice, and `with_quorum_advice` appends it to every no-quorum error. It depends on the managers:
 
     too many are permanently lost          force a new cluster from a survivor, or restore a backup
     killed, paused, cut off or crashed     heal
@@ -29,14 +29,14 @@ if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
     from swarmtui.client.status import ClusterStatus
 
-ANEW = "swarmtui swarm init --force-new-cluster"
+FORCE_NEW_CLUSTER = "swarmtui swarm init --force-new-cluster"
 RESTORE = "swarmtui down --volumes && swarmtui up --restore FILE"
 OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
 
 
-async def way_back(cluster: Cluster, status: ClusterStatus | None = None) -> str:
+async def quorum_advice(cluster: Cluster, status: ClusterStatus | None = None) -> str:
     """Return advice for restoring the quorum, or "" if there is a quorum or its state is unknown."""
-    look = await _look(cluster, status)
+    look = await _inspect_voters(cluster, status)
     if look is None:
         return ""
     if look.begin_anew:
@@ -51,17 +51,19 @@ async def way_back(cluster: Cluster, status: ClusterStatus | None = None) -> str
     if refused := [node for node in here if node.power is Power.REFUSED]:
         return "; ".join(f"{node.name} is refused: {node.text}" for node in refused)
     silent = [node.name for node in here if await cluster.report(node.name) is None]
-    return f"{_names(silent)} running but not responding: swarmtui restart {' '.join(silent)}" if silent else ""
+    return (
+        f"{_names_with_verb(silent)} running but not responding: swarmtui restart {' '.join(silent)}" if silent else ""
+    )
 
 
-async def only_way(cluster: Cluster) -> str:
+async def recovery_advice(cluster: Cluster) -> str:
     """Return recovery advice if the majority is permanently lost, or else "". It replaces advice about single nodes."""
-    look = await _look(cluster, None)
+    look = await _inspect_voters(cluster, None)
     return look.begin_anew if look is not None else ""
 
 
 @attrs.frozen
-class _Look:
+class _VoterStates:
     """The state of the voters while there is no quorum. The `lost` ones can never rejoin as the same member."""
 
     needed: int
@@ -74,13 +76,13 @@ class _Look:
         if len(self.voters) - len(self.lost) >= self.needed:
             return ""
         why = "; ".join(f"{one.name}: {one.text}" for one in self.lost)
-        lost = f"{_names(one.name for one in self.lost)} permanently lost ({why})"
+        lost = f"{_names_with_verb(one.name for one in self.lost)} permanently lost ({why})"
         if len(self.lost) == len(self.voters) and all(one.condition is not Condition.OLDER for one in self.lost):
             return f"{lost}: restore a backup: {RESTORE}"
-        return f"{lost}: recover from a surviving manager: {ANEW}"
+        return f"{lost}: recover from a surviving manager: {FORCE_NEW_CLUSTER}"
 
 
-async def _look(cluster: Cluster, status: ClusterStatus | None) -> _Look | None:
+async def _inspect_voters(cluster: Cluster, status: ClusterStatus | None) -> _VoterStates | None:
     """Inspect the voters. Return None if there is a quorum or its state is unknown."""
     try:
         status = status or await cluster.status()
@@ -89,10 +91,10 @@ async def _look(cluster: Cluster, status: ClusterStatus | None) -> _Look | None:
             return None
         report = await cluster.host.report()
         voters = await _voters(cluster, [node for node in report.nodes if node.role == "manager"])
-        lost = await run_in_thread(_lost, cluster, voters)
+        lost = await run_in_thread(_lost_voters, cluster, voters)
     except ExpectedError:
         return None
-    return _Look(status.quorum.needed, voters, lost, bool(report.faults))
+    return _VoterStates(status.quorum.needed, voters, lost, bool(report.faults))
 
 
 async def _voters(cluster: Cluster, managers: Sequence[NodePower]) -> Sequence[NodePower]:
@@ -104,7 +106,7 @@ async def _voters(cluster: Cluster, managers: Sequence[NodePower]) -> Sequence[N
     return managers
 
 
-def _lost(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[Survey]:
+def _lost_voters(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[Survey]:
     from swarmtui.datadir.manifest_file import UnreadableCluster
     from swarmtui.host.provision.recovery import lost_managers
 
@@ -116,17 +118,17 @@ def _lost(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[Survey]:
         return ()  # the commands that need the manifest report this error
 
 
-def _names(names: Iterable[str]) -> str:
+def _names_with_verb(names: Iterable[str]) -> str:
     """Format names with their verb: `n2 is` or `n2 and n3 are`."""
     *others, last = names
     return f"{', '.join(others)} and {last} are" if others else f"{last} is"
 
 
-async def with_way_back(context: Context, group: Exception) -> Exception:
+async def with_quorum_advice(context: Context, group: Exception) -> Exception:
     """Return the error to raise for a failed command, with recovery advice added if it failed for lack of a quorum."""
     error = leading_error(group)
     may_lack_quorum = isinstance(error, ExpectedError) and error.exit_code == TryLater.exit_code
-    if context.found is None or not may_lack_quorum or not (way := await way_back(context.found)):
+    if context.found is None or not may_lack_quorum or not (way := await quorum_advice(context.found)):
         return group
     if isinstance(error, SomeFailed):  # the failures were already printed
         context.out.show(Failure(way))

@@ -40,15 +40,15 @@ def replica_name(word: str, arguments: Arguments) -> str:
 async def running_tasks(context: Context, words: Sequence[str]) -> list[Task]:
     """Return the running tasks of these services or slots, or all running tasks if there are no arguments."""
     view = await fetch_view(context, "node", "service", "task")
-    tasks = [] if words else [task for service in view.services for task in _tasks(view, ServiceTarget(service))]
+    tasks = [] if words else [task for service in view.services for task in _live_tasks(view, ServiceTarget(service))]
     for word in words:
         target = resolve(word, view, (Kind.TASK, Kind.SERVICE))
         assert not isinstance(target, NodeTarget)
-        tasks += _tasks(view, target)
+        tasks += _live_tasks(view, target)
     return sorted(filter(has_process, tasks), key=lambda task: (task.service_name, task.slot))
 
 
-def _tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
+def _live_tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
     """Return the target's live tasks. Stopping tasks are included only if there are no others."""
     if isinstance(target, TaskTarget):
         return [live_task(view, target)]
@@ -61,7 +61,7 @@ async def enter_task(context: Context, word: str, attach: bool) -> tuple[Task, s
     view = await fetch_view(context, "node", "service", "task")
     target = resolve(word, view, (Kind.TASK, Kind.SERVICE))
     assert not isinstance(target, NodeTarget)
-    task = next(iter(_tasks(view, target)), None)
+    task = next(iter(_live_tasks(view, target)), None)
     if task is None:
         raise CommandFailed(f"{word} has no running task; run a command in its environment with: swarmtui run {word}")
     node = node_names(view).get(task.node_id, "")

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.commands.query.convergence import Convergence, convergence_of, ways_on
+from swarmtui.commands.query.convergence import Convergence, convergence_of, paused_update_advice
 from swarmtui.objects.crashing import CrashLoop, crash_loop, ends_of, reason_of, where_to_look
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
@@ -78,7 +78,7 @@ def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now
     if service.stopped:
         return None
     if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_none:
-        return paused_update(service, update.message, own, standing)
+        return paused_update_trouble(service, update.message, own, standing)
     loop = crash_loop_of(service, own, now) if standing.wanted else None
     if loop is not None and loop.failed:
         kind = Kind.CRASHING if loop.ran else Kind.NOT_STARTING
@@ -94,10 +94,10 @@ def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now
     return None
 
 
-def paused_update(service: Service, message: str, own: Sequence[Task], standing: Convergence) -> Trouble:
-    cause = why_behind(service, own, standing) if _ENDS_WITH_TASK_ID.search(message) else ""
+def paused_update_trouble(service: Service, message: str, own: Sequence[Task], standing: Convergence) -> Trouble:
+    cause = explain_delay(service, own, standing) if _ENDS_WITH_TASK_ID.search(message) else ""
     text = ": ".join(filter(None, (service.name, message, cause)))
-    return Trouble(service.name, Kind.PAUSED, text, ways_on(service, own, standing))
+    return Trouble(service.name, Kind.PAUSED, text, paused_update_advice(service, own, standing))
 
 
 def rolled_back_since(service: Service, when: float) -> Trouble | None:
@@ -114,7 +114,7 @@ def crash_loop_of(service: Service, tasks: Iterable[Task], now: float) -> CrashL
     return crash_loop(ends_of(service, tasks), now)
 
 
-def why_behind(service: Service, own: Iterable[Task], standing: Convergence) -> str:
+def explain_delay(service: Service, own: Iterable[Task], standing: Convergence) -> str:
     """Explain why some of a service's tasks are not running yet. Return "" if nothing has gone wrong."""
     update = current_update(service)
     since = update.started_at if update is not None else 0.0  # ignore failures from before this update

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
-from swarmtui.commands.framework.quorum import Health, quorum_of
+from swarmtui.commands.framework.quorum import QuorumHealth, quorum_of
 from swarmtui.commands.query.headline import Replicas, headline
 from swarmtui.commands.query.service_health import Trouble
 
@@ -20,7 +20,7 @@ RAFT_HEADINGS = ("STATE", "TERM", "COMMIT", "LAST")
 LOCAL_HEADINGS = ("TERM", "COMMIT", "LAST", "PID")  # Docker does not report these
 
 
-def status_values(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict[str, Any]:
+def status_json(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict[str, Any]:
     """Return the JSON object of `status`, whose fields scripts rely on. A healthy service's `trouble` is ""."""
     values: dict[str, Any] = attrs.asdict(status)
     for service in values["services"]:
@@ -28,16 +28,16 @@ def status_values(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> di
     return values
 
 
-def health_words(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> str:
+def headline_text(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> str:
     """Return the headline, which the console also shows as its badge."""
     quorum = quorum_of(status)
-    if quorum.health is Health.UNKNOWN:
+    if quorum.health is QuorumHealth.UNKNOWN:
         return "NOT KNOWN"  # scripts rely on this spelling
     replicas = (Replicas(one.name, one.running, one.wanted, one.completed, bool(one.job)) for one in status.services)
     return str(headline(quorum, troubles, replicas))
 
 
-def text_of_status(
+def format_status(
     status: ClusterStatus,
     way: str = "",
     troubles: Sequence[Trouble] = (),
@@ -50,12 +50,12 @@ def text_of_status(
     leader = f", leader {status.leader}" if status.leader else ", no leader" if quorum.known else ""
     term = f", term {status.term}" if is_local else ""
     lines = [
-        f"{status.name}: {health_words(status, troubles)}{leader}{term}",
+        f"{status.name}: {headline_text(status, troubles)}{leader}{term}",
         f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_consequence(status)}",
     ]
     is_plain = is_local and quorum.voters == 1 and quorum.held  # hide Raft details for a single manager
     if is_plain:
-        lines = [f"{status.name}: {health_words(status, troubles)}"]
+        lines = [f"{status.name}: {headline_text(status, troubles)}"]
     if status.stale:
         lines.append("stale: showing the last known state, which may be out of date")
     lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
@@ -72,7 +72,7 @@ def text_of_status(
     lines.append("")
     tasks = ", ".join(f"{count} {state}" for state, count in status.tasks.items()) or "none"
     if status.services:
-        words = ", ".join(map(_service_words, status.services))
+        words = ", ".join(map(_describe_service, status.services))
         lines.append(f"services: {words}")
     lines += [f"  {line}" for line in (*troubles, *waiting)]
     lines.append(f"tasks: {tasks}")
@@ -84,7 +84,7 @@ def text_of_status(
     return "\n".join(lines)
 
 
-def _service_words(service: ServiceStatus) -> str:
+def _describe_service(service: ServiceStatus) -> str:
     if service.job and not service.stopped:
         word = f"({service.job})"
     elif service.running:
@@ -98,11 +98,11 @@ def _service_words(service: ServiceStatus) -> str:
 
 def _consequence(status: ClusterStatus) -> str:
     quorum = quorum_of(status)
-    if quorum.health is Health.NO_QUORUM:
+    if quorum.health is QuorumHealth.NO_QUORUM:
         return "no writes until more are reachable"
     if quorum.health.stops_writes:
         return "no writes until a leader is elected"
-    if quorum.health is Health.UNKNOWN:
+    if quorum.health is QuorumHealth.UNKNOWN:
         return "quorum unknown; try again"
     return f"{quorum.may_fail} may fail" if quorum.may_fail else "one more failure stops writes"
 

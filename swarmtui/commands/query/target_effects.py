@@ -7,7 +7,15 @@ from contextlib import suppress
 import attrs
 
 from swarmtui.commands.framework.command import YES, Arguments, Command
-from swarmtui.commands.framework.effects import Effect, View, draining, ending_services, leaving, losing_nodes, removing
+from swarmtui.commands.framework.effects import (
+    Effect,
+    View,
+    predict_demotion,
+    predict_drain,
+    predict_node_loss,
+    predict_node_removal,
+    predict_service_stop,
+)
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.options.scale import REPLICAS, SCALES
 from swarmtui.commands.query.targets import (
@@ -55,7 +63,7 @@ def switch_effect(view: View, arguments: Arguments, *, pauses: bool = False) -> 
     for target in targets:
         if isinstance(target, ServiceTarget):
             tasks.update(task.id for task in current_tasks(view, target.service))
-    return losing_nodes(
+    return predict_node_loss(
         view, [target.name for target in targets if isinstance(target, NodeTarget)], tasks, pauses=pauses
     )
 
@@ -73,7 +81,7 @@ def restart_effect(view: View, arguments: Arguments) -> Effect:
 def stop_effect(view: View, arguments: Arguments) -> Effect:
     """Like `switch_effect`, but a stopped service stays down, even a global one."""
     targets = [resolve(word, view) for word in arguments.texts("targets") or [one.id for one in view.services]]
-    stopped = ending_services(
+    stopped = predict_service_stop(
         view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
     )
     rest = restart_effect(view, arguments)
@@ -83,13 +91,13 @@ def stop_effect(view: View, arguments: Arguments) -> Effect:
 
 def removal_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `service rm`."""
-    return ending_services(view, [find_service(word, view.services) for word in arguments.texts("services")])
+    return predict_service_stop(view, [find_service(word, view.services) for word in arguments.texts("services")])
 
 
 def scale_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `service scale`, which ends the services that are scaled to zero."""
     replicas_of = dict(arguments.repeated(SCALES))
-    return ending_services(
+    return predict_service_stop(
         view, [find_service(word, view.services) for word, count in replicas_of.items() if not count]
     )
 
@@ -100,7 +108,7 @@ def update_effect(view: View, arguments: Arguments) -> Effect:
         return rollback_effect(view, arguments)
     if arguments.get(REPLICAS) != 0:
         return Effect()
-    return ending_services(view, [find_service(arguments.text("service"), view.services)])
+    return predict_service_stop(view, [find_service(arguments.text("service"), view.services)])
 
 
 def rollback_effect(view: View, arguments: Arguments) -> Effect:
@@ -109,7 +117,7 @@ def rollback_effect(view: View, arguments: Arguments) -> Effect:
     before = service.previous_spec
     if before is None or not attrs.evolve(service, spec=before).wants_none:
         return Effect()
-    return ending_services(view, [service])
+    return predict_service_stop(view, [service])
 
 
 def _nodes_named(view: View, arguments: Arguments) -> set[str]:
@@ -117,13 +125,13 @@ def _nodes_named(view: View, arguments: Arguments) -> set[str]:
 
 
 def drain_effect(view: View, arguments: Arguments) -> Effect:
-    return draining(view, _nodes_named(view, arguments))
+    return predict_drain(view, _nodes_named(view, arguments))
 
 
 def demote_effect(view: View, arguments: Arguments) -> Effect:
-    return leaving(view, _nodes_named(view, arguments))
+    return predict_demotion(view, _nodes_named(view, arguments))
 
 
 def node_removal_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `node rm` and `swarm leave`."""
-    return removing(view, _nodes_named(view, arguments))
+    return predict_node_removal(view, _nodes_named(view, arguments))

@@ -56,7 +56,7 @@ class Span:
         return oldest <= moment <= newest
 
 
-def asked_span(arguments: Arguments, now: float) -> Span:
+def requested_span(arguments: Arguments, now: float) -> Span:
     """Return the interval of --since and --until. Raises WrongUsage if it ends before it begins."""
     since, until = arguments.get(SINCE), arguments.get(UNTIL)
     span = Span(None if since is None else since(now), None if until is None else until(now))

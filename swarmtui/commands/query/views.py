@@ -11,11 +11,11 @@ import attrs
 import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.listings import Shown
+from swarmtui.commands.query.listings import RowFormat
 from swarmtui.objects.records import Cluster, Config, Node, Secret, Service, Task
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import Power
@@ -52,11 +52,11 @@ class Tables:
             found[task.service_id].append(task)
         return found
 
-    def shown(self, context: Context, arguments: Arguments) -> Shown:
-        return Shown(context.wall(), arguments.flag("no_trunc"), self.stale, context.place.docker is not None)
+    def shown(self, context: Context, arguments: Arguments) -> RowFormat:
+        return RowFormat(context.wall(), arguments.flag("no_trunc"), self.stale, context.place.docker is not None)
 
 
-async def show_tables(context: Context, arguments: Arguments, *tables: str) -> Tables:
+async def fetch_for_listing(context: Context, arguments: Arguments, *tables: str) -> Tables:
     """Fetch tables for a listing, with a warning if they are stale. With --consistent, fail instead."""
     return await fetch(context, *tables, quiet=False, consistent=arguments.flag("consistent"))
 
@@ -75,7 +75,7 @@ async def fetch(
     if records.refused:
         raise TryLater(records.refused)
     if records.stale and not quiet:
-        context.out.show(Note(stale_line(await context.state.status(), records)))
+        context.out.show(Note(stale_warning(await context.state.status(), records)))
     return tables_of(records)
 
 
@@ -93,7 +93,7 @@ def tables_of(records: Records) -> Tables:
     )
 
 
-def stale_line(status: ClusterStatus, records: Records) -> str:
+def stale_warning(status: ClusterStatus, records: Records) -> str:
     """Format the warning that the state was read without a quorum."""
     quorum = status.quorum
     return (
@@ -115,5 +115,5 @@ async def fetch_view(context: Context, *tables: str) -> View:
     async def tables_now() -> Tables:
         return await fetch(context, *tables) if tables else Tables(0, False)
 
-    status, of_store = await together(context.state.status, tables_now)
+    status, of_store = await gather(context.state.status, tables_now)
     return View(status, of_store.nodes, of_store.services, of_store.tasks, of_store.stale)

@@ -62,16 +62,16 @@ def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None)
     for name in filter(None, names):
         if name == STANDARD_INPUT:
             paths.append((piped_in or start) / PIPED_NAME)
-        elif not os.path.isdir(path := located(name, start)):
+        elif not os.path.isdir(path := locate_file(name, start)):
             paths.append(path)
-        elif found := file_in(path):
+        elif found := project_file_in(path):
             paths += with_override(found)
         else:
             raise CommandFailed(f"no {CLUSTER_FILE_NAME}, Compose file or Procfile in {name}")
     return tuple(paths)
 
 
-def located(name: str, start: Path) -> Path:
+def locate_file(name: str, start: Path) -> Path:
     """Return the absolute path of an existing file or directory.
 
     A symbolic link to a file is resolved, unless the link's directory is a project of its own, which means that it has
@@ -88,7 +88,7 @@ def located(name: str, start: Path) -> Path:
 
 def with_override(path: Path) -> tuple[Path, ...]:
     """Return the path and, for a Compose file with a default name, its override file if there is one."""
-    override = _first_in(path.parent, OVERRIDE_FILES) if path.name in COMPOSE_FILES else None
+    override = _first_existing(path.parent, OVERRIDE_FILES) if path.name in COMPOSE_FILES else None
     if override is None:
         return (path,)
     if override.stat().st_uid not in (os.getuid(), 0, path.stat().st_uid):
@@ -96,8 +96,8 @@ def with_override(path: Path) -> tuple[Path, ...]:
     return (path, override)
 
 
-def file_in(base: Path) -> Path | None:
-    return _first_in(base, PROJECT_FILES)
+def project_file_in(base: Path) -> Path | None:
+    return _first_existing(base, PROJECT_FILES)
 
 
 def upward(start: Path, below: Path | None = None) -> Iterator[Path]:
@@ -113,21 +113,21 @@ def search(directories: Sequence[Path], env_files: EnvFiles) -> FoundFiles | Non
 
     A cluster.toml takes precedence over COMPOSE_FILE. Raises CommandFailed if a named file or env file is missing.
     """
-    found = next(filter(None, map(file_in, directories)), None)
+    found = next(filter(None, map(project_file_in, directories)), None)
     if found is None or found.name != CLUSTER_FILE_NAME:
         is_compose = found is None or found.name in COMPOSE_FILES
         named = env_files.named(is_compose=is_compose)
-        if listed := _listed({**(named or {}), **env_files.shell}, env_files.start):
+        if listed := _files_from_variable({**(named or {}), **env_files.shell}, env_files.start):
             return listed
         for base in directories if named is None else ():
-            if listed := _listed(_own_dot_env(base, env_files.shell), base):
+            if listed := _files_from_variable(_trusted_dot_env(base, env_files.shell), base):
                 return listed
             if found is not None and base == found.parent:
                 break
     return FoundFiles((found,)) if found else None
 
 
-def _listed(variables: Mapping[str, str], base: Path) -> FoundFiles | None:
+def _files_from_variable(variables: Mapping[str, str], base: Path) -> FoundFiles | None:
     names = variables.get(COMPOSE_FILE, "").split(variables.get(SEPARATOR) or os.pathsep)
     try:
         paths = named_files([name.strip() for name in names], base)
@@ -136,7 +136,7 @@ def _listed(variables: Mapping[str, str], base: Path) -> FoundFiles | None:
     return FoundFiles(paths, is_listed=True) if paths else None
 
 
-def _own_dot_env(base: Path, shell: Mapping[str, str]) -> Mapping[str, str]:
+def _trusted_dot_env(base: Path, shell: Mapping[str, str]) -> Mapping[str, str]:
     """Read `.env` only if it belongs to this user or root, because another user must not choose the project files."""
     try:
         found = (base / ".env").stat()
@@ -145,7 +145,7 @@ def _own_dot_env(base: Path, shell: Mapping[str, str]) -> Mapping[str, str]:
     return dot_env(base, shell)[0] if stat.S_ISREG(found.st_mode) and found.st_uid in (os.getuid(), 0) else {}
 
 
-def _first_in(base: Path, names: Sequence[str]) -> Path | None:
+def _first_existing(base: Path, names: Sequence[str]) -> Path | None:
     return next((path for name in names if os.path.exists(path := base / name) and not os.path.isdir(path)), None)
 
 

@@ -152,7 +152,7 @@ class _Selector:
             directory = self._nearest_cluster(scope, stopped_default)
         if task and self._machine.manifest(directory).id == self._machine.manifest(Path(task)).id:
             raise CommandFailed(
-                f"a task may only use the keys and locks of its cluster; for anything else, add {_option_for(directory)}"
+                f"a task may only use the keys and locks of its cluster; for anything else, add {_cluster_option(directory)}"
             )
         return directory
 
@@ -185,7 +185,7 @@ class _Selector:
         bases = set()
         for name in (*self._options.files[:1], self._options.directory):
             if name and name != STANDARD_INPUT:
-                path = files.located(
+                path = files.locate_file(
                     name, self._start if os.path.isabs(os.path.expanduser(name)) else self._around.here()
                 )
                 bases.add(path if path.is_dir() else path.parent)
@@ -236,7 +236,7 @@ class _Selector:
         except NoCluster as error:
             if (found := self._around.found_in(self._around.upward())) is None:
                 raise
-            return self._cluster_of(found, _not_started(found, str(error)))
+            return self._cluster_of(found, _not_started_error(found, str(error)))
         return self._instead_of(directory, scope) or directory
 
     def _instead_of(self, directory: Path, scope: Scope) -> Path | None:
@@ -251,7 +251,7 @@ class _Selector:
         if (project := self._around.nested_project(directory) if is_above else found) is None:
             return None
         refusal = no_cluster_yet(project.paths[0], directory)
-        return self._cluster_of(project, NoCluster(refusal) if is_above else _not_started(project, refusal))
+        return self._cluster_of(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))
 
     def _cluster_of(self, project: FoundFiles, missing: NoCluster) -> Path:
         """Return the project's cluster or raise `missing`. The upward search misses it if COMPOSE_FILE leads
@@ -264,11 +264,11 @@ class _Selector:
         return self._machine.find(str(directory), self._start)
 
 
-def _not_started(project: FoundFiles, text: str) -> NoCluster:
+def _not_started_error(project: FoundFiles, text: str) -> NoCluster:
     """Return the error for a project without a cluster. As in Compose, `down` treats ProjectNotStarted as success."""
     is_clean = project.is_compose and not os.path.exists(project.base / DIRECTORY_NAME)
     return ProjectNotStarted(text) if is_clean else NoCluster(text)
 
 
-def _option_for(directory: Path) -> str:
+def _cluster_option(directory: Path) -> str:
     return f"--cluster {shlex.quote(str(directory.parent))}"

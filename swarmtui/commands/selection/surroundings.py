@@ -70,7 +70,7 @@ class Surroundings:
             return None
         if own is None or found.paths[0].name == CLUSTER_FILE_NAME:
             return found
-        if own.paths[0].name == CLUSTER_FILE_NAME and not any(map(files.file_in, self.upward(cluster))):
+        if own.paths[0].name == CLUSTER_FILE_NAME and not any(map(files.project_file_in, self.upward(cluster))):
             return None  # COMPOSE_FILE does not apply to a cluster.toml
         from swarmtui.commands.selection.includes import is_part_of  # loads the parsers, which most commands never need
 
@@ -91,7 +91,7 @@ class Surroundings:
         try:
             return files.search(directories, self._env_files)
         except CommandFailed:
-            found = next(filter(None, map(files.file_in, directories)), None)
+            found = next(filter(None, map(files.project_file_in, directories)), None)
             return FoundFiles((found,)) if found else None
 
     def upward(self, cluster: Path | None = None) -> list[Path]:

@@ -16,7 +16,7 @@ from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 
 
-def packaged() -> dict[str, Path]:
+def packaged_lessons() -> dict[str, Path]:
     """Return the paths of the built-in lessons by name, in course order."""
     paths = Path(lessons.__file__).with_name("packaged").glob("*.toml")
     ordered = sorted(paths, key=lambda path: int(path.stem.partition("-")[0]))
@@ -34,7 +34,7 @@ def load_tour(check_command: CheckCommand) -> Lesson:
 
 def lesson_text(word: str, start: Path) -> tuple[int, str, str]:
     """Return a lesson's number (0 unless it is built in), name and source text. Raises CommandFailed."""
-    for number, (name, path) in enumerate(packaged().items(), 1):
+    for number, (name, path) in enumerate(packaged_lessons().items(), 1):
         if word in (str(number), name):
             return number, name, path.read_text(encoding="utf-8")
     try:
@@ -42,7 +42,7 @@ def lesson_text(word: str, start: Path) -> tuple[int, str, str]:
     except OSError as error:
         if "." in word or "/" in word:
             raise CommandFailed(f"cannot read {word}: {error.strerror}") from None
-        raise CommandFailed(f"no such lesson: {word}; {nearest(word, packaged())}") from None
+        raise CommandFailed(f"no such lesson: {word}; {nearest(word, packaged_lessons())}") from None
 
 
 def find_lesson(word: str, start: Path, check_command: CheckCommand = lambda words: None) -> Lesson:
@@ -55,11 +55,11 @@ def find_lesson(word: str, start: Path, check_command: CheckCommand = lambda wor
     if number:
         return lesson
     beside = (start / word).absolute().parent
-    services = {name: _started_from(beside, spec) for name, spec in lesson.cluster.services.items()}
+    services = {name: _with_working_directory(beside, spec) for name, spec in lesson.cluster.services.items()}
     return attrs.evolve(lesson, cluster=attrs.evolve(lesson.cluster, services=services))
 
 
-def _started_from(directory: Path, spec: ServiceSpec) -> ServiceSpec:
+def _with_working_directory(directory: Path, spec: ServiceSpec) -> ServiceSpec:
     """Resolve a process's working directory against the lesson file's, since the cluster's directory is empty."""
     template, program = spec.task_template, spec.task_template.container_spec
     if template.is_container or program.dir.startswith(("~", "$", "{{")):

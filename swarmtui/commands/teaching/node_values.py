@@ -13,7 +13,7 @@ from swarmtui.commands.framework.request_log import RequestLog, value_text
 from swarmtui.wire.node_calls import Consistency, GetKey
 
 POLL_S = 0.2
-RESPONSE_S = 1.0
+RESPONSE_TIMEOUT_S = 1.0
 
 
 @attrs.frozen
@@ -44,7 +44,7 @@ class NodeValues:
     async def _poll(self, cluster: Cluster, node: str, key: str) -> None:
         value = NodeValue(self.get(node, key).text)
         with suppress(ClientError):
-            response = await cluster.ask(node, GetKey(key, Consistency.STALE), RESPONSE_S)
+            response = await cluster.ask(node, GetKey(key, Consistency.STALE), RESPONSE_TIMEOUT_S)
             value = NodeValue(value_text(next(iter(response.records), None)), is_current=True)
         self._values[node, key] = value
         self._polling.remove(node)

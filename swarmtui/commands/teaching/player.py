@@ -16,9 +16,9 @@ from swarmtui.lessons.figures import NONE, OUTCOME, Condition, Figures, collect_
 from swarmtui.lessons.lesson import Step
 from swarmtui.wire.node_calls import Consistency, ListRecords
 
-LOOK_S = 0.1
-REPORT_S = 1.0
-REQUIRE_LOOKS = 5  # so that one slow response does not fail a lesson
+POLL_INTERVAL_S = 0.1
+REPORT_TIMEOUT_S = 1.0
+REQUIRE_ATTEMPTS = 5  # so that one slow response does not fail a lesson
 EVERYTHING = ListRecords(("node", "service", "task", "kv"), Consistency.STALE)
 
 RunCommand = Callable[[Cluster, Sequence[str], RequestLog], Awaitable[str]]
@@ -50,7 +50,7 @@ class Player:
         """Refresh `figures`. This needs no quorum, because it reads from the manager that has applied the most
         entries.
         """
-        reports = await cluster.reports(timeout_s=REPORT_S)
+        reports = await cluster.reports(timeout_s=REPORT_TIMEOUT_S)
         best = max(reports, key=lambda report: report.applied, default=None)
         found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None
         faults = (await cluster.host.report()).faults
@@ -88,13 +88,13 @@ class Player:
             if unmet is None:
                 return
             self.doing = f"waiting for {unmet.describe(figures)}"
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
 
     async def _require(self, conditions: Sequence[Condition], cluster: Cluster) -> Figures:
-        for _ in range(REQUIRE_LOOKS):
+        for _ in range(REQUIRE_ATTEMPTS):
             figures = await self.look(cluster)
             unmet = [condition for condition in conditions if not condition.holds(figures)]
             if not unmet:
                 return figures
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
         raise CommandFailed(f"expected {unmet[0].describe(figures)}")

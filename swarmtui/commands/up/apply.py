@@ -15,7 +15,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.progress.starting import UpProgress
-from swarmtui.commands.query.quorum_advice import way_back
+from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.free_ports import apply_with_free_port
@@ -90,7 +90,7 @@ async def apply_and_wait(
     if applied and health_timeout_s < math.inf:
         context.out.show(Note(f"not healthy yet: {reasons}"))
         return refused
-    if not applied and (advice := await way_back(context.cluster)):
+    if not applied and (advice := await quorum_advice(context.cluster)):
         reasons += f"; {advice}"
     raise CommandFailed(
         f"not healthy after {limit_s:g} s: {reasons}. The cluster is still running; check it with: swarmtui status"

@@ -18,7 +18,7 @@ import trio
 
 from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.output import Line, Note
@@ -93,12 +93,12 @@ async def up_detached(context: Context, deployment: Deployment) -> None:
 
 async def _apply(context: Context, deployment: Deployment, on_applied: Callable[[], None]) -> int:
     """Apply the project, wait until it is healthy, and return the number of failures."""
-    from swarmtui.commands.query.port_notes import say_assigned_ports
+    from swarmtui.commands.query.port_notes import show_assigned_ports
     from swarmtui.commands.up.apply import apply_and_wait  # `_start` has already loaded this
 
     failures = await apply_and_wait(context, deployment, on_applied=on_applied)
     if not failures:
-        await say_assigned_ports(context)
+        await show_assigned_ports(context)
     return failures
 
 
@@ -112,7 +112,7 @@ async def _start(context: Context, deployment: Deployment) -> None:
             raise CommandFailed(problem)
         context.out.show(Note(f"{problem}; otherwise its managers will eventually fail"))
     context.interrupted = STILL_RUNNING if was_running else MAY_START
-    await together(partial(context.machine.ensure_host, plan.directory, timeout_s), _preload_next_step)
+    await gather(partial(context.machine.ensure_host, plan.directory, timeout_s), _preload_next_step)
     context.interrupted = STILL_RUNNING
     if was_running:
         await _upgrade_if_older(context, plan, deployment.manifest.name, timeout_s)

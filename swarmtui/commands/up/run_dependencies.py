@@ -18,7 +18,7 @@ import trio
 from swarmtui.commands.deploy.apply_file import is_applied
 from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
 from swarmtui.commands.framework.output import Item, Line, Note, Output
 from swarmtui.commands.images.provide import provide_images
@@ -92,7 +92,7 @@ async def _run_until_signal(step: Callable[[], Awaitable[None]]) -> None:
         await step()
         listening.cancel()
 
-    await together(listen, work)
+    await gather(listen, work)
 
 
 def _lock(path: Path, kind: int, held: ExitStack) -> bool:

@@ -44,7 +44,7 @@ async def copy_files(context: Context, arguments: Arguments, directory: Path) ->
     if source_path == STREAM and len(replicas) > 1:
         raise WrongUsage("standard input can be copied to only one replica; select it with --index")
     for replica in replicas:
-        async with _surroundings(context, directory, replica) as found:
+        async with _task_surroundings(context, directory, replica) as found:
             command = _copy_command(context, arguments, found, ends)
             if await context.machine.run_program(command, context.place.environment, GRACE_S):
                 raise SomeFailed(1)
@@ -65,7 +65,7 @@ async def _stopped_tasks(context: Context, word: str) -> list[Task]:
 
 
 @asynccontextmanager
-async def _surroundings(context: Context, directory: Path, task: Task) -> AsyncIterator[TaskSurroundings]:
+async def _task_surroundings(context: Context, directory: Path, task: Task) -> AsyncIterator[TaskSurroundings]:
     if has_process(task):
         yield (await enter_task(context, task.id, attach=False))[2]
     elif task.spec.is_container:

@@ -7,14 +7,14 @@ import attrs
 from swarmtui.commands.framework.command import Arguments, Command, Context, flag
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.event_lines import EVENT_FILTER, event_filter, event_line
-from swarmtui.commands.query.time_span import SINCE, UNTIL, asked_span
+from swarmtui.commands.query.time_span import SINCE, UNTIL, requested_span
 from swarmtui.objects.events import EVENT_KINDS
 
 
 async def run_events(context: Context, arguments: Arguments) -> None:
     is_wanted = event_filter(arguments)
     follow = not arguments.flag("no_follow")
-    span = asked_span(arguments, context.wall())
+    span = requested_span(arguments, context.wall())
     has_end = span.until is not None or not follow  # as in Docker, a bounded query starts at the oldest event
     oldest = 0.0 if span.since is None and has_end else span.since
     async for event in context.cluster.events(since=oldest, until=span.until, follow=follow):

@@ -17,7 +17,7 @@ from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
 from swarmtui.commands.query.running_task import TARGET, enter_task, replica_name
-from swarmtui.commands.verbs.run import VARIABLES, with_variables
+from swarmtui.commands.verbs.run import VARIABLES, env_overrides
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
@@ -36,7 +36,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     task, node, found = await enter_task(context, replica_name(arguments.text("target"), arguments), attach=False)
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     if found.container:
-        argv = _inside(context, found, arguments)
+        argv = _docker_exec_command(context, found, arguments)
         code = await context.machine.run_program(argv, context.place.environment, grace_s)
         if code:
             raise FailedWith("", code)
@@ -44,7 +44,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     check_process_options(arguments, task.service_name)
     environment = dict(os.fsdecode(variable).split("=", 1) for variable in found.environment)
     environment |= {name: value for name in ("TERM",) if (value := context.place.environment.get(name))}
-    environment |= with_variables(arguments, context)
+    environment |= env_overrides(arguments, context)
     directory = os.path.join(os.fsdecode(found.directory), arguments.text("workdir"))
     if user := arguments.text("user") or task.spec.container_spec.user:
         command = context.machine.as_user(user, command)
@@ -67,7 +67,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
         raise FailedWith("", exit_code)
 
 
-def _inside(context: Context, found: TaskSurroundings, arguments: Arguments) -> tuple[str, ...]:
+def _docker_exec_command(context: Context, found: TaskSurroundings, arguments: Arguments) -> tuple[str, ...]:
     """Build the `docker exec` command line. The docker CLI handles the terminal, for Podman too."""
     from swarmtui.commands.machine.docker_command import docker_for_engine
 
@@ -77,7 +77,7 @@ def _inside(context: Context, found: TaskSurroundings, arguments: Arguments) -> 
         words.append("--tty")
     if arguments.flag("privileged"):
         words.append("--privileged")
-    for name, value in with_variables(arguments, context).items():
+    for name, value in env_overrides(arguments, context).items():
         words += ["--env", f"{name}={value}"]
     for name in ("workdir", "user"):
         if value := arguments.text(name):

@@ -18,7 +18,7 @@ from swarmtui.objects.operations import Put, Transaction
 from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, GetKey, GetStatus, Propose
 from swarmtui.wire.rules import NO_QUORUM
 
-OFFER_S = 0.5  # how long to wait for a response; a leader without a quorum never sends one
+RESPONSE_WAIT_S = 0.5  # how long to wait for a response; a leader without a quorum never sends one
 RESPONSE_MAX_S = math.inf  # the node enforces its own timeout, which is suspended by `pace stop`
 FILL_MAX = 1000
 FILL_KEY = "count"
@@ -56,8 +56,8 @@ async def run_ask(context: Context, arguments: Arguments) -> None:
 
 
 async def _send(context: Context, node: str, request: Callable[[], Awaitable[str]], failure: str) -> None:
-    """Send a request and print its state after at most OFFER_S. In a lesson, it then keeps waiting for the response."""
-    # This also opens the connection, which on a busy machine may take longer than OFFER_S.
+    """Send a request and print its state after at most RESPONSE_WAIT_S. In a lesson, it then keeps waiting for the response."""
+    # This also opens the connection, which on a busy machine may take longer than RESPONSE_WAIT_S.
     if not (await context.cluster.ask(node, GetStatus())).raft_role:
         raise CommandFailed(f"{node} is a worker; name a manager")
     text, finished = f"sent to {node}; {failure} yet", trio.Event()
@@ -70,7 +70,7 @@ async def _send(context: Context, node: str, request: Callable[[], Awaitable[str
             text = f"{failure} by {node}: {error}"
         finished.set()
 
-    with trio.move_on_after(OFFER_S):
+    with trio.move_on_after(RESPONSE_WAIT_S):
         if context.request_log.nursery is None:
             await wait_for_response()
         else:
@@ -102,7 +102,7 @@ COMMANDS: tuple[Command, ...] = (
         name=("offer",),
         summary="Send one write to one manager, without retrying",
         detail="Unlike kv put it does not look for the current leader, so it can give an entry to a leader that is cut off. "
-        f"It prints what is known after {OFFER_S} s. Exit code 0 means that the write was sent, not that it was committed.",
+        f"It prints what is known after {RESPONSE_WAIT_S} s. Exit code 0 means that the write was sent, not that it was committed.",
         parameters=(positional("node", completes=Completes.NODE), KEY, positional("value")),
         run=run_offer,
         risk=Risk.CHANGE,
@@ -112,7 +112,7 @@ COMMANDS: tuple[Command, ...] = (
         name=("ask",),
         summary="Send one read to one manager, without retrying",
         detail="Unlike kv get it tries no other manager, so it shows how one that is cut off responds. "
-        f"It prints what is known after {OFFER_S} s. Exit code 0 means that the read was sent, not that it was answered.",
+        f"It prints what is known after {RESPONSE_WAIT_S} s. Exit code 0 means that the read was sent, not that it was answered.",
         parameters=(STALE, positional("node", completes=Completes.NODE), KEY),
         run=run_ask,
         examples=("ask n1 colour", "ask --stale n1 colour"),

@@ -10,7 +10,7 @@ import trio
 
 from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, positional
-from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document
@@ -30,12 +30,12 @@ from swarmtui.objects.events import Event
 from swarmtui.wire.node_calls import LogRange, NodeReport
 
 WIDTH = 74  # characters; fits the console's output page at 80 columns
-ANSWER_S = 2.0
+RESPONSE_TIMEOUT_S = 2.0
 DIGITS_MAX = 18
 
 
 async def run_explain(context: Context, arguments: Arguments) -> None:
-    explanation = await _explanation(context, arguments.texts("what"))
+    explanation = await _explain(context, arguments.texts("what"))
     headings = [heading.lower().replace(" ", "_") for heading in explanation.headings]
     value = {
         "title": explanation.title,
@@ -46,19 +46,19 @@ async def run_explain(context: Context, arguments: Arguments) -> None:
     context.out.show(Document(value, "\n".join(explanation.lines(WIDTH))))
 
 
-async def _explanation(context: Context, words: Sequence[str]) -> Explanation:
-    facts, view = await _gather(context)
+async def _explain(context: Context, words: Sequence[str]) -> Explanation:
+    facts, view = await _gather_facts(context)
     match words:
         case ():
             return explain_cluster(facts)
         case ("term", number):
-            return explain_term(_number(number, "term"), facts)
+            return explain_term(_parse_number(number, "term"), facts)
         case ("entry", number):
-            return await _entry(context, _number(number, "entry"), facts)
+            return await _explain_log_entry(context, _parse_number(number, "entry"), facts)
         case ("event", _, *_):
             return explain_event(_find_event(words[1:], facts.events), facts)
         case (word,) if word.isdecimal():
-            return await _entry(context, _number(word, "entry"), facts)
+            return await _explain_log_entry(context, _parse_number(word, "entry"), facts)
         case (word,) if word not in ("term", "entry", "event") or any(one.name == word for one in view.services):
             match resolve(word, view):
                 case NodeTarget(name=name):
@@ -70,7 +70,7 @@ async def _explanation(context: Context, words: Sequence[str]) -> Explanation:
     raise WrongUsage("expected one subject, for example: explain web, web.2, n3, 41, term 7, event n4 refused")
 
 
-def _number(word: str, what: str) -> int:
+def _parse_number(word: str, what: str) -> int:
     if not word.isdecimal() or len(word) > DIGITS_MAX or not int(word):
         raise WrongUsage(f"invalid {what} {word!r}: expected a whole number of at least 1; see swarmtui raft log")
     return int(word)
@@ -84,7 +84,7 @@ def _find_event(words: Sequence[str], events: Sequence[Event]) -> Event:
     raise CommandFailed(f"no retained event matches {' '.join(words)!r}; see swarmtui events --no-follow")
 
 
-async def _gather(context: Context) -> tuple[Facts, View]:
+async def _gather_facts(context: Context) -> tuple[Facts, View]:
     cluster = context.cluster
     reports: list[NodeReport] = []
 
@@ -104,7 +104,7 @@ async def _gather(context: Context) -> tuple[Facts, View]:
                 nursery.start_soon(report, node.name)
         return [event async for event in cluster.events(since=0.0, follow=False)]
 
-    (status, tables), events = await together(lambda: together(cluster.status, tables_now), kept_events)
+    (status, tables), events = await gather(lambda: gather(cluster.status, tables_now), kept_events)
     view = View(status, tables.nodes, tables.services, tables.tasks, tables.stale)
     names = node_names(view)
     standings = {
@@ -132,11 +132,11 @@ async def _gather(context: Context) -> tuple[Facts, View]:
     return facts, view
 
 
-async def _entry(context: Context, index: int, facts: Facts) -> Explanation:
+async def _explain_log_entry(context: Context, index: int, facts: Facts) -> Explanation:
     copies: dict[str, Copy] = {}
 
     async def ask(name: str) -> None:
-        with trio.move_on_after(ANSWER_S), suppress(ClientError):
+        with trio.move_on_after(RESPONSE_TIMEOUT_S), suppress(ClientError):
             for line in (await context.cluster.ask(name, LogRange(index, index))).lines:
                 copies[name] = Copy(
                     line.term, line.kind, line.text, line.holders, line.counted_index, line.counted_term

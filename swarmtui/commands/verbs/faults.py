@@ -19,10 +19,10 @@ from swarmtui.commands.framework.command import (
     option,
     positional,
 )
-from swarmtui.commands.framework.effects import Effect, View, cutting, splitting
+from swarmtui.commands.framework.effects import Effect, View, predict_cut, predict_partition
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.query.quorum_advice import only_way
+from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.targets import as_command_errors, resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.quantities import parse_duration_s
@@ -30,28 +30,30 @@ from swarmtui.objects.traffic import End, EndKind
 from swarmtui.parsing.tables import nearest
 from swarmtui.wire.node_calls import DELAY_MS_MAX
 
-LINK_WORDS = ("delay", "jitter", "loss")
-SIDES = "/"  # separates the groups of a partition
-REACH_TIMEOUT_S = 5.0
+LINK_SETTINGS = ("delay", "jitter", "loss")
+GROUP_SEPARATOR = "/"  # separates the groups of a partition
+REPORT_TIMEOUT_S = 5.0
 
 
-def _positive(text: str) -> float:
+def _parse_positive_duration(text: str) -> float:
     seconds = parse_duration_s(text)
     if seconds <= 0:
         raise ValueError(f"duration {text!r} must be greater than zero")
     return seconds
 
 
-FOR = option("--for", "Undo automatically after this duration", metavar="DURATION", name="for_s", reader=_positive)
+FOR = option(
+    "--for", "Undo automatically after this duration", metavar="DURATION", name="for_s", reader=_parse_positive_duration
+)
 
 
 # ------------------------------------------------------------------------------------------------------------------ ends
 
 
-async def _view_for(context: Context, words: Sequence[str]) -> View:
+async def _fetch_view_for(context: Context, words: Sequence[str]) -> View:
     """Fetch services and tasks only if an argument may name one, so that node faults work without any manager."""
     view = await fetch_view(context)
-    words = [word for word in words if word != SIDES]
+    words = [word for word in words if word != GROUP_SEPARATOR]
     are_nodes = _are_nodes(words, view)
     if are_nodes and all(means_node(word, view) for word in words):
         return view
@@ -71,11 +73,11 @@ def _are_nodes(words: Sequence[str], view: View) -> bool:
         return False
 
 
-def groups_of(words: Sequence[str], view: View) -> tuple[tuple[End, ...], ...]:
+def resolve_groups(words: Sequence[str], view: View) -> tuple[tuple[End, ...], ...]:
     """Parse `A B / C D E` into groups of nodes, or of services and tasks."""
     written: list[list[str]] = [[]]
     for word in words:
-        if word == SIDES:
+        if word == GROUP_SEPARATOR:
             written.append([])
         else:
             written[-1].append(word)
@@ -92,13 +94,13 @@ def groups_of(words: Sequence[str], view: View) -> tuple[tuple[End, ...], ...]:
     return groups
 
 
-def _link_words(arguments: Arguments) -> tuple[str, str]:
+def _link_arguments(arguments: Arguments) -> tuple[str, str]:
     return arguments.text("source"), arguments.text("target")
 
 
-def _ends(arguments: Arguments, view: View) -> tuple[End, End]:
+def _resolve_link_ends(arguments: Arguments, view: View) -> tuple[End, End]:
     with as_command_errors():
-        (source,), (target,) = resolve_sides([[word] for word in _link_words(arguments)], view)
+        (source,), (target,) = resolve_sides([[word] for word in _link_arguments(arguments)], view)
     if source == target:
         raise WrongUsage(f"a link needs two different {_noun(source)}s; both are {source}")
     return source, target
@@ -113,19 +115,19 @@ def _noun(end: End) -> str:
 
 async def run_partition(context: Context, arguments: Arguments) -> None:
     words = arguments.texts("nodes")
-    groups = groups_of(words, await _view_for(context, words))
+    groups = resolve_groups(words, await _fetch_view_for(context, words))
     text = await context.cluster.host.partition(
         [[word_for(end) for end in group] for group in groups], for_s=arguments.get(FOR)
     )
     context.out.show(Line(text or " / ".join(" ".join(map(str, group)) for group in groups), "Text"))
-    await _show_reach(context, text)
+    await _report_coverage(context, text)
 
 
 def partition_effect(view: View, arguments: Arguments) -> Effect:
-    groups = groups_of(arguments.texts("nodes"), view)
+    groups = resolve_groups(arguments.texts("nodes"), view)
     if groups[0][0].kind is not EndKind.NODE:
         return Effect()
-    return splitting(view, [[end.name for end in group] for group in groups])
+    return predict_partition(view, [[end.name for end in group] for group in groups])
 
 
 async def run_cut(context: Context, arguments: Arguments) -> None:
@@ -133,12 +135,12 @@ async def run_cut(context: Context, arguments: Arguments) -> None:
 
 
 def cut_effect(view: View, arguments: Arguments) -> Effect:
-    source, target = _ends(arguments, view)
-    return cutting(view, [(source.name, target.name)]) if source.kind is EndKind.NODE else Effect()
+    source, target = _resolve_link_ends(arguments, view)
+    return predict_cut(view, [(source.name, target.name)]) if source.kind is EndKind.NODE else Effect()
 
 
 async def _set_link(context: Context, arguments: Arguments, amounts: Mapping[str, float], *, cut: bool) -> None:
-    source, target = _ends(arguments, await _view_for(context, _link_words(arguments)))
+    source, target = _resolve_link_ends(arguments, await _fetch_view_for(context, _link_arguments(arguments)))
     one_way = arguments.flag("one_way")
     text = await context.cluster.host.link(
         word_for(source),
@@ -151,13 +153,13 @@ async def _set_link(context: Context, arguments: Arguments, amounts: Mapping[str
         for_s=arguments.get(FOR),
     )
     context.out.show(Line(f"{source} {'->' if one_way else '<->'} {target}", "Text"))
-    await _show_reach(context, text)
+    await _report_coverage(context, text)
 
 
-async def _show_reach(context: Context, text: str) -> None:
+async def _report_coverage(context: Context, text: str) -> None:
     """Report how many connections the fault described by `text` is holding, and which traffic it does not affect."""
     try:
-        report = await context.cluster.host.report(REACH_TIMEOUT_S)
+        report = await context.cluster.host.report(REPORT_TIMEOUT_S)
     except ClientError as error:
         context.out.show(Note(f"warning: cannot tell what this fault misses: {error}"))
         return
@@ -173,23 +175,23 @@ async def _show_reach(context: Context, text: str) -> None:
         context.out.show(Note(f"warning: {warning}"))
 
 
-def parse_link_word(text: str) -> tuple[str, float]:
+def parse_link_setting(text: str) -> tuple[str, float]:
     """Parse `delay=200ms`, `jitter=50ms` or `loss=10%` into milliseconds or a fraction from 0 to 1."""
     key, equals, value = text.partition("=")
-    if not equals or key not in LINK_WORDS:
-        raise ValueError(f"unknown link setting {text!r}; {nearest(key, [f'{word}=' for word in LINK_WORDS])}")
+    if not equals or key not in LINK_SETTINGS:
+        raise ValueError(f"unknown link setting {text!r}; {nearest(key, [f'{word}=' for word in LINK_SETTINGS])}")
     if key == "loss":
-        return "loss", _share(value)
+        return "loss", _parse_loss(value)
     milliseconds = parse_duration_s(value) * 1000
     if milliseconds > DELAY_MS_MAX:
         raise ValueError(f"{text!r}: at most {DELAY_MS_MAX / 1000:g}s")
     return f"{key}_ms", milliseconds
 
 
-AMOUNTS = positional("amounts", repeated=True, reader=parse_link_word, metavar="delay=|jitter=|loss=")
+AMOUNTS = positional("amounts", repeated=True, reader=parse_link_setting, metavar="delay=|jitter=|loss=")
 
 
-def _share(text: str) -> float:
+def _parse_loss(text: str) -> float:
     try:
         share = float(text.removesuffix("%")) / (100 if text.endswith("%") else 1)
     except ValueError:
@@ -216,12 +218,12 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
     words = arguments.texts("nodes")
     names: list[str] = []
     if words:
-        named = named_by(fault.traffic for fault in (await context.cluster.host.report(REACH_TIMEOUT_S)).faults)
-        view = await _view_for(context, [word for word in words if word not in named])
+        named = named_by(fault.traffic for fault in (await context.cluster.host.report(REPORT_TIMEOUT_S)).faults)
+        view = await _fetch_view_for(context, [word for word in words if word not in named])
         names = [word_for(resolve_healed(word, view, named)) for word in words]
     text = await context.cluster.host.heal(names) or "healed"
     healed, _, refused = text.partition("; ")
-    if refused and (way := await only_way(context.cluster)):
+    if refused and (way := await recovery_advice(context.cluster)):
         text = f"{healed}; {way}"
     context.out.show(Line(text, "Text"))
 

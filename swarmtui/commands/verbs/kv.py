@@ -57,25 +57,25 @@ VALUE = positional("value", "The value; - reads standard input", is_bytes=True)
 KEY = positional("key", reader=check_key, completes=Completes.KEY)
 
 
-def key_values(record: KeyValue) -> dict[str, Any]:
+def key_json(record: KeyValue) -> dict[str, Any]:
     """Return the JSON form of a key. `value` is null if the bytes are not valid UTF-8."""
     return {
         "key": record.id,
-        "value": text_of(record.value),
+        "value": decode_or_none(record.value),
         "value_base64": base64.b64encode(record.value).decode(),
         "version": record.version,
         **({"lease": record.lease} if record.lease else {}),
     }
 
 
-def text_of(value: bytes) -> str | None:
+def decode_or_none(value: bytes) -> str | None:
     try:
         return value.decode()
     except UnicodeDecodeError:
         return None
 
 
-def _value(context: Context, arguments: Arguments) -> bytes:
+def _read_value(context: Context, arguments: Arguments) -> bytes:
     """Return the VALUE argument as bytes, reading standard input for `-`."""
     text = arguments.text("value")
     value = context.read_input(VALUE_BYTES_MAX + 1) if text == "-" else text.encode(errors="surrogateescape")
@@ -99,17 +99,17 @@ async def run_get(context: Context, arguments: Arguments) -> None:
         request.value_read = value_text(record)
     if record is None:
         raise CommandFailed(f"no such key: {key}")
-    context.out.show(Document(key_values(record), data=record.value))
+    context.out.show(Document(key_json(record), data=record.value))
 
 
 async def run_put(context: Context, arguments: Arguments) -> None:
-    key, value = arguments.text("key"), _value(context, arguments)
+    key, value = arguments.text("key"), _read_value(context, arguments)
     with context.request_log.track("put", key, value):
         _show_version(context, key, await context.cluster.kv.put(key, value))
 
 
 async def run_cas(context: Context, arguments: Arguments) -> None:
-    key, value = arguments.text("key"), _value(context, arguments)
+    key, value = arguments.text("key"), _read_value(context, arguments)
     with context.request_log.track("cas", key, value):
         _show_version(context, key, await context.cluster.kv.cas(key, arguments.value(VERSION), value))
 
@@ -135,14 +135,14 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 
 def _row(record: KeyValue, now: float) -> Row:
-    text = text_of(record.value)
+    text = decode_or_none(record.value)
     shown = f"({len(record.value)} bytes)" if text is None or _UNREADABLE.search(text) else text.replace("\n", "\\n")
     cells = {
         "value": shown if len(shown) <= VALUE_SHOWN else shown[: VALUE_SHOWN - 1] + "…",
         "size": str(len(record.value)),
         "updated": ago(record.updated_at, now),
     }
-    return Row(key_values(record), cells)
+    return Row(key_json(record), cells)
 
 
 async def run_watch(context: Context, arguments: Arguments) -> None:
@@ -157,7 +157,7 @@ async def run_watch(context: Context, arguments: Arguments) -> None:
             value = {"key": change.key, "value": None, "value_base64": None, "version": None, "deleted": True}
             text = f"{change.key} deleted (version {change.version})"
         else:
-            value = {**key_values(record), "deleted": False}
+            value = {**key_json(record), "deleted": False}
             text = f"{record.id} = {_row(record, 0).cell('value')} (version {record.version})"
         context.out.show(Document({**value, "index": change.version, "missed": change.missed}, text))
 

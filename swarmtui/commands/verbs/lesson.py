@@ -15,9 +15,9 @@ SCRIPT_WIDTH = 78
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.teaching.catalogue import find_lesson, packaged  # loads the cluster file parser
+    from swarmtui.commands.teaching.catalogue import find_lesson, packaged_lessons  # loads the cluster file parser
 
-    lessons = [find_lesson(name, context.place.start) for name in packaged()]
+    lessons = [find_lesson(name, context.place.start) for name in packaged_lessons()]
     rows = [
         Row({"Number": one.number, "Name": one.name, "Title": one.title, "Steps": len(one.steps)}) for one in lessons
     ]

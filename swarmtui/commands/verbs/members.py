@@ -40,11 +40,11 @@ JOIN_ROLE = option("--role", "Role of the node (default worker)", metavar="manag
 LABEL = option("--label", "Set a node label", metavar="KEY=VALUE", repeated=True, reader=parse_label)
 
 
-def _patience_s(arguments: Arguments) -> float:
+def _timeout_s(arguments: Arguments) -> float:
     return 0.0 if arguments.flag("detach") else arguments.value(ROLE_TIMEOUT)
 
 
-def notes(context: Context) -> Callable[[str], None]:
+def note_printer(context: Context) -> Callable[[str], None]:
     """Return a callback that prints progress messages as notes."""
     return lambda text: context.out.show(Note(text))
 
@@ -54,7 +54,9 @@ async def run_promote(context: Context, arguments: Arguments) -> None:
 
     async def promote(word: str) -> None:
         target = resolve_node(word, view)
-        changed = await context.cluster.nodes.promote(target.id, timeout_s=_patience_s(arguments), say=notes(context))
+        changed = await context.cluster.nodes.promote(
+            target.id, timeout_s=_timeout_s(arguments), say=note_printer(context)
+        )
         context.out.show(Line(promoted_text(target.name, changed)))
 
     await for_each(context, arguments.texts("nodes"), promote)
@@ -65,7 +67,9 @@ async def run_demote(context: Context, arguments: Arguments) -> None:
 
     async def demote(word: str) -> None:
         target = resolve_node(word, view)
-        changed = await context.cluster.nodes.demote(target.id, timeout_s=_patience_s(arguments), say=notes(context))
+        changed = await context.cluster.nodes.demote(
+            target.id, timeout_s=_timeout_s(arguments), say=note_printer(context)
+        )
         context.out.show(Line(demoted_text(target.name, changed)))
 
     await for_each(context, arguments.texts("nodes"), demote)
@@ -75,14 +79,14 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
     view = await fetch_view(context, "node")
 
     async def remove(word: str) -> None:
-        id, name = _known(context, word, view)
-        await context.cluster.nodes.remove(id, force=arguments.flag("force"), say=notes(context))
+        id, name = _resolve_for_removal(context, word, view)
+        await context.cluster.nodes.remove(id, force=arguments.flag("force"), say=note_printer(context))
         context.out.show(Line(name))
 
     await for_each(context, arguments.texts("nodes"), remove)
 
 
-def _known(context: Context, word: str, view: View) -> tuple[str, str]:
+def _resolve_for_removal(context: Context, word: str, view: View) -> tuple[str, str]:
     """Return a node's ID and name, even if an interrupted removal deleted its record but left its directory."""
     try:
         target = resolve_node(word, view)
@@ -102,8 +106,8 @@ async def run_join(context: Context, arguments: Arguments) -> None:
         availability=arguments.get(AVAILABILITY) or Availability.ACTIVE,
         labels=dict(arguments.repeated(LABEL)),
         address=arguments.text("address"),
-        timeout_s=_patience_s(arguments),
-        say=notes(context),
+        timeout_s=_timeout_s(arguments),
+        say=note_printer(context),
     )
     context.out.show(Line(f"{node.name} joined the swarm as a {role}."))
 
@@ -121,15 +125,15 @@ async def run_leave(context: Context, arguments: Arguments) -> None:
                     f"{node.name} is a manager; demote it first with: swarmtui node demote {node.name}, or demote and "
                     f"remove it with: swarmtui swarm leave --force {node.name}"
                 )
-            await context.cluster.nodes.demote(node.id, say=notes(context))
-        await _stop(context, node.name)
+            await context.cluster.nodes.demote(node.id, say=note_printer(context))
+        await _try_graceful_stop(context, node.name)
         await context.cluster.nodes.remove(node.id, force=True)
         context.out.show(Line(f"{node.name} left the swarm."))
 
     await for_each(context, arguments.texts("nodes"), leave)
 
 
-async def _stop(context: Context, name: str) -> None:
+async def _try_graceful_stop(context: Context, name: str) -> None:
     """Try to stop a node gracefully, so that its tasks move before it is removed."""
     try:
         await context.cluster.host.power(name, "stop")

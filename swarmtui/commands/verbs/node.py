@@ -16,13 +16,13 @@ from swarmtui.commands.framework.command import (
     flag,
     positional,
 )
-from swarmtui.commands.framework.concurrently import together
-from swarmtui.commands.framework.effects import Effect, View, draining, leaving
+from swarmtui.commands.framework.concurrently import gather
+from swarmtui.commands.framework.effects import Effect, View, predict_demotion, predict_drain
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.options.node import ADDRESS, AVAILABILITY, DRAIN_ORDER, LABEL_ADD, LABEL_RM, ROLE
-from swarmtui.commands.query.drain_losses import losses_by_drain
+from swarmtui.commands.query.drain_losses import drain_warnings
 from swarmtui.commands.query.filters import NODE_FILTERS, filtered
 from swarmtui.commands.query.inspect_json import to_engine
 from swarmtui.commands.query.listing_options import (
@@ -31,16 +31,16 @@ from swarmtui.commands.query.listing_options import (
     NO_RESOLVE,
     NO_TRUNC,
     QUIET,
-    fail_for,
     look_up,
+    report_missing,
     show_tasks,
 )
 from swarmtui.commands.query.listings import STALE, manager_status, node_listing
 from swarmtui.commands.query.pretty import pretty_node
 from swarmtui.commands.query.target_effects import drain_effect
 from swarmtui.commands.query.targets import find_node, resolve_node
-from swarmtui.commands.query.views import Tables, fetch, fetch_view, show_tables
-from swarmtui.commands.verbs.members import DETACH, notes
+from swarmtui.commands.query.views import Tables, fetch, fetch_for_listing, fetch_view
+from swarmtui.commands.verbs.members import DETACH, note_printer
 from swarmtui.commands.verbs.rebalance import TABLES, TIMEOUT, await_drain
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec, with_availability
@@ -53,20 +53,22 @@ NODES = positional("nodes", repeated=True, completes=Completes.NODE, metavar="NO
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
     async def tables_now() -> Tables:
-        return await show_tables(context, arguments, "node")
+        return await fetch_for_listing(context, arguments, "node")
 
-    tables, status = await together(tables_now, context.state.status)
+    tables, status = await gather(tables_now, context.state.status)
     nodes = filtered(tables.nodes, arguments.repeated(FILTER), NODE_FILTERS)
     context.out.show(node_listing(nodes, status, tables.shown(context, arguments), tables.answering))
 
 
 async def run_inspect(context: Context, arguments: Arguments) -> None:
     async def tables_now() -> Tables:
-        return await show_tables(context, arguments, "node")
+        return await fetch_for_listing(context, arguments, "node")
 
-    tables, status = await together(tables_now, context.state.status)
+    tables, status = await gather(tables_now, context.state.status)
     view = View(status, tables.nodes)
-    found, missing = look_up(arguments.texts("nodes"), lambda word: find_node(_id_of(word, tables, view), tables.nodes))
+    found, missing = look_up(
+        arguments.texts("nodes"), lambda word: find_node(_resolve_node_id(word, tables, view), tables.nodes)
+    )
     objects, pretties = [], []
     for node in found:
         reachability = manager_status(node, status)
@@ -80,26 +82,26 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
         objects.append({**to_engine(node), **(managing if reachability else {}), **(STALE if tables.stale else {})})
         pretties.append(pretty_node(node, reachability))
     context.out.show(Inspection(objects, "\n\n".join(pretties) if arguments.flag("pretty") else ""))
-    fail_for(context, missing)
+    report_missing(context, missing)
 
 
-def _id_of(word: str, tables: Tables, view: View) -> str:
+def _resolve_node_id(word: str, tables: Tables, view: View) -> str:
     """Resolve a node argument to an ID. Docker's `self` means the manager that responded."""
     return tables.answering if word == SELF and tables.answering else resolve_node(word, view).id
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
     """List tasks by node. The default is all nodes, not Docker's `self`, because the CLI runs on no node."""
-    tables = await show_tables(context, arguments, "task", "node")
+    tables = await fetch_for_listing(context, arguments, "task", "node")
     view = View(await context.state.status(), tables.nodes)
-    ids = {_id_of(word, tables, view) for word in arguments.texts("nodes")}
+    ids = {_resolve_node_id(word, tables, view) for word in arguments.texts("nodes")}
     show_tasks(context, arguments, tables, [task for task in tables.tasks if task.node_id in ids or not ids])
 
 
 async def run_update(context: Context, arguments: Arguments) -> None:
     word = arguments.text("node")
     if arguments.get(ADDRESS) is not None:
-        await _move(context, word, arguments.text("address"))
+        await _change_address(context, word, arguments.text("address"))
         if not any(arguments.get(one) for one in (AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE)):
             context.out.show(Line(word))
             return
@@ -107,16 +109,16 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     node = find_node(word, tables.nodes)
     if (role := arguments.get(ROLE)) is not None:
         change = context.cluster.nodes.promote if role is NodeRole.MANAGER else context.cluster.nodes.demote
-        await change(node.id, say=notes(context))
+        await change(node.id, say=note_printer(context))
         node = await context.cluster.nodes.inspect(node.id)
-    losses = await losses_by_drain(context, node.id) if arguments.get(AVAILABILITY) is Availability.DRAIN else []
+    losses = await drain_warnings(context, node.id) if arguments.get(AVAILABILITY) is Availability.DRAIN else []
     await change_node(context, node, lambda spec: _updated_spec(spec, arguments))
     context.out.show(Line(word))
     for loss in losses:
         context.out.show(loss)
 
 
-async def _move(context: Context, word: str, address: str) -> None:
+async def _change_address(context: Context, word: str, address: str) -> None:
     """Change a node's address. This needs no quorum, so it also works when the managers' ports are taken."""
     here = context.cluster.manifest.node(word)
     name = here.name if here is not None else find_node(word, (await fetch(context, "node")).nodes).name
@@ -148,23 +150,23 @@ async def change_node(context: Context, node: Node, change: Callable[[NodeSpec],
 def node_update_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `node update`, which may drain or demote the node."""
     names = {resolve_node(arguments.text("node"), view).name}
-    demotion = leaving(view, names) if arguments.get(ROLE) is NodeRole.WORKER else Effect()
-    drain = draining(view, names) if arguments.get(AVAILABILITY) is Availability.DRAIN else Effect()
+    demotion = predict_demotion(view, names) if arguments.get(ROLE) is NodeRole.WORKER else Effect()
+    drain = predict_drain(view, names) if arguments.get(AVAILABILITY) is Availability.DRAIN else Effect()
     return demotion if demotion.needs_confirmation else drain
 
 
 async def run_drain(context: Context, arguments: Arguments) -> None:
     before = await fetch(context, *TABLES) if arguments.get(DRAIN_ORDER) is UpdateOrder.START_FIRST else None
-    node_ids = await _make_available(context, arguments, Availability.DRAIN)
+    node_ids = await _set_availability(context, arguments, Availability.DRAIN)
     if before is not None:
         await await_drain(context, arguments, before, node_ids)
 
 
 async def run_activate(context: Context, arguments: Arguments) -> None:
-    await _make_available(context, arguments, Availability.ACTIVE)
+    await _set_availability(context, arguments, Availability.ACTIVE)
 
 
-async def _make_available(context: Context, arguments: Arguments, availability: Availability) -> list[str]:
+async def _set_availability(context: Context, arguments: Arguments, availability: Availability) -> list[str]:
     """Set the availability of the named nodes and return their IDs."""
     view = await fetch_view(context, "node")
     order = arguments.get(DRAIN_ORDER) or UpdateOrder.STOP_FIRST
@@ -173,7 +175,7 @@ async def _make_available(context: Context, arguments: Arguments, availability: 
 
     async def change(word: str) -> None:
         node = find_node(resolve_node(word, view).id, view.nodes)
-        losses = await losses_by_drain(context, node.id) if stops_tasks else []
+        losses = await drain_warnings(context, node.id) if stops_tasks else []
         await change_node(context, node, lambda spec: with_availability(spec, availability, order))
         node_ids.append(node.id)
         context.out.show(Line(node.name))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, option, positional
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.query.listings import local_port_words
+from swarmtui.commands.query.listings import format_local_ports
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import published_address
@@ -20,7 +20,7 @@ async def run_port(context: Context, arguments: Arguments) -> None:
     if address := published_address(service.spec, number, protocol):
         context.out.show(Line(address, "Address"))
         return
-    hint = f"its ports: {ports}" if (ports := local_port_words(service.spec)) else "it has no ports"
+    hint = f"its ports: {ports}" if (ports := format_local_ports(service.spec)) else "it has no ports"
     raise CommandFailed(f"{service.name} does not publish port {number}/{protocol}; {hint}")
 
 

@@ -31,7 +31,7 @@ from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongU
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options.compose import TIMEOUT
-from swarmtui.commands.query.quorum_advice import only_way
+from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.target_effects import pause_effect, restart_effect, stop_effect, switch_effect
 from swarmtui.commands.query.targets import (
     NodeTarget,
@@ -62,25 +62,29 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import Power, PowerAction
 from swarmtui.wire.task_calls import SignalTask
 
-BEGIN_WAIT_S = 5.0  # for a started node to respond or exit
-BEGIN_POLL_S = 0.05
-VIEW_PATIENCE_S = 1.0  # for checking whether a node's name also names a service
-_BEGIN = ("start", "restart")
+START_TIMEOUT_S = 5.0  # for a started node to respond or exit
+START_POLL_INTERVAL_S = 0.05
+VIEW_TIMEOUT_S = 1.0  # for checking whether a node's name also names a service
+_START_ACTIONS = ("start", "restart")
 
 TARGETS = positional("targets", repeated=True, completes=Completes.TARGET, metavar="TARGET")
 _ANY_TARGETS = attrs.evolve(TARGETS, required=False)
-_FOR_ALL: Mapping[str, tuple[Parameter, ...]] = {
+_PARAMETERS_WITH_OPTIONAL_TARGETS: Mapping[str, tuple[Parameter, ...]] = {
     "stop": (TIMEOUT, _ANY_TARGETS),
     "start": (flag("--wait", "Ignored; start always waits"), _ANY_TARGETS),
     "restart": (_ANY_TARGETS,),
 }
 
 
-async def _switch(context: Context, arguments: Arguments, action: PowerAction) -> None:
+async def _apply_action(context: Context, arguments: Arguments, action: PowerAction) -> None:
     """Apply `action` to every target, continuing after failures."""
     words = arguments.texts("targets")
     known = {node.name: node.id for node in context.cluster.manifest.nodes}
-    view = await _view_if_any(context) if words and all(word in known for word in words) else await _view(context)
+    view = (
+        await _try_fetch_view(context)
+        if words and all(word in known for word in words)
+        else await _fetch_full_view(context)
+    )
     restarts = Restarts(context)
 
     order = secrets.token_hex(4) if len(words) > 1 else ""
@@ -89,15 +93,17 @@ async def _switch(context: Context, arguments: Arguments, action: PowerAction) -
         target = NodeTarget(known[word], word) if view is None else resolve(word, view)
         if (timeout_s := arguments.get(TIMEOUT)) is not None and not isinstance(target, ServiceTarget):
             raise WrongUsage(f"--timeout applies only to services; {target.name} is a {target.kind}")
-        if isinstance(target, NodeTarget) and action in _BEGIN:
-            await _begin(context, target.name, action)
+        if isinstance(target, NodeTarget) and action in _START_ACTIONS:
+            await _start_node(context, target.name, action)
         elif isinstance(target, NodeTarget):
             await context.cluster.host.power(target.name, action, for_s=arguments.get(FOR), order=order)
         elif isinstance(target, ServiceTarget) and action == "restart" and not target.service.stopped:
             await restarts.order(target.service)
         else:
-            _refuse_limit(arguments, target)
-            await with_stop_timeout(context, timeout_s, partial(_signal, context, view, target, action), target.id)
+            _refuse_for_option(arguments, target)
+            await with_stop_timeout(
+                context, timeout_s, partial(_apply_to_service_or_task, context, view, target, action), target.id
+            )
         context.out.show(Line(target.name))
 
     if words:
@@ -106,18 +112,18 @@ async def _switch(context: Context, arguments: Arguments, action: PowerAction) -
         await for_all_services(context, action, act, before_raising=restarts.wait)
 
 
-async def _view(context: Context) -> View:
+async def _fetch_full_view(context: Context) -> View:
     return await fetch_view(context, "node", "service", "task")
 
 
-async def _view_if_any(context: Context) -> View | None:
+async def _try_fetch_view(context: Context) -> View | None:
     """Fetch the cluster view, or return None if that fails or is slow: nodes can be controlled without a manager."""
-    with trio.move_on_after(VIEW_PATIENCE_S), suppress(ExpectedError):
-        return await _view(context)
+    with trio.move_on_after(VIEW_TIMEOUT_S), suppress(ExpectedError):
+        return await _fetch_full_view(context)
     return None
 
 
-async def _begin(context: Context, name: str, action: PowerAction) -> None:
+async def _start_node(context: Context, name: str, action: PowerAction) -> None:
     """Start or restart a node.
 
     If that fails and the quorum is permanently lost, advise recovery instead of replacing the node, which needs a
@@ -125,37 +131,39 @@ async def _begin(context: Context, name: str, action: PowerAction) -> None:
     """
     try:
         await context.cluster.host.power(name, action)
-        await _see_it_begin(context, name)
+        await _wait_until_started(context, name)
     except ExpectedError as error:
-        if not (way := await only_way(context.cluster)):
+        if not (way := await recovery_advice(context.cluster)):
             raise
         raise FailedWith(f"{str(error).partition('; ')[0]}; {way}", error.exit_code) from None
 
 
-async def _see_it_begin(context: Context, name: str) -> None:
+async def _wait_until_started(context: Context, name: str) -> None:
     """Wait until a started node responds, and raise if it exits first, as it does when its directory is unusable.
 
-    Gives up silently after BEGIN_WAIT_S, because replaying a long log can take longer.
+    Gives up silently after START_TIMEOUT_S, because replaying a long log can take longer.
     """
-    with trio.move_on_after(BEGIN_WAIT_S):
-        while await context.cluster.report(name, BEGIN_POLL_S) is None:
+    with trio.move_on_after(START_TIMEOUT_S):
+        while await context.cluster.report(name, START_POLL_INTERVAL_S) is None:
             report = await context.cluster.host.report()
             node = next((node for node in report.nodes if node.name == name), None)
             if node is None or node.power in (Power.REFUSED, Power.EXITED):
                 raise CommandFailed(f"{name} is {node.power.value}: {node.text}" if node else f"{name} is gone")
-            await trio.sleep(BEGIN_POLL_S)
+            await trio.sleep(START_POLL_INTERVAL_S)
 
 
-def _refuse_limit(arguments: Arguments, target: Target) -> None:
+def _refuse_for_option(arguments: Arguments, target: Target) -> None:
     if arguments.get(FOR) is not None:
         raise WrongUsage(f"--for applies only to nodes; {target.name} is a {target.kind}")
 
 
-async def _signal(context: Context, view: View | None, target: TaskTarget | ServiceTarget, action: str) -> None:
+async def _apply_to_service_or_task(
+    context: Context, view: View | None, target: TaskTarget | ServiceTarget, action: str
+) -> None:
     if view is None:  # cannot happen: without a view, every target is a node
         raise CommandFailed(f"no such node: {target.name}")
     if isinstance(target, ServiceTarget):
-        if await _changes_service(context, view, target.service, action):
+        if await _try_service_action(context, view, target.service, action):
             return
         tasks = current_tasks(view, target.service) if action == "start" else live_tasks(view, target)
     else:
@@ -183,13 +191,13 @@ def _refuse_during_update(view: View, task: Task) -> None:
             )
 
 
-async def _changes_service(context: Context, view: View, service: Service, action: str) -> bool:
+async def _try_service_action(context: Context, view: View, service: Service, action: str) -> bool:
     """Stop or start a whole service. Return False if the action must be applied to its tasks instead."""
     if action == "stop":
         await stop_service(context, service)
         await warn_of_tasks_left(context, service)
         return True
-    if action in _BEGIN and (service.stopped or not current_tasks(view, service)):
+    if action in _START_ACTIONS and (service.stopped or not current_tasks(view, service)):
         await start_service(context, service, await current_spec(context, service))
         return True
     return action == "start" and await start_ended(context, service)
@@ -218,9 +226,9 @@ async def _signal_task(context: Context, task: Task, names: Mapping[str, str], a
         raise CommandFailed(answer.refused)
 
 
-def _switcher(action: PowerAction) -> Callable[[Context, Arguments], Awaitable[None]]:
+def _make_handler(action: PowerAction) -> Callable[[Context, Arguments], Awaitable[None]]:
     async def run(context: Context, arguments: Arguments) -> None:
-        await _switch(context, arguments, action)
+        await _apply_action(context, arguments, action)
 
     return run
 
@@ -239,9 +247,13 @@ def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, 
         summary=summary,
         detail="TARGET is a node, a task (web.2), a service, an ID prefix, or one of leader, follower and worker. "
         "If a node and a service have the same name, use node/NAME or service/NAME."
-        + (" Default: all services." if action in _FOR_ALL else ""),
-        parameters=(*((FOR,) if takes_for else ()), *((YES,) if effect else ()), *_FOR_ALL.get(action, (TARGETS,))),
-        run=_switcher(action),
+        + (" Default: all services." if action in _PARAMETERS_WITH_OPTIONAL_TARGETS else ""),
+        parameters=(
+            *((FOR,) if takes_for else ()),
+            *((YES,) if effect else ()),
+            *_PARAMETERS_WITH_OPTIONAL_TARGETS.get(action, (TARGETS,)),
+        ),
+        run=_make_handler(action),
         on_docker=run_docker_restart if action == "restart" else None,
         risk=risk,
         undo=undo,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
-from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.container_state import without_replaced
@@ -19,23 +19,23 @@ from swarmtui.commands.query.listing_options import (
     QUIET,
     STATUS,
     filter_tasks,
+    given_filters,
     show_tasks,
-    wanted_filters,
 )
 from swarmtui.commands.query.service_health import trouble_of
 from swarmtui.commands.query.targets import resolve, tasks_of
-from swarmtui.commands.query.views import Tables, show_tables
+from swarmtui.commands.query.views import Tables, fetch_for_listing
 from swarmtui.commands.waiting.stop_start import say_stopped
 from swarmtui.objects.states import TaskState
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
     async def tables_now() -> Tables:
-        return await show_tables(context, arguments, "service", "task", "node")
+        return await fetch_for_listing(context, arguments, "service", "task", "node")
 
-    filters = wanted_filters(arguments)
+    filters = given_filters(arguments)
     if words := arguments.texts("target"):
-        tables, status = await together(tables_now, context.state.status)
+        tables, status = await gather(tables_now, context.state.status)
         view = View(status, tables.nodes, tables.services, tables.tasks)
         tasks = list({task.id: task for word in words for task in tasks_of(view, resolve(word, view))}.values())
     else:
@@ -56,12 +56,12 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
         return
     show_tasks(context, arguments, tables, tasks)
     if not arguments.flag("quiet"):
-        _say_why_not_there(context, tables, hidden)
+        _explain_hidden_services(context, tables, hidden)
         if not words:
             say_stopped(context, tables.services)
 
 
-def _say_why_not_there(context: Context, tables: Tables, service_ids: Collection[str]) -> None:
+def _explain_hidden_services(context: Context, tables: Tables, service_ids: Collection[str]) -> None:
     """Print the problem, if any, of each service whose tasks are hidden because they have all exited."""
     by_service = tables.tasks_by_service()
     for service in tables.services:

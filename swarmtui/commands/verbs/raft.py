@@ -33,9 +33,9 @@ if TYPE_CHECKING:
     from swarmtui.objects.specs import TaskSpec
 
 ENTRIES_DEFAULT = 20
-NEXT_LEADER_S = 1.0  # for the new leader to be reported
-LOOK_S = 0.05
-LAST_INDEX_S = 2.0  # for the manager of a stale backup to report its last log index
+NEW_LEADER_TIMEOUT_S = 1.0  # for the new leader to be reported
+POLL_INTERVAL_S = 0.05
+REPORT_TIMEOUT_S = 2.0  # for the manager of a stale backup to report its last log index
 
 STATE_COLUMNS = (
     Column("NODE", "node"),
@@ -121,7 +121,7 @@ def _state_row(name: str, report: NodeReport | None, peer: PeerReport | None, na
 async def run_log(context: Context, arguments: Arguments) -> None:
     """List the newest entries in one node's log, committed or not. The default node is the leader."""
     view = await fetch_view(context)
-    node = _asked_node(arguments.text("node"), view)
+    node = _node_or_leader(arguments.text("node"), view)
     count = arguments.value(TAIL)
     ends: LogLines = await context.cluster.ask(node, LogRange(1, 0))
     first = max(ends.first, ends.last - count + 1) if not arguments.flag("all") else ends.first
@@ -151,7 +151,7 @@ async def run_log(context: Context, arguments: Arguments) -> None:
     context.out.show(Listing(LOG_COLUMNS, rows, quiet="index"))
 
 
-def _asked_node(word: str, view: View) -> str:
+def _node_or_leader(word: str, view: View) -> str:
     if word:
         return resolve_node(word, view).name
     if view.status.leader is None:
@@ -171,24 +171,24 @@ async def run_transfer(context: Context, arguments: Arguments) -> None:
     answer = await context.cluster.ask(view.status.leader, call)
     if answer.refused:
         raise CommandFailed(answer.refused)
-    heir = target.name if target is not None else await _who_leads_after(context, view.status.leader)
+    heir = target.name if target is not None else await _wait_for_new_leader(context, view.status.leader)
     context.out.show(Line(answer.text or heir or "transferred", "Text"))
 
 
-async def _who_leads_after(context: Context, before: str) -> str:
+async def _wait_for_new_leader(context: Context, before: str) -> str:
     """Wait for a leader other than `before` and return its name, or "" on timeout."""
-    with trio.move_on_after(NEXT_LEADER_S):
+    with trio.move_on_after(NEW_LEADER_TIMEOUT_S):
         while True:
             leader = (await context.cluster.status()).leader
             if leader not in (None, before):
                 return str(leader)
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
     return ""
 
 
 async def run_snapshot(context: Context, arguments: Arguments) -> None:
     view = await fetch_view(context)
-    node = _asked_node(arguments.text("node"), view)
+    node = _node_or_leader(arguments.text("node"), view)
     answer = await context.cluster.ask(node, TakeSnapshot())
     if answer.refused:
         raise CommandFailed(answer.refused)
@@ -225,12 +225,12 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     if names := sorted(one.name for one in tables.services if _has_container_volume(one.spec.task_template)):
         context.out.show(Note(f"container volumes are not included; back up the data of {', '.join(names)} separately"))
     if stale:
-        report = await context.cluster.report(saved.head.saved_by, LAST_INDEX_S)
+        report = await context.cluster.report(saved.head.saved_by, REPORT_TIMEOUT_S)
         last = report.last if report is not None else 0
-        context.out.show(Note(_stale_line(saved.head.saved_by, saved.head.index, last)))
+        context.out.show(Note(_stale_warning(saved.head.saved_by, saved.head.index, last)))
 
 
-def _stale_line(manager: str, index: int, last: int) -> str:
+def _stale_warning(manager: str, index: int, last: int) -> str:
     """Format the warning for a stale backup taken at `index` from a manager whose log ends at `last`.
 
     The manager does not know whether the entries in between are committed, but a lost leader may have acknowledged

@@ -72,7 +72,7 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
 
     tasks = {task.id: task for task in tables.tasks}
     patience_s = arguments.value(TIMEOUT) + service.spec.update_config.delay_ns / SECOND_NS
-    slots = await _follow(context, name, tables, [tasks[move.task_id] for move in moves], is_over, patience_s)
+    slots = await _follow_moves(context, name, tables, [tasks[move.task_id] for move in moves], is_over, patience_s)
     if left := [slot for slot in slots if slot.mark is not SlotMark.RUNNING]:
         moved = f"{len(slots) - len(left)} of {counted(len(slots), 'move')}"
         raise CommandFailed(f"the rebalance of {name} stopped after {moved}: {_first_trouble(left)}")
@@ -121,11 +121,11 @@ async def await_drain(context: Context, arguments: Arguments, before: Tables, no
         )
 
     names = " ".join(before.node_names[node_id] for node_id in node_ids)
-    await _follow(context, names, before, moving, is_over, arguments.value(TIMEOUT))
+    await _follow_moves(context, names, before, moving, is_over, arguments.value(TIMEOUT))
     context.out.show(Note(f"no tasks are left on {names}"))
 
 
-async def _follow(
+async def _follow_moves(
     context: Context,
     title: str,
     before: Tables,
@@ -144,7 +144,7 @@ async def _follow(
             if task.desired_state < TaskState.REMOVE and task.id not in history:
                 successors.setdefault((task.service_id, task.slot), []).append(task)
         found = [(old, tasks) for old in moving if (tasks := successors.get((old.service_id, old.slot)))]
-        slots = tuple(_progress(old, tasks, tables, context.wall()) for old, tasks in found)
+        slots = tuple(_move_progress(old, tasks, tables, context.wall()) for old, tasks in found)
         moved = sum(slot.mark is SlotMark.RUNNING for slot in slots)
         poller.observe((tasks[-1] for _, tasks in found if not tasks[-1].failures), moved)
         over = is_over(tables, slots)
@@ -160,7 +160,7 @@ async def _follow(
     return slots
 
 
-def _progress(old: Task, in_slot: Sequence[Task], tables: Tables, now: float) -> SlotProgress:
+def _move_progress(old: Task, in_slot: Sequence[Task], tables: Tables, now: float) -> SlotProgress:
     names, new = tables.node_names, in_slot[-1]
     source = names.get(old.node_id, "its node")
     if new.spec_version <= old.spec_version:

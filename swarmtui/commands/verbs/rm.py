@@ -29,13 +29,13 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
         context.out.show(Note("no stopped services"))
         return
     refuse_other_project(context, arguments, context.cluster.directory, "to remove a service: swarmtui service rm NAME")
-    agree_to_remove(context, arguments, (service.name for service in services))
+    confirm_removal(context, arguments, (service.name for service in services))
     await remove_services(context, services)
     for service in services:
         await wait_until_stopped(context, service, see="swarmtui ps")
 
 
-def agree_to_remove(context: Context, arguments: Arguments, services: Iterable[str]) -> None:
+def confirm_removal(context: Context, arguments: Arguments, services: Iterable[str]) -> None:
     """Raise CommandFailed unless --force is given or the user confirms."""
     names = ", ".join(services)
     if not arguments.flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):

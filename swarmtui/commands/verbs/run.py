@@ -48,19 +48,19 @@ VARIABLES = option(
 async def run_run(context: Context, arguments: Arguments) -> None:
     name = arguments.text("service")
     options = UpOptions.from_arguments(arguments)
-    plan = _plan(context, options, name)
+    plan = _plan_project(context, options, name)
     services = plan.file.services if plan.file is not None and plan.paths else {}
     if name in services and services[name].depends_on and not arguments.flag("no_deps"):
         from swarmtui.commands.up.run_dependencies import dependencies_up  # loads all of `up`
 
         async with dependencies_up(context, options, name, plan):
-            await _run(context, arguments, plan)
+            await _run_one_off(context, arguments, plan)
         return
     if name in services and (not plan.cluster_exists or plan.copied) and _has_own_volumes(services[name]):
         from swarmtui.commands.up.run_dependencies import create_for_run
 
         await create_for_run(context, options, name)
-    await _run(context, arguments, plan)
+    await _run_one_off(context, arguments, plan)
 
 
 def _has_own_volumes(service: ServiceSpec) -> bool:
@@ -74,7 +74,7 @@ def _has_own_volumes(service: ServiceSpec) -> bool:
     return any(map(is_own_volume, container.mounts))
 
 
-async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
+async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> None:
     from swarmtui.commands.interactive.one_off import Project
 
     name, command = arguments.text("service"), arguments.texts("command")
@@ -85,8 +85,8 @@ async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
         alone = attrs.evolve(plan.file, services={name: described[name]})
         options = UpOptions.from_arguments(arguments)
         described |= (await provide_images(context, alone, plan.env_file.parent, options, Note)).services
-    there = await _running(context, plan.directory)
-    service = with_overrides(_service(name, described, there), arguments, context.place.start)
+    there = await _running_services(context, plan.directory)
+    service = with_overrides(_effective_spec(name, described, there), arguments, context.place.start)
     file = str(plan.path.relative_to(plan.base)) if plan.path is not None else ""
     manifest = context.machine.manifest(plan.directory) if plan.cluster_exists else None
     files = local_files(context, service, plan.file.sources if plan.file is not None else ())
@@ -98,7 +98,7 @@ async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
 
         is_own_command = not command and arguments.get(ENTRYPOINT) is None
         publishes = is_own_command or arguments.flag("service_ports")
-        request = Request(command, with_variables(arguments, context), wants_terminal(arguments), publishes)
+        request = Request(command, env_overrides(arguments, context), wants_terminal(arguments), publishes)
         if code := await run_container(context, service, request, project):
             raise FailedWith("", code)
         return
@@ -106,7 +106,7 @@ async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
     with context.machine.one_off(service, command, project, context.place.environment) as program:
         for text in program.notes:
             context.out.show(Note(text))
-        environment = {**program.env, **with_variables(arguments, context)}
+        environment = {**program.env, **env_overrides(arguments, context)}
         grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
         directory = str(Path(program.cwd, arguments.text("workdir")))
         code = await context.machine.run_program(program.argv, environment, grace_s, directory=directory)
@@ -114,7 +114,7 @@ async def _run(context: Context, arguments: Arguments, plan: UpPlan) -> None:
         raise FailedWith("", code)
 
 
-def with_variables(arguments: Arguments, context: Context) -> dict[str, str]:
+def env_overrides(arguments: Arguments, context: Context) -> dict[str, str]:
     """Return the variables of -e. A name without a value is copied from the shell."""
     variables = {}
     for text in arguments.texts("env"):
@@ -124,7 +124,7 @@ def with_variables(arguments: Arguments, context: Context) -> dict[str, str]:
     return variables
 
 
-def _plan(context: Context, options: UpOptions, name: str) -> UpPlan:
+def _plan_project(context: Context, options: UpOptions, name: str) -> UpPlan:
     """Plan the project as `up` would, enabling the named service even if its profile is off."""
     from swarmtui.commands.deploy.other_project import refuse_second_project
     from swarmtui.commands.deploy.plan import plan_up
@@ -136,7 +136,7 @@ def _plan(context: Context, options: UpOptions, name: str) -> UpPlan:
     return plan
 
 
-async def _running(context: Context, directory: Path) -> dict[str, Service]:
+async def _running_services(context: Context, directory: Path) -> dict[str, Service]:
     """Return the cluster's services by name, or nothing if the cluster is not running or does not respond."""
     from swarmtui.commands.query.views import fetch
 
@@ -150,7 +150,7 @@ async def _running(context: Context, directory: Path) -> dict[str, Service]:
         return {}
 
 
-def _service(name: str, described: dict[str, ServiceSpec], there: dict[str, Service]) -> ServiceSpec:
+def _effective_spec(name: str, described: dict[str, ServiceSpec], there: dict[str, Service]) -> ServiceSpec:
     """Return the spec that `up` would give the service: the file's, plus manual changes that it does not override."""
     wanted, stands = described.get(name), there.get(name)
     if wanted is not None and stands is not None:

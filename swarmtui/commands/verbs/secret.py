@@ -18,11 +18,11 @@ from swarmtui.commands.framework.output import Column, Inspection, Line, Listing
 from swarmtui.commands.options.service import LABEL
 from swarmtui.commands.query.filters import Match, filtered, label_matches
 from swarmtui.commands.query.inspect_json import to_engine
-from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, QUIET, fail_for, look_up
+from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, QUIET, look_up, report_missing
 from swarmtui.commands.query.listings import STALE
 from swarmtui.commands.query.pretty import pretty_value
-from swarmtui.commands.query.views import show_tables
-from swarmtui.commands.verbs.service import DETACH, GOES_ON
+from swarmtui.commands.query.views import fetch_for_listing
+from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, DETACH
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.secret_references import BYTES_MAX, KINDS, SECRET, check_value_name, newest, references_of
@@ -38,19 +38,19 @@ FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "values are sto
 
 
 @contextmanager
-def _given(kind: str, context: Context, arguments: Arguments) -> Iterator[bytes | bytearray]:
+def _read_value(kind: str, context: Context, arguments: Arguments) -> Iterator[bytes | bytearray]:
     name, file = arguments.text("name"), arguments.text("file")
     if file == "-":
-        yield _not_empty(kind, context.read_input(BYTES_MAX[kind] + 1))
+        yield _require_non_empty(kind, context.read_input(BYTES_MAX[kind] + 1))
         return
     path = context.place.start / os.path.expanduser(file)
     if not os.path.exists(path):  # do not print the argument, which may be the secret itself
         raise CommandFailed(f"no such file; specify the file that contains the {kind}, or - for standard input")
     with value_from(ValueSource(kind, name, name, file=str(path))) as value:
-        yield _not_empty(kind, value)
+        yield _require_non_empty(kind, value)
 
 
-def _not_empty(kind: str, value: bytes | bytearray) -> bytes | bytearray:
+def _require_non_empty(kind: str, value: bytes | bytearray) -> bytes | bytearray:
     if not value:
         raise CommandFailed(f"the value is empty; a {kind} must be 1 to {BYTES_MAX[kind]} bytes long")
     return value
@@ -58,13 +58,13 @@ def _not_empty(kind: str, value: bytes | bytearray) -> bytes | bytearray:
 
 async def run_create(kind: str, context: Context, arguments: Arguments) -> None:
     labels = dict(arguments.repeated(LABEL))
-    with _given(kind, context, arguments) as value:
+    with _read_value(kind, context, arguments) as value:
         id = await values_of(context, kind).create(arguments.text("name"), value, labels=labels)
     context.out.show(Line(id, "ID"))
 
 
 async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
-    with _given(kind, context, arguments) as value:
+    with _read_value(kind, context, arguments) as value:
         services = await values_of(context, kind).update(arguments.text("name"), value)
     context.out.show(Line(arguments.text("name")))
     if services and not arguments.flag("detach"):
@@ -73,7 +73,7 @@ async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
 
 
 async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
-    tables = await show_tables(context, arguments, kind, Service.TABLE)
+    tables = await fetch_for_listing(context, arguments, kind, Service.TABLE)
     found = filtered(newest(tables.values).values(), arguments.repeated(FILTER), FILTERS)
     found.sort(key=lambda one: one.name)
     columns = (
@@ -114,7 +114,7 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
     from swarmtui.client.errors import Refused
     from swarmtui.client.secrets import find_value
 
-    tables = await show_tables(context, arguments, kind)
+    tables = await fetch_for_listing(context, arguments, kind)
 
     def find(word: str) -> Secret | Config:
         try:
@@ -125,7 +125,7 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
     found, missing = look_up(arguments.texts("names"), find)
     objects = [{**to_engine(one), **(STALE if tables.stale else {})} for one in found]
     context.out.show(Inspection(objects, "\n\n".join(map(pretty_value, found)) if arguments.flag("pretty") else ""))
-    fail_for(context, missing)
+    report_missing(context, missing)
 
 
 async def run_rm(kind: str, context: Context, arguments: Arguments) -> None:
@@ -180,7 +180,7 @@ def _commands(kind: str) -> tuple[Command, ...]:
             run=partial(run_update, kind),
             risk=Risk.CHANGE,
             undo="service rollback SERVICE",
-            interrupted=GOES_ON,
+            interrupted=CONTINUES_IN_BACKGROUND,
             examples=(f"{kind} update {example}",),
         ),
         Command(

@@ -21,8 +21,8 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 from swarmtui.commands.options.scale import SCALES
-from swarmtui.commands.options.secrets import binding
-from swarmtui.commands.options.service import CREATE, UPDATE, created_spec, scaled_spec, updated_spec
+from swarmtui.commands.options.secrets import make_binder
+from swarmtui.commands.options.service import CREATE, UPDATE, build_spec, scaled_spec, updated_spec
 from swarmtui.commands.options.unsupported import FOREIGN
 from swarmtui.commands.options.update import refuse_besides_rollback
 from swarmtui.commands.query.filters import SERVICE_FILTERS, filtered
@@ -33,8 +33,8 @@ from swarmtui.commands.query.listing_options import (
     NO_RESOLVE,
     NO_TRUNC,
     QUIET,
-    fail_for,
     look_up,
+    report_missing,
     show_tasks,
 )
 from swarmtui.commands.query.listings import STALE, service_listing
@@ -42,7 +42,7 @@ from swarmtui.commands.query.pretty import pretty_service
 from swarmtui.commands.query.service_health import find_troubles
 from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import Kind, find_service
-from swarmtui.commands.query.views import Tables, fetch, show_tables
+from swarmtui.commands.query.views import Tables, fetch, fetch_for_listing
 from swarmtui.commands.waiting.services import wait_for_orders, wait_for_services
 from swarmtui.engine.recreate import request_recreate
 from swarmtui.objects.compose_containers import follows_compose
@@ -57,7 +57,7 @@ from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.service import Surroundings
 
 DETACH = flag("-d --detach", "Return immediately instead of waiting for the service to converge")
-GOES_ON = "the operation continues in the background; check with: swarmtui service ls"
+CONTINUES_IN_BACKGROUND = "the operation continues in the background; check with: swarmtui service ls"
 SERVICE = positional("service", completes=Completes.SERVICE)
 SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, metavar="SERVICE")
 
@@ -66,7 +66,7 @@ SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, me
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
-    tables = await show_tables(context, arguments, "service", "task", "node")
+    tables = await fetch_for_listing(context, arguments, "service", "task", "node")
     await show_services(context, arguments, tables, tables.services)
 
 
@@ -82,23 +82,23 @@ async def show_services(context: Context, arguments: Arguments, tables: Tables, 
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
-    tables = await show_tables(context, arguments, "service", "task", "node")
+    tables = await fetch_for_listing(context, arguments, "service", "task", "node")
     services, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
     ids = {service.id for service in services}
     if services:
         show_tasks(context, arguments, tables, [task for task in tables.tasks if task.service_id in ids])
-    fail_for(context, missing)
+    report_missing(context, missing)
 
 
 async def run_inspect(context: Context, arguments: Arguments) -> None:
-    tables = await show_tables(context, arguments, "service", Cluster.TABLE)
+    tables = await fetch_for_listing(context, arguments, "service", Cluster.TABLE)
     found, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
     for settings in tables.clusters:
         found = [with_defaults(service, settings) for service in found]
     objects = [{**to_engine(service), **(STALE if tables.stale else {})} for service in found]
     pretty = "\n\n".join(pretty_service(service) for service in found) if arguments.flag("pretty") else ""
     context.out.show(Inspection(objects, pretty))
-    fail_for(context, missing)
+    report_missing(context, missing)
 
 
 async def run_logs(context: Context, arguments: Arguments) -> None:
@@ -110,8 +110,8 @@ async def run_logs(context: Context, arguments: Arguments) -> None:
 
 async def run_create(context: Context, arguments: Arguments) -> None:
     name = arguments.text("name") or random_name()
-    spec = created_spec(arguments, name, _surroundings(context), lambda text: context.out.show(Note(text)))
-    bind = await binding(context, arguments)
+    spec = build_spec(arguments, name, _surroundings(context), lambda text: context.out.show(Note(text)))
+    bind = await make_binder(context, arguments)
     service = Service(id=new_id(), spec=bind(spec))
     await context.cluster.transact(Transaction((Create(service),)))
     context.out.show(Line(service.id, "ID"))
@@ -135,7 +135,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
         await run_rollback(context, arguments)
         return
     word = arguments.text("service")
-    bind = await binding(context, arguments)
+    bind = await make_binder(context, arguments)
 
     def change(spec: ServiceSpec) -> ServiceSpec:
         return bind(updated_spec(spec, arguments, _surroundings(context)))
@@ -198,10 +198,12 @@ async def run_scale(context: Context, arguments: Arguments) -> None:
         context.out.show(Line(f"{word} scaled to {replicas_of[word]}"))
         scaled.append(service)
 
-    await for_each(context, list(replicas_of), scale, before_raising=lambda: _wait_unless(context, arguments, scaled))
+    await for_each(
+        context, list(replicas_of), scale, before_raising=lambda: _wait_unless_detached(context, arguments, scaled)
+    )
 
 
-async def _wait_unless(context: Context, arguments: Arguments, services: list[Service]) -> None:
+async def _wait_unless_detached(context: Context, arguments: Arguments, services: list[Service]) -> None:
     if not arguments.flag("detach"):
         await wait_for_orders(context, services)
 
@@ -275,7 +277,7 @@ COMMANDS: tuple[Command, ...] = (
         foreign=FOREIGN,
         risk=Risk.CHANGE,
         undo="service rm SERVICE",
-        interrupted=GOES_ON,
+        interrupted=CONTINUES_IN_BACKGROUND,
         examples=("service create --name web --replicas 3 -p 8080:auto -- app --port {{.Task.Port}}",),
     ),
     Command(
@@ -326,7 +328,7 @@ COMMANDS: tuple[Command, ...] = (
         risk=Risk.CHANGE,
         undo="service rollback SERVICE",
         effect=update_effect,
-        interrupted=GOES_ON,
+        interrupted=CONTINUES_IN_BACKGROUND,
         examples=("service update --env-add COLOR=green web", "service update --force web"),
     ),
     Command(
@@ -338,7 +340,7 @@ COMMANDS: tuple[Command, ...] = (
         risk=Risk.CHANGE,
         undo="service rollback SERVICE",
         effect=rollback_effect,
-        interrupted=GOES_ON,
+        interrupted=CONTINUES_IN_BACKGROUND,
     ),
     Command(
         name=("service", "scale"),
@@ -353,7 +355,7 @@ COMMANDS: tuple[Command, ...] = (
         risk=Risk.CHANGE,
         effect=scale_effect,
         undo="service scale with the previous count",
-        interrupted=GOES_ON,
+        interrupted=CONTINUES_IN_BACKGROUND,
         examples=("service scale web=5 ticker=1",),
     ),
     Command(

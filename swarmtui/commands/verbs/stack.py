@@ -19,13 +19,13 @@ from swarmtui.commands.framework.command import (
     option,
     positional,
 )
-from swarmtui.commands.framework.effects import Effect, View, ending_services
+from swarmtui.commands.framework.effects import Effect, View, predict_service_stop
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
 from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
-from swarmtui.commands.query.views import show_tables
-from swarmtui.commands.verbs.service import GOES_ON, show_services
+from swarmtui.commands.query.views import fetch_for_listing
+from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, show_services
 from swarmtui.objects.stacks import check_stack_name, stack_of
 from swarmtui.util.natural_order import natural
 
@@ -49,7 +49,7 @@ def _parse_resolve_image(text: str) -> str:
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
-    tables = await show_tables(context, arguments, "service")
+    tables = await fetch_for_listing(context, arguments, "service")
     counts = Counter(filter(None, (stack_of(service.spec.labels) for service in tables.services)))
     marks = tables.shown(context, arguments).marks
     rows = [Row({"Name": name, "Services": str(counts[name]), **marks}) for name in sorted(counts, key=natural)]
@@ -57,7 +57,7 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 
 async def run_services(context: Context, arguments: Arguments) -> None:
-    tables = await show_tables(context, arguments, "service", "task", "node")
+    tables = await fetch_for_listing(context, arguments, "service", "task", "node")
     services = stack_services(arguments.text("stack"), tables.services)
     if not services:
         raise empty_stack_error(arguments.text("stack"))
@@ -66,7 +66,7 @@ async def run_services(context: Context, arguments: Arguments) -> None:
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
     """List a stack's tasks, including those that are still stopping after `stack rm`."""
-    stack, tables = arguments.text("stack"), await show_tables(context, arguments, "service", "task", "node")
+    stack, tables = arguments.text("stack"), await fetch_for_listing(context, arguments, "service", "task", "node")
     ids = {service.id for service in stack_services(stack, tables.services)}
     tasks = [one for one in tables.tasks if one.service_id in ids or stack_of(one.spec.container_spec.labels) == stack]
     if not ids and not tasks:
@@ -102,7 +102,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
 
 def removal_effect(view: View, arguments: Arguments) -> Effect:
-    return ending_services(
+    return predict_service_stop(
         view, [one for name in arguments.texts("stacks") for one in stack_services(name, view.services)]
     )
 
@@ -153,7 +153,7 @@ COMMANDS: tuple[Command, ...] = (
         on_docker=run_docker_deploy,
         risk=Risk.CHANGE,
         undo="stack rm STACK",
-        interrupted=GOES_ON,
+        interrupted=CONTINUES_IN_BACKGROUND,
         in_console=False,  # it reads secrets and may build images
         examples=("stack deploy -c compose.yaml shop", "stack deploy -c compose.yaml --prune --detach=false shop"),
     ),

@@ -12,7 +12,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Completes, C
 from swarmtui.commands.framework.docker_text import human_bytes, short_id
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.listing_options import NO_TRUNC
-from swarmtui.commands.query.listings import shown_name
+from swarmtui.commands.query.listings import task_display_name
 from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, resolve
 from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.objects.records import Task
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from swarmtui.commands.framework.effects import View
     from swarmtui.commands.framework.machine_api import Machine
 
-BETWEEN_S = 1.0  # between the two samples from which CPU usage is computed
+SAMPLE_INTERVAL_S = 1.0  # between the two samples from which CPU usage is computed
 COLUMNS = (
     Column("TASK ID", "ID"),
     Column("NAME", "Name"),
@@ -45,14 +45,14 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
     before: Mapping[str, Usage] = {}
     view = await fetch_view(context, "node", "service", "task")
     while True:
-        tasks = _running(view, arguments.texts("targets"))
+        tasks = _running_tasks(view, arguments.texts("targets"))
         names = {node.id: node.name for node in view.nodes}
         if not before:
             before = await usage_of_tasks(context.machine, context.cluster, tasks, names)
-            await trio.sleep(BETWEEN_S)
+            await trio.sleep(SAMPLE_INTERVAL_S)
         now = await usage_of_tasks(context.machine, context.cluster, tasks, names)
         rows = [
-            _row(task, names, _Figures(used, before.get(task.id, used), machine_bytes), arguments.flag("no_trunc"))
+            _row(task, names, _Samples(used, before.get(task.id, used), machine_bytes), arguments.flag("no_trunc"))
             for task in tasks
             if (used := now.get(task.id))
         ]
@@ -60,7 +60,7 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
         if once:
             return
         before = now
-        await trio.sleep(BETWEEN_S)
+        await trio.sleep(SAMPLE_INTERVAL_S)
         tables = await fetch(context, "node", "service", "task")  # not the status, which waits for unreachable nodes
         view = attrs.evolve(view, nodes=tables.nodes, services=tables.services, tasks=tables.tasks)
 
@@ -79,7 +79,7 @@ async def usage_of_tasks(
     return found
 
 
-def _running(view: View, words: Sequence[str]) -> list[Task]:
+def _running_tasks(view: View, words: Sequence[str]) -> list[Task]:
     """Return the running tasks of these targets, or all running tasks if there is no target."""
     wanted: set[str] = set()
     for word in words:
@@ -96,17 +96,17 @@ def _running(view: View, words: Sequence[str]) -> list[Task]:
         and (task.status.pid or task.spec.is_container)
         and (task.id in wanted or not words)
     ]
-    return sorted(running, key=lambda task: (natural(shown_name(task, names)), task.id))
+    return sorted(running, key=lambda task: (natural(task_display_name(task, names)), task.id))
 
 
 @attrs.frozen
-class _Figures:
+class _Samples:
     now: Usage
     before: Usage
     machine_bytes: int
 
 
-def _row(task: Task, nodes: Mapping[str, str], figures: _Figures, no_trunc: bool) -> Row:
+def _row(task: Task, nodes: Mapping[str, str], figures: _Samples, no_trunc: bool) -> Row:
     """Build a row with the fields of `docker stats`, plus Node and Restarts."""
     used = figures.now
     limit = task.spec.resources.limits.memory_bytes or figures.machine_bytes
@@ -118,7 +118,7 @@ def _row(task: Task, nodes: Mapping[str, str], figures: _Figures, no_trunc: bool
             "ID": short_id(task.id, no_trunc),
             "MemPerc": f"{100 * used.memory_bytes / limit:.2f}%",
             "MemUsage": f"{human_bytes(used.memory_bytes)} / {human_bytes(limit)}",
-            "Name": shown_name(task, nodes),
+            "Name": task_display_name(task, nodes),
             "NetIO": " / ".join(human_bytes(count, 1000) for count in used.network_bytes or ()) or "-- / --",
             "PIDs": str(used.processes),
             "Node": nodes.get(task.node_id, task.node_id),

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.output import Document
-from swarmtui.commands.query.quorum_advice import way_back
+from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.service_health import troubles_in
-from swarmtui.commands.query.status_text import status_values, text_of_status
+from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.commands.query.views import Tables, tables_of
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.version import FIRST_RELEASE, __version__, rank
@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 
 async def run_status(context: Context, arguments: Arguments) -> None:
     status, records, host = await context.cluster.status_with_sources()
-    way = await way_back(context.cluster, status)
+    way = await quorum_advice(context.cluster, status)
     tables = tables_of(records) if records is not None else Tables(0, False)
     troubles = troubles_in(tables, host, context.wall())
-    waiting = _waiting(tables, context.wall()) if status.quorum.held else ()
-    text = text_of_status(status, way, troubles, waiting) + _upgrade_note(host)
-    context.out.show(Document(status_values(status, troubles), text))
+    waiting = _describe_waiting(tables, context.wall()) if status.quorum.held else ()
+    text = format_status(status, way, troubles, waiting) + _upgrade_note(host)
+    context.out.show(Document(status_json(status, troubles), text))
 
 
 def _upgrade_note(host: HostReport | None) -> str:
@@ -34,7 +34,7 @@ def _upgrade_note(host: HostReport | None) -> str:
     return f"\nNOTE: the cluster runs an older swarmtui ({running}); upgrade it to {__version__} with: swarmtui up"
 
 
-def _waiting(tables: Tables, now: float) -> tuple[str, ...]:
+def _describe_waiting(tables: Tables, now: float) -> tuple[str, ...]:
     """Describe what each service's tasks are waiting for, as in `api waits for db to be healthy`."""
     known = known_from(tables.services, tables.tasks, tables.nodes, now)
     found = ((task.service_name, why_not_running(task, known)) for task in tables.tasks)

@@ -35,9 +35,9 @@ if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
     from swarmtui.host.provision.recovery import Epoch
 
-LEADS_LIMIT_S = 15.0  # for the survivor to start and elect itself
-LOOK_S = 0.05
-HELD_TABLES = ("service", "secret", "config", "node")
+ELECTION_TIMEOUT_S = 15.0  # for the survivor to start and elect itself
+POLL_INTERVAL_S = 0.05
+COUNTED_TABLES = ("service", "secret", "config", "node")
 
 
 @attrs.frozen
@@ -79,7 +79,7 @@ def _refuse_if_a_quorum_can_come_back(best: Survey, usable: Sequence[Survey]) ->
         raise CommandFailed(f"{best.name} is the only voter of its cluster; start it with: swarmtui up")
     if all(len(here & set(half)) >= majority(len(half)) for half in halves):
         voters, needed = len(best.voters), majority(len(best.voters))
-        names = ", ".join(f"{one.name} {_where(one)}" for one in usable)
+        names = ", ".join(f"{one.name} {_describe_state(one)}" for one in usable)
         # `heal` also ends pauses and cuts, but it needs a running host process.
         back = "heal" if any(one.condition is Condition.RUNNING for one in usable) else "up"
         raise CommandFailed(
@@ -88,7 +88,7 @@ def _refuse_if_a_quorum_can_come_back(best: Survey, usable: Sequence[Survey]) ->
         )
 
 
-def _where(one: Survey) -> str:
+def _describe_state(one: Survey) -> str:
     return "is running" if one.condition is Condition.RUNNING else "can be started"
 
 
@@ -106,12 +106,12 @@ def preview(plan: RecoveryPlan, cluster: str, holds: str) -> list[str]:
         lines.append(f"  certainly lost: what {one.name} lost when its directory was restored from a copy")
     if plan.better is not None:
         lines.append(f"  certainly lost: the later entries on {plan.better.name}, up to index {plan.better.last_index}")
-    lines += [f"  excluded: {other.name}, {_fate(other)}" for other in plan.others]
+    lines += [f"  excluded: {other.name}, {_describe_exclusion(other)}" for other in plan.others]
     lines.append("  then: a new epoch; indexes and terms are skipped so that no version is reused")
     return lines
 
 
-def _fate(other: Survey) -> str:
+def _describe_exclusion(other: Survey) -> str:
     if other.condition is Condition.RUNNING:
         return "which is running and will be stopped with its tasks"
     if other.condition is Condition.INTACT:
@@ -132,23 +132,25 @@ async def run_init(context: Context, arguments: Arguments) -> None:
     machine = context.machine
     directory = select(context, SCOPES["swarm init"]).directory
     if not machine.is_running(directory):
-        plan = await _agreed(context, arguments, directory)
-        epoch = await _begin(context, directory, plan)
-        _tell(context, directory, plan, epoch, "start it with: swarmtui up")
+        plan = await _plan_and_confirm(context, arguments, directory)
+        epoch = await _write_new_epoch(context, directory, plan)
+        _report_recovery(context, directory, plan, epoch, "start it with: swarmtui up")
         return
     async with machine.connect(directory) as cluster:
         context = attrs.evolve(context, found=cluster)
-        _refuse_a_quorum(await cluster.status())
-        plan = await _agreed(context, arguments, directory)
-        _refuse_a_quorum(await cluster.status())  # a manager may have returned during the prompt
-        await _stop(cluster, [one.name for one in (*plan.others, plan.survivor) if one.condition is Condition.RUNNING])
-        epoch = await _begin(context, directory, plan)
+        _refuse_if_quorum_exists(await cluster.status())
+        plan = await _plan_and_confirm(context, arguments, directory)
+        _refuse_if_quorum_exists(await cluster.status())  # a manager may have returned during the prompt
+        await _stop_nodes(
+            cluster, [one.name for one in (*plan.others, plan.survivor) if one.condition is Condition.RUNNING]
+        )
+        epoch = await _write_new_epoch(context, directory, plan)
         await cluster.host.power(plan.survivor.name, "start")
-        await _until_it_leads(cluster, plan.survivor.name)
-        _tell(context, directory, plan, epoch, f"{plan.survivor.name} is the leader")
+        await _wait_until_leader(cluster, plan.survivor.name)
+        _report_recovery(context, directory, plan, epoch, f"{plan.survivor.name} is the leader")
 
 
-def _refuse_a_quorum(status: ClusterStatus) -> None:
+def _refuse_if_quorum_exists(status: ClusterStatus) -> None:
     quorum = status.quorum
     if quorum.held or quorum.reachable >= quorum.needed:
         leads = f"{status.leader} is the leader, " if status.leader else ""
@@ -158,18 +160,19 @@ def _refuse_a_quorum(status: ClusterStatus) -> None:
         )
 
 
-async def _agreed(context: Context, arguments: Arguments, directory: Path) -> RecoveryPlan:
+async def _plan_and_confirm(context: Context, arguments: Arguments, directory: Path) -> RecoveryPlan:
     """Plan the recovery, print the plan, and return it once the user has confirmed it."""
     surveys = await trio.to_thread.run_sync(context.machine.survey, directory)
     if context.found is not None:
         members = {node_of(one.id): one.id for one in surveys}
         surveys = [
-            await _asked(context.found, one, members) if one.condition is Condition.RUNNING else one for one in surveys
+            await _survey_running_manager(context.found, one, members) if one.condition is Condition.RUNNING else one
+            for one in surveys
         ]
     force = arguments.flag("force")
     plan = plan_recovery(surveys, arguments.text("node"), give_up=force)
     name = context.machine.manifest(directory).name
-    for line in preview(plan, name, await _holds(context, plan.survivor)):
+    for line in preview(plan, name, await _count_objects(context, plan.survivor)):
         context.out.show(Note(line))
     if not (force or arguments.flag("yes")):
         if context.confirm is None:
@@ -179,7 +182,7 @@ async def _agreed(context: Context, arguments: Arguments, directory: Path) -> Re
     return plan
 
 
-async def _asked(cluster: Cluster, one: Survey, members: Mapping[str, str]) -> Survey:
+async def _survey_running_manager(cluster: Cluster, one: Survey, members: Mapping[str, str]) -> Survey:
     """Complete a running manager's survey from its own report, or leave it unchanged if it does not respond.
 
     The report lists node IDs, which `members` maps to Raft member IDs.
@@ -199,42 +202,42 @@ async def _asked(cluster: Cluster, one: Survey, members: Mapping[str, str]) -> S
     )
 
 
-async def _holds(context: Context, survivor: Survey) -> str:
+async def _count_objects(context: Context, survivor: Survey) -> str:
     """Describe how many objects the survivor holds, or return "" if it cannot be queried."""
     if context.found is None or survivor.condition is not Condition.RUNNING:
         return ""
     try:
-        answer = await context.found.ask(survivor.name, ListRecords(HELD_TABLES, Consistency.STALE))
+        answer = await context.found.ask(survivor.name, ListRecords(COUNTED_TABLES, Consistency.STALE))
     except ExpectedError:
         return ""
-    count = {table: sum(table == record.TABLE for record in answer.records) for table in HELD_TABLES}
+    count = {table: sum(table == record.TABLE for record in answer.records) for table in COUNTED_TABLES}
     return ", ".join(counted(number, table) for table, number in count.items() if number)
 
 
-async def _stop(cluster: Cluster, names: Sequence[str]) -> None:
+async def _stop_nodes(cluster: Cluster, names: Sequence[str]) -> None:
     """Stop these nodes gracefully and concurrently."""
     async with trio.open_nursery() as nursery:
         for name in names:
             nursery.start_soon(partial(cluster.host.power, name, "stop"))
 
 
-async def _begin(context: Context, directory: Path, plan: RecoveryPlan) -> Epoch:
+async def _write_new_epoch(context: Context, directory: Path, plan: RecoveryPlan) -> Epoch:
     return await trio.to_thread.run_sync(context.machine.force_new_cluster, directory, plan.survivor.name)
 
 
-async def _until_it_leads(cluster: Cluster, name: str) -> None:
-    with trio.move_on_after(LEADS_LIMIT_S):
+async def _wait_until_leader(cluster: Cluster, name: str) -> None:
+    with trio.move_on_after(ELECTION_TIMEOUT_S):
         while True:
             status = await cluster.status()
             if status.leader == name and status.quorum.held:
                 return
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_INTERVAL_S)
     raise TryLater(
-        f"the new epoch was written, but {name} has not become leader after {LEADS_LIMIT_S:g} s; see: swarmtui status"
+        f"the new epoch was written, but {name} has not become leader after {ELECTION_TIMEOUT_S:g} s; see: swarmtui status"
     )
 
 
-def _tell(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, then: str) -> None:
+def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, then: str) -> None:
     from swarmtui.host.provision.create import replacement_commands
 
     value = {"survivor": epoch.survivor, "index": epoch.index, "term": epoch.term, "out": list(epoch.out)}

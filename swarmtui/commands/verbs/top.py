@@ -25,12 +25,14 @@ async def run_top(context: Context, arguments: Arguments) -> None:
     rows = []
     for task in await running_tasks(context, arguments.texts("names")):
         _, node, found = await enter_task(context, task.id, attach=False)
-        for user, pid, command in await _in_container(context, found) if found.container else _below(task.status.pid):
+        for user, pid, command in (
+            await _container_processes(context, found) if found.container else _process_tree(task.status.pid)
+        ):
             rows.append(Row({"Task": task.name_on(node), "User": user, "PID": pid, "Command": command}))
     context.out.show(Listing(COLUMNS, rows, quiet="PID"))
 
 
-async def _in_container(context: Context, found: TaskSurroundings) -> list[Process]:
+async def _container_processes(context: Context, found: TaskSurroundings) -> list[Process]:
     """List a container's processes. Docker and Podman both print the user and PID first, and the command last."""
     shell = context.place.environment
     command = (*docker_for_engine(found.engine, shell), "top", found.container)
@@ -42,7 +44,7 @@ async def _in_container(context: Context, found: TaskSurroundings) -> list[Proce
     return [(row[0], int(row[1]), row[-1].rstrip()) for row in rows]
 
 
-def _below(pid: int) -> Iterator[Process]:
+def _process_tree(pid: int) -> Iterator[Process]:
     import psutil
 
     from swarmtui.agent.processes.usage import pids_of_task

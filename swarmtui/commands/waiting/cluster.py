@@ -26,14 +26,14 @@ from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
 from swarmtui.commands.query.convergence import Convergence, convergence_of
-from swarmtui.commands.query.port_notes import ports_in_trouble, ports_not_yet
+from swarmtui.commands.query.port_notes import pending_ports, port_problems
 from swarmtui.commands.query.service_health import (
     Kind,
     Trouble,
+    explain_delay,
     port_troubles,
     rolled_back_since,
     trouble_of,
-    why_behind,
     worst_first,
 )
 from swarmtui.commands.query.views import Tables, fetch
@@ -90,7 +90,7 @@ class _ServiceState:
         return not self.convergence.is_settled and self.convergence.running < self.convergence.wanted
 
     def __str__(self) -> str:
-        why = self.waits_for or why_behind(self.service, self.tasks, self.convergence)
+        why = self.waits_for or explain_delay(self.service, self.tasks, self.convergence)
         one = self.convergence
         if self.must_complete and one.running:
             return f"{one.service} has not completed yet"
@@ -280,7 +280,7 @@ class HealthWait:
         waiting += [str(one) for one in states if one.is_behind or (waiting and one.convergence.stuck)]
         if waiting:  # a full disk may be the cause: it blocks all writes
             waiting += [node.disk for node in status.nodes if node.disk]
-        waiting += [f"port {port} is not listening yet" for port in ports_not_yet(report)]
+        waiting += [f"port {port} is not listening yet" for port in pending_ports(report)]
         return [*waiting, *self._taken_since]
 
     async def _check_listening(self, states: Sequence[_ServiceState]) -> list[str]:
@@ -329,7 +329,7 @@ class HealthWait:
             return ProgressLine(
                 name, SlotMark.MOVING, "waiting", f"for it to listen on port {self._silent_ports[name]}"
             )
-        why = one.waits_for or why_behind(one.service, one.tasks, one.convergence)
+        why = one.waits_for or explain_delay(one.service, one.tasks, one.convergence)
         return service_line(
             one.service, one.tasks, one.convergence, why, must_complete=one.must_complete, quiet_pull=quiet
         )
@@ -341,7 +341,7 @@ class HealthWait:
         now = self._context.wall()
         troubles = [trouble_of(one.service, one.tasks, one.convergence, now) for one in others]
         coming = [next_run_text(one.service) for one in others if status_of(one.service).next_at]
-        for text in [*map(str, filter(None, troubles)), *coming, *ports_in_trouble(report)]:
+        for text in [*map(str, filter(None, troubles)), *coming, *port_problems(report)]:
             self._context.out.show(Note(text))
 
 

@@ -15,8 +15,8 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Progress
 from swarmtui.commands.query.convergence import Convergence, convergence_of
-from swarmtui.commands.query.port_notes import say_ports_in_trouble
-from swarmtui.commands.query.service_health import paused_update
+from swarmtui.commands.query.port_notes import show_port_problems
+from swarmtui.commands.query.service_health import paused_update_trouble
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.jobs import wait_for_job
@@ -88,7 +88,7 @@ async def wait_for_service(
             context.out.show(progress)
         if done:
             _raise_if_failed(service, standing, outcome)
-            await say_ports_in_trouble(context, {port.published_port for port in service.spec.endpoint_spec.ports})
+            await show_port_problems(context, {port.published_port for port in service.spec.endpoint_spec.ports})
             return
         observe_with_dependencies(wait.poller, service, tables, known)
         wait.fail_if_stalled(service, standing, progress.text)
@@ -111,7 +111,7 @@ class UpdateOutcome:
         self._written_version = min(self._written_version, service.version)
         update = None if service.wants_none else current_update(service)  # an update without tasks has no result
         if update is not None and update.state.is_paused:
-            raise CommandFailed(str(paused_update(service, update.message, own, standing)))
+            raise CommandFailed(str(paused_update_trouble(service, update.message, own, standing)))
         self.is_open = update is not None
         status = service.update_status
         if (

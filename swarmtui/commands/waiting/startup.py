@@ -11,10 +11,10 @@ import trio
 
 from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.progress.starting import UpProgress
-from swarmtui.commands.query.quorum_advice import only_way
+from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import POLL_S, Poller
 from swarmtui.util.errors import ExpectedError
@@ -78,7 +78,7 @@ class StartupWait:
         awaited = [node.name for node in cluster.manifest.nodes]
         with trio.move_on_after(REGISTRATION_LIMIT_S):
             async for _ in Poller(FIRST_POLL_S):
-                reports = await together(*(partial(cluster.report, name) for name in awaited))
+                reports = await gather(*(partial(cluster.report, name) for name in awaited))
                 awaited = [name for name, one in zip(awaited, reports, strict=True) if one is None or one.is_behind]
                 if awaited:
                     host = await cluster.host.report()
@@ -108,7 +108,7 @@ async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) ->
     off = [why for node in managers if (why := _why_off(node, report))]
     can_run = len(managers) - len(off)
     if managers and can_run < (status.quorum.needed if status.term else 1):
-        way = await only_way(context.cluster)  # the fixes in `off` only work with a quorum
+        way = await recovery_advice(context.cluster)  # the fixes in `off` only work with a quorum
         raise CommandFailed(way or "; ".join(off))
 
 

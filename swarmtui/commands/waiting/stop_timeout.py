@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 import trio
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.objects.states import TaskState
@@ -34,7 +34,7 @@ async def with_stop_timeout(
             async for _ in Poller():
                 await _kill(context, service_id)
 
-    await together(stop_and_cancel, kill_later)
+    await gather(stop_and_cancel, kill_later)
 
 
 async def _kill(context: Context, service_id: str) -> None:

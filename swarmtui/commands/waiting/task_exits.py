@@ -8,7 +8,7 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.query.listings import shown_name
+from swarmtui.commands.query.listings import task_display_name
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Task
 from swarmtui.objects.states import TaskState
@@ -77,7 +77,7 @@ class ExitWatcher:
 
 
 def _describe_exit(task: Task, tables: Tables) -> str:
-    name, status = shown_name(task, tables.node_names), task.status
+    name, status = task_display_name(task, tables.node_names), task.status
     if status.exit_code is None:
         return f"{name} stopped: {status.error or status.state.word.lower()}"
     why = f": {status.error}" if status.error and not status.exit_code else ""  # a failed task's own output explains it

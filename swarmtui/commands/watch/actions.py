@@ -14,7 +14,7 @@ import trio
 from swarmtui.commands.deploy.plan import plan_up
 from swarmtui.commands.deploy.restart import restart_service
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.concurrently import together
+from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import make_image
@@ -84,7 +84,7 @@ async def watch_files(
             for rule in (rule for rule in rules[name] if rule.initial_sync):
                 await _sync(context, name, matching(name, rule, [base / rule.path]), rule, base)
 
-    await together(partial(_follow, base, rules, file.builds, on_changes), initial_sync_all)
+    await gather(partial(_follow, base, rules, file.builds, on_changes), initial_sync_all)
 
 
 async def _follow(

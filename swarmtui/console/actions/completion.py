@@ -10,8 +10,8 @@ from swarmtui.commands.index import INDEX
 from swarmtui.console.backend import Backend
 from swarmtui.console.keys.commands import SHORT_FORMS, expand_short_form
 from swarmtui.console.model.picture import Picture
-from swarmtui.interpreter.completion import answers
-from swarmtui.interpreter.completion_names import ROLES, Answer
+from swarmtui.interpreter.completion import completions
+from swarmtui.interpreter.completion_names import ROLES, Completion
 
 COMMON_COMMANDS = ("status", "kill", "partition", "heal", "drain", "service scale", "logs", "kv put")
 CONSOLE_COMMANDS = {
@@ -62,13 +62,13 @@ class Completer(Suggester):
         known = dict(self._names)
         asked: dict[str, str] = {}
 
-        def names(cluster: str, kind: str, beginning: str) -> list[Answer]:
+        def names(cluster: str, kind: str, beginning: str) -> list[Completion]:
             if kind not in known:
                 asked[kind] = beginning
-            return [Answer(name) for name in known.get(kind, ())]
+            return [Completion(name) for name in known.get(kind, ())]
 
         words = [*expand_short_form(before), prefix]
-        answers(words, names)  # a first pass finds which kinds of names must be fetched
+        completions(words, names)  # a first pass finds which kinds of names must be fetched
         for kind, beginning in asked.items():
             known[kind] = list(await self._backend.complete_names(kind, beginning))
-        return [answer.word for answer in answers(words, names)]
+        return [answer.word for answer in completions(words, names)]

@@ -62,10 +62,10 @@ class CommandDispatcher:
         await self._execute(invocation, typed=False)
 
     async def _execute(self, invocation: Invocation, typed: bool) -> None:
-        from swarmtui.interpreter.captured_run import refusal_of_other_cluster  # keeps start-up fast
+        from swarmtui.interpreter.captured_run import refuse_other_cluster  # keeps start-up fast
 
         try:
-            if refused := refusal_of_other_cluster(invocation.words, self._state.directory):
+            if refused := refuse_other_cluster(invocation.words, self._state.directory):
                 self._show_result(invocation, refused, typed, self._state.now())
                 return
             if not await self._confirm(invocation):

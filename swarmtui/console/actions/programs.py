@@ -12,7 +12,7 @@ import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from swarmtui.commands.interactive.lent_terminal import LentTerminal
+from swarmtui.commands.interactive.lent_terminal import SavedTerminal
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.interpreter.answer import Answer
 from swarmtui.platforms import IS_MACOS
@@ -61,7 +61,7 @@ async def run_on_terminal(
 
 
 async def _run_in_foreground(argv: Sequence[str], variables: Mapping[str, str]) -> int:
-    terminal = LentTerminal()
+    terminal = SavedTerminal()
     process = subprocess.Popen(argv, env={**os.environ, **variables})  # noqa: ASYNC220
     try:
         return await _wait_for_exit(process)

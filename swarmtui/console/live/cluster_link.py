@@ -42,8 +42,8 @@ from swarmtui.console.model.observations import (
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.explain.event_fields import event_subtype
 from swarmtui.interpreter.answer import Answer
-from swarmtui.interpreter.captured_run import command_words, run_order
-from swarmtui.interpreter.completion_names import ANSWER_LIMIT_S, names_in
+from swarmtui.interpreter.captured_run import console_command_names, run_captured
+from swarmtui.interpreter.completion_names import TIMEOUT_S, fetch_names
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.util.exception_groups import leading_error
@@ -126,8 +126,8 @@ class ClusterLink:
 
     async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
         async def fetch(cluster: Cluster) -> list[str]:
-            with trio.move_on_after(ANSWER_LIMIT_S):
-                return [found.word for found in await names_in(cluster, kind, prefix)]
+            with trio.move_on_after(TIMEOUT_S):
+                return [found.word for found in await fetch_names(cluster, kind, prefix)]
             return []
 
         try:
@@ -136,12 +136,12 @@ class ClusterLink:
             return ()
 
     def command_names(self) -> Sequence[str]:
-        return command_words()
+        return console_command_names()
 
     # -------------------------------------------------------------------------------------------------------- trio
 
     async def _run_command(self, cluster: Cluster, words: Sequence[str]) -> Answer:
-        return await run_order(cluster, words)
+        return await run_captured(cluster, words)
 
     def _emit(self, observation: Observation) -> None:
         if self._sink is not None:

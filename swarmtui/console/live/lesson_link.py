@@ -14,7 +14,7 @@ from swarmtui.commands.teaching.player import Player
 from swarmtui.console.backend import NOT_CONNECTED
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.interpreter.answer import Answer
-from swarmtui.interpreter.captured_run import run_order
+from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.lessons.lesson import Step
 
 
@@ -33,4 +33,4 @@ class LessonLink(ClusterLink):
         await super()._on_connected(cluster, nursery)
 
     async def _run_command(self, cluster: Cluster, words: Sequence[str]) -> Answer:
-        return await run_order(cluster, words, request_log=self._player.request_log)
+        return await run_captured(cluster, words, request_log=self._player.request_log)

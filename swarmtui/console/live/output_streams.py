@@ -9,7 +9,7 @@ import trio
 
 from swarmtui.client import Cluster
 from swarmtui.client.errors import ClientError
-from swarmtui.commands.logs.place import Place
+from swarmtui.commands.logs.place import ReadPosition
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import OutputSeen
 from swarmtui.wire.rpc import CallFailed
@@ -53,7 +53,7 @@ class OutputStreams:
                 self._changed = trio.Event()
 
     async def _follow(self, node: str, task_id: str, scope: trio.CancelScope) -> None:
-        place = Place(0.0)
+        place = ReadPosition(0.0)
         with scope:
             while True:
                 call = TaskOutput(

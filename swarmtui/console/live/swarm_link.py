@@ -18,7 +18,7 @@ from swarmtui.console.model.observations import EventSeen, Observation, RecordsS
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.poller import Link, Poller, Update
 from swarmtui.interpreter.answer import Answer
-from swarmtui.interpreter.captured_run import docker_command_words, run_docker_order
+from swarmtui.interpreter.captured_run import docker_console_command_names, run_captured_on_docker
 from swarmtui.objects.events import Event
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.wire.node_calls import RecordsChanged
@@ -53,7 +53,7 @@ class SwarmLink:
         if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
             return Answer(4, error=self._last.reason)  # Docker would take 20 s to fail
         try:
-            answer = await self._trio.call(partial(run_docker_order, self.swarm, words, agreed=agreed))
+            answer = await self._trio.call(partial(run_captured_on_docker, self.swarm, words, agreed=agreed))
         except TrioStopped as error:
             return Answer(4, error=str(error))
         self.poller.hurry()
@@ -66,7 +66,7 @@ class SwarmLink:
         return ()
 
     def command_names(self) -> Sequence[str]:
-        return docker_command_words()
+        return docker_console_command_names()
 
     async def observe(self, sink: Sink) -> None:
         """Poll the swarm and pass observations to `sink` until cancelled."""

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 
 import attrs
 
-from swarmtui.commands.framework.quorum import Health, Quorum
+from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner, Leadership
 from swarmtui.console.model.services import TaskRow
@@ -98,14 +98,14 @@ class Incident:
             parts = [f"{self._heading()} → {minority_leader.sentence}", minority_leader.outlook]
         elif (writes := self._writes_text(now, quorum)) is not None:
             parts.append(writes)
-        if quorum.health is Health.NO_QUORUM:
+        if quorum.health is QuorumHealth.NO_QUORUM:
             missing = quorum.needed - quorum.up
             parts += [f"{missing} manager{'s' * (missing > 1)} must come back", "tasks on live nodes keep running"]
         if self.loses_tasks and (self.slots or self.bound):
             parts.append(self._tasks_text(quorum))
-        if quorum.health in (Health.NO_QUORUM, Health.UNKNOWN):
+        if quorum.health in (QuorumHealth.NO_QUORUM, QuorumHealth.UNKNOWN):
             ink = "bad"
-        elif quorum.health in (Health.NO_LEADER, Health.ELECTING, Health.AT_RISK):
+        elif quorum.health in (QuorumHealth.NO_LEADER, QuorumHealth.ELECTING, QuorumHealth.AT_RISK):
             ink = "warn"
         waits = self._is_unsettled(quorum)
         return Banner(tuple(parts), settled=not waits, ink=ink, since=self.last_fault_at)
@@ -118,11 +118,11 @@ class Incident:
         return f"{self.subject or ' '.join(self.nodes)} {self.verb}".strip()
 
     def _leader_text(self, now: float, quorum: Quorum, leadership: Leadership) -> str:
-        if quorum.health is Health.NO_QUORUM:
+        if quorum.health is QuorumHealth.NO_QUORUM:
             return "no quorum"
         if self.leader_after:
             return f"{self.leader_after} leads term {self.term_after} after {measured(self.leader_after_s or 0.0)}"
-        if quorum.health is Health.ELECTING:
+        if quorum.health is QuorumHealth.ELECTING:
             return "electing"
         if self.leader_before in self.nodes and not quorum.held:
             return "no leader yet"

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.commands.framework.quorum import Health
+from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.model import incident
 from swarmtui.console.model.drain import Drain
 from swarmtui.console.model.incident import Incident
@@ -175,7 +175,7 @@ class Incidents:
             if self._outage is not None:
                 has_written = self._outage_at(now) is None  # a short-lived leader committed between two faults
                 self.outages[now if has_written else self._outage.began] = None
-            elif situation.quorum.health is Health.NO_QUORUM:
+            elif situation.quorum.health is QuorumHealth.NO_QUORUM:
                 self.outages[now] = None
         for kept in (self._banners, self.outages):
             if len(kept) > REMEMBERED_MAX:

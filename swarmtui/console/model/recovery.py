@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.commands.framework.quorum import Health
+from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
@@ -73,7 +73,7 @@ class Recovery:
         health = quorum.health
         if health.stops_writes:
             parts.append("no writes yet")
-        ink = "good" if health in (Health.HEALTHY, Health.MAY_FAIL) and not cut_off else "warn"
+        ink = "good" if health in (QuorumHealth.HEALTHY, QuorumHealth.MAY_FAIL) and not cut_off else "warn"
         settled = self.closed or (len(self.back) == len(self.nodes) and quorum.held)
         return Banner(tuple(parts), settled=settled, ink=ink, since=self.began)
 

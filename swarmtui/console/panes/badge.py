@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.quorum import Health
+from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.commands.query.headline import Cause
 from swarmtui.console.drawing.ink import Span, shorten
 from swarmtui.console.model.picture import Connection, Picture
 
 HEALTH_LOOKS = {
-    Health.UNKNOWN: ("?", "quiet-fill"),
-    Health.HEALTHY: ("●", "good-fill"),
-    Health.MAY_FAIL: ("◐", "warn-fill"),
-    Health.AT_RISK: ("◔", "warn-fill"),
-    Health.NO_LEADER: ("△", "warn-fill"),
-    Health.ELECTING: ("▲", "warn-fill"),
-    Health.NO_QUORUM: ("✗", "bad-fill"),
+    QuorumHealth.UNKNOWN: ("?", "quiet-fill"),
+    QuorumHealth.HEALTHY: ("●", "good-fill"),
+    QuorumHealth.MAY_FAIL: ("◐", "warn-fill"),
+    QuorumHealth.AT_RISK: ("◔", "warn-fill"),
+    QuorumHealth.NO_LEADER: ("△", "warn-fill"),
+    QuorumHealth.ELECTING: ("▲", "warn-fill"),
+    QuorumHealth.NO_QUORUM: ("✗", "bad-fill"),
 }
 SERVICE_LOOKS = {Cause.TROUBLE: ("✗", "bad-fill"), Cause.MISSING_TASKS: ("◐", "warn-fill")}
 SERVICE_NAME_MAX = 16  # in characters
@@ -31,6 +31,6 @@ def badge(picture: Picture, *, answers: bool = True) -> Span:
     headline = picture.headline
     if headline.cause is Cause.QUORUM:
         glyph, ink = HEALTH_LOOKS[picture.quorum.health]
-        return f" {glyph} {'DEGRADED' if picture.quorum.health is Health.MAY_FAIL else headline.word} ", ink
+        return f" {glyph} {'DEGRADED' if picture.quorum.health is QuorumHealth.MAY_FAIL else headline.word} ", ink
     glyph, ink = SERVICE_LOOKS[headline.cause]
     return f" {glyph} {shorten(headline.subject, SERVICE_NAME_MAX)} {headline.word} ", ink

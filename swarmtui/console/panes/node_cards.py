@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from swarmtui.commands.framework.quorum import Health
+from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.drawing.ink import Span, length_of, one_line, service_ink, shorten
 from swarmtui.console.drawing.node_card import NEW_ROW, Card, Standing, word_rows
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
@@ -88,7 +88,7 @@ def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     """Return why this side has no leader if it is too small to elect one, otherwise ""."""
     voters = sum(node.name in picture.voters and node.condition.answers for node in side)
     is_cut_off = len(picture.sides) > 1 and any(node.cut_off for node in side)
-    if voters >= picture.quorum.needed or not (is_cut_off or picture.quorum.health is Health.NO_QUORUM):
+    if voters >= picture.quorum.needed or not (is_cut_off or picture.quorum.health is QuorumHealth.NO_QUORUM):
         return ""
     reason = f"a leader needs {picture.quorum.needed} of {len(picture.voters)} votes"
     texts = (f"cut off: {reason}", "cut off: too few to elect", "cut off") if is_cut_off else (reason, "no quorum")

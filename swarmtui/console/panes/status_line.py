@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from swarmtui.commands.framework.quorum import Health
+from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.commands.query.headline import Cause
 from swarmtui.commands.query.service_health import Kind
 from swarmtui.console.drawing.bars import Clause, header_row
@@ -101,15 +101,15 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
         since = picture.connection_since
         is_stale = since is not None and picture.connection is Connection.STALE
         return [_clause(f"last update {elapsed(picture.now - (since or 0))} ago")] if is_stale else []
-    if quorum.health is Health.UNKNOWN:
+    if quorum.health is QuorumHealth.UNKNOWN:
         return [_clause(quorum.sentence)]
     state = "connected" if any(node.cut_off for node in picture.managers) else "up"
     counts = [f"{quorum.up} of {quorum.voters} {noun}{state}" for noun in ("managers ", "")]
     if quorum.health.stops_writes:
-        needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is Health.NO_QUORUM]
+        needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is QuorumHealth.NO_QUORUM]
         return [_clause("writes stopped", ink="bad"), _clause(*needed, *counts)]
     clauses = [_leader_clause(picture), _clause("writes work"), _clause(*counts)]
-    if quorum.health is Health.AT_RISK:
+    if quorum.health is QuorumHealth.AT_RISK:
         clauses.append(_clause("one more failure stops writes", ink="warn"))
     elif quorum.may_fail:
         clauses.append(_clause(f"survives {quorum.may_fail} more failure{'s' * (quorum.may_fail > 1)}", ink="quiet"))

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 import pytest
 
 from swarmtui.commands.deploy.port_choice import choose_ports, refuse_port_conflicts
-from swarmtui.commands.framework.docker_text import port_words
+from swarmtui.commands.framework.docker_text import format_ports
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
@@ -77,7 +77,7 @@ def test_the_engine_publishes_a_port_that_we_may_not_bind(error: int, mode: Publ
     ],
 )
 def test_port_ranges_two_addresses_and_duplicates_are_accepted(ports: list[str], shown: str) -> None:
-    assert port_words(up(ports)["s0"].endpoint_spec) == shown
+    assert format_ports(up(ports)["s0"].endpoint_spec) == shown
 
 
 def up_processes(*ports: object, before: Mapping[str, ServiceSpec] = {}, skip: int = 0) -> Specs:

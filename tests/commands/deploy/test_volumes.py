@@ -46,7 +46,7 @@ async def test_deletion_asks_for_confirmation_only_in_a_terminal(
         questions.append(question)
         return answer
 
-    monkeypatch.setattr(volumes, "is_typed", lambda: typed)
+    monkeypatch.setattr(volumes, "is_interactive", lambda: typed)
     monkeypatch.setattr(volumes, "describe_unsaved", AsyncMock(return_value=""))
     context = Context(out=Out(), place=None, machine=None, confirm=confirm)
     if typed and not answer:

@@ -8,7 +8,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.commands.framework.effects import Effect, View, cutting, losing_nodes, spare_words, splitting, standing
+from swarmtui.commands.framework.effects import (
+    Effect,
+    View,
+    describe_quorum,
+    describe_tolerance,
+    predict_cut,
+    predict_node_loss,
+    predict_partition,
+)
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.membership import majority
@@ -94,7 +102,7 @@ async def test_a_cut_link_costs_the_quorum_only_where_nobody_hears_enough(five):
     three = FakeCluster(Path(), 3, 0)
     view = await view_of(three)
     assert not effect_of("cut n1 n2", view).loses_quorum  # n3 hears both
-    assert cutting(view, [("n1", "n2"), ("n2", "n3"), ("n1", "n3")]).loses_quorum
+    assert predict_cut(view, [("n1", "n2"), ("n2", "n3"), ("n1", "n3")]).loses_quorum
 
 
 async def test_draining_the_last_active_node_is_said(five):
@@ -106,11 +114,11 @@ async def test_draining_the_last_active_node_is_said(five):
 
 async def test_words_for_where_a_cluster_stands(five):
     view = await view_of(five)
-    assert standing(view) == "5 of 5 managers reachable, 3 needed: 2 may fail"
+    assert describe_quorum(view) == "5 of 5 managers reachable, 3 needed: 2 may fail"
     five.states = {"n4": "down", "n5": "down"}
-    assert spare_words(await five.status()) == "at risk"
+    assert describe_tolerance(await five.status()) == "at risk"
     five.states |= {"n3": "unknown"}
-    assert spare_words(await five.status()) == "no quorum"
+    assert describe_tolerance(await five.status()) == "no quorum"
 
 
 @given(st.integers(1, 9), st.sets(st.integers(1, 9)), st.sets(st.integers(1, 9)))
@@ -121,10 +129,13 @@ async def test_quorum_is_lost_exactly_when_too_few_are_left(managers, down, kill
     names = {node.name for node in cluster.manifest.nodes}
     victims = [f"n{number}" for number in killed if f"n{number}" in names]
     left = names - {f"n{number}" for number in down} - set(victims)
-    effect = losing_nodes(view, victims)
+    effect = predict_node_loss(view, victims)
     newly = [name for name in victims if int(name[1:]) not in down]
     assert effect.loses_quorum == (bool(newly) and len(left) < majority(managers))
-    assert splitting(view, [sorted(names)[:1]]).text == splitting(view, [sorted(names)[:1], sorted(names)[1:]]).text
+    assert (
+        predict_partition(view, [sorted(names)[:1]]).text
+        == predict_partition(view, [sorted(names)[:1], sorted(names)[1:]]).text
+    )
 
 
 async def test_a_demotion_says_how_many_may_fail_afterwards(five):

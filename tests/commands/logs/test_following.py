@@ -13,8 +13,8 @@ from swarmtui.client.errors import NoCluster, NoHost
 from swarmtui.commands.framework.command import Arguments, Context, Place
 from swarmtui.commands.framework.output import Document, Item, Note, Recorder
 from swarmtui.commands.logs import task_output
-from swarmtui.commands.logs.merging import HELD_LINES_MAX, ORDER_S
-from swarmtui.commands.logs.task_output import FOLLOWED_PATIENCE_S, PAST_PATIENCE_S, show_logs
+from swarmtui.commands.logs.merging import HELD_LINES_MAX, REORDER_WINDOW_S
+from swarmtui.commands.logs.task_output import FIRST_RESPONSE_TIMEOUT_S, FOLLOW_FIRST_RESPONSE_TIMEOUT_S, show_logs
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util.exception_groups import leading_error
@@ -32,7 +32,7 @@ class Talk:
     def __init__(self, cluster: FakeCluster) -> None:
         self.cluster = cluster
         self.slots = {task.id: task.slot for task in cluster.store.all(Task)}
-        self.delay_s = {1: 0.0, 2: FOLLOWED_PATIENCE_S / 2}  # before the past of a slot comes
+        self.delay_s = {1: 0.0, 2: FOLLOW_FIRST_RESPONSE_TIMEOUT_S / 2}  # before the past of a slot comes
         self.read: list[int] = []  # slots whose live line was asked for
 
     async def stream(self, node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
@@ -93,13 +93,13 @@ async def test_the_past_of_several_tasks_is_in_order_before_what_is_new(followed
 
 async def test_a_task_is_read_no_further_until_the_past_is_shown(followed, talk, autojump_clock):
     """A slow one must not make the others pile up."""
-    assert await followed(FOLLOWED_PATIENCE_S / 4) == []
+    assert await followed(FOLLOW_FIRST_RESPONSE_TIMEOUT_S / 4) == []
     assert talk.read == []
 
 
 async def test_a_node_that_says_nothing_holds_the_others_up_for_a_moment_only(followed, talk, autojump_clock):
     talk.delay_s[2] = 60.0
-    assert await followed(FOLLOWED_PATIENCE_S + 0.1) == [*PAST[::2], f"web.1@n1 {LIVE}"]
+    assert await followed(FOLLOW_FIRST_RESPONSE_TIMEOUT_S + 0.1) == [*PAST[::2], f"web.1@n1 {LIVE}"]
     assert await followed(61.0) == [*PAST[::2], f"web.1@n1 {LIVE}", *PAST[1::2], f"web.2@n2 {LIVE}"]
 
 
@@ -119,7 +119,7 @@ async def test_what_is_new_is_in_order_too_as_far_as_it_comes_within_a_moment(
     followed, talk, autojump_clock, monkeypatch
 ):
     """Two nodes answer one after the other, whoever wrote first."""
-    delays_s = {1: (0.9 * ORDER_S, 2.9 * ORDER_S), 2: (0.0, 2 * ORDER_S)}
+    delays_s = {1: (0.9 * REORDER_WINDOW_S, 2.9 * REORDER_WINDOW_S), 2: (0.0, 2 * REORDER_WINDOW_S)}
 
     async def live(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
         slot = talk.slots[call.task_id]
@@ -131,14 +131,14 @@ async def test_what_is_new_is_in_order_too_as_far_as_it_comes_within_a_moment(
         await trio.sleep_forever()
 
     monkeypatch.setattr(talk.cluster, "stream", live)
-    assert await followed(4.1 * ORDER_S) == PAST[:4]
-    assert await followed(1.1 * ORDER_S) == PAST[:2]
-    assert await followed(0.5 * ORDER_S) == PAST[1:2]  # nothing that has come is lost when it ends
+    assert await followed(4.1 * REORDER_WINDOW_S) == PAST[:4]
+    assert await followed(1.1 * REORDER_WINDOW_S) == PAST[:2]
+    assert await followed(0.5 * REORDER_WINDOW_S) == PAST[1:2]  # nothing that has come is lost when it ends
 
 
 async def test_following_ends_where_asked(followed, talk, autojump_clock, monkeypatch):
     """What was gathered until then is shown, though a node has not told its past yet."""
-    monkeypatch.setattr(task_output, "FOLLOWED_PATIENCE_S", 60.0)
+    monkeypatch.setattr(task_output, "FOLLOW_FIRST_RESPONSE_TIMEOUT_S", 60.0)
     talk.delay_s[2] = 60.0
     with trio.fail_after(5):
         assert await followed(60.0, until=lambda now: now + 1.0) == ["web.1@n1 0"]
@@ -302,6 +302,6 @@ async def test_a_node_that_says_nothing_is_named_and_not_waited_for(order, talk,
     talk.cluster.stream = ended
     began = trio.current_time()
     out = await order("logs web")
-    assert trio.current_time() - began < PAST_PATIENCE_S + 0.1
+    assert trio.current_time() - began < FIRST_RESPONSE_TIMEOUT_S + 0.1
     texts = [item.text.replace("    | ", " ") for item in out.items]
     assert texts == [*PAST[::2], "web.2@n2: n2 is not responding, so its logs are not shown"]

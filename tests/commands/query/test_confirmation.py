@@ -17,7 +17,7 @@ from swarmtui.commands.framework.command import YES, Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Recorder
 from swarmtui.commands.query import confirmation as asking
-from swarmtui.commands.query.confirmation import obey
+from swarmtui.commands.query.confirmation import confirm_and_run
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
@@ -56,7 +56,7 @@ async def give(line: str, cluster: FakeCluster, person: Person, **changes: Any) 
     assert parsed.command is not None
     out = Recorder()
     context = Context(out=out, place=Place(None, cluster.directory, {}), machine=None, found=cluster, confirm=person)  # type: ignore[arg-type] # no order here needs the machine
-    await obey(context, attrs.evolve(parsed.command, **changes), parsed.arguments)
+    await confirm_and_run(context, attrs.evolve(parsed.command, **changes), parsed.arguments)
     return out
 
 
@@ -93,7 +93,7 @@ async def give(line: str, cluster: FakeCluster, person: Person, **changes: Any) 
 async def test_a_person_is_asked_only_where_it_costs_something(
     three: FakeCluster, monkeypatch: pytest.MonkeyPatch, line: str, asked: bool
 ) -> None:
-    monkeypatch.setattr(asking, "is_typed", lambda: True)
+    monkeypatch.setattr(asking, "is_interactive", lambda: True)
     orders: list[str] = []
 
     async def note(*_: object) -> None:
@@ -109,7 +109,7 @@ async def test_a_person_is_asked_only_where_it_costs_something(
 
 
 async def test_who_says_yes_gets_what_was_ordered(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(asking, "is_typed", lambda: True)
+    monkeypatch.setattr(asking, "is_interactive", lambda: True)
     out = await give("kill n2", three, Person(True))
     assert three.host.orders == ["kill n2"]
     assert "reachable voters 2 of 3 -> 1 of 3; 2 needed: writes stop until a node comes back" in out.items[0].text
@@ -118,7 +118,7 @@ async def test_who_says_yes_gets_what_was_ordered(three: FakeCluster, monkeypatc
 async def test_what_it_costs_may_change_while_somebody_thinks(
     three: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(asking, "is_typed", lambda: True)
+    monkeypatch.setattr(asking, "is_interactive", lambda: True)
     three.states = {}
 
     class Slow(Person):
@@ -138,7 +138,7 @@ async def test_links_that_are_cut_already_count(
     three: FakeCluster, monkeypatch: pytest.MonkeyPatch, line: str, asked: bool
 ) -> None:
     """Nobody hears n2 any more."""
-    monkeypatch.setattr(asking, "is_typed", lambda: True)
+    monkeypatch.setattr(asking, "is_interactive", lambda: True)
     three.states, (n1, n2, n3) = {}, three.manifest.nodes
     three.host.links = {n1.id: (LinkFault(n2.id, cut_out=True),), n2.id: (LinkFault(n3.id, cut_in=True),)}
     person = Person(True)
@@ -147,7 +147,7 @@ async def test_links_that_are_cut_already_count(
 
 
 async def test_the_last_active_node_is_not_drained_unasked(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(asking, "is_typed", lambda: True)
+    monkeypatch.setattr(asking, "is_interactive", lambda: True)
     await give("drain n2 n3", three, Person(False))
     assert {node.name for node in three.store.all(Node) if node.spec.availability is Availability.DRAIN} == {"n2", "n3"}
     for line in ("drain n1", "node update --availability drain n1"):
@@ -156,7 +156,7 @@ async def test_the_last_active_node_is_not_drained_unasked(three: FakeCluster, m
 
 
 async def test_a_script_is_never_asked(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(asking, "is_typed", lambda: False)
+    monkeypatch.setattr(asking, "is_interactive", lambda: False)
     await give("kill n2", three, Person(False))
     assert three.host.orders == ["kill n2"]
 

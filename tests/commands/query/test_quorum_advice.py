@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.commands.query.quorum_advice import way_back
+from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.wire.host_calls import Power
 from tests.commands.fakes import FakeCluster
@@ -29,7 +29,7 @@ def broken(cluster: FakeCluster) -> FakeCluster:
 )
 async def test_the_way_depends_on_what_became_of_them(broken: FakeCluster, n2, n3, way: str) -> None:
     broken.host.powers = {"n2": n2, "n3": n3}
-    assert await way_back(broken) == way
+    assert await quorum_advice(broken) == way
 
 
 async def test_a_lost_majority_begins_anew(broken: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -38,12 +38,12 @@ async def test_a_lost_majority_begins_anew(broken: FakeCluster, monkeypatch: pyt
 
     monkeypatch.setattr("swarmtui.host.provision.recovery.lost_managers", lost)
     broken.host.powers = {"n2": (Power.KILLED, ""), "n3": (Power.REFUSED, "gone")}
-    assert (await way_back(broken)).endswith(
+    assert (await quorum_advice(broken)).endswith(
         "recover from a surviving manager: swarmtui swarm init --force-new-cluster"
     )
     broken.host.powers["n1"] = (Power.KILLED, "")
-    assert (await way_back(broken)).endswith("swarmtui down --volumes && swarmtui up --restore FILE")
+    assert (await quorum_advice(broken)).endswith("swarmtui down --volumes && swarmtui up --restore FILE")
 
 
 async def test_with_a_quorum_there_is_nothing_to_say(cluster: FakeCluster) -> None:
-    assert await way_back(cluster) == ""
+    assert await quorum_advice(cluster) == ""

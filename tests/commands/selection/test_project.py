@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.client import NoCluster
 from swarmtui.client.discovery import default_base, find_cluster, list_clusters
-from swarmtui.interpreter.captured_run import refusal_of_other_cluster
+from swarmtui.interpreter.captured_run import refuse_other_cluster
 from tests.commands.selection.conftest import make_cluster, project, write
 
 
@@ -224,7 +224,7 @@ def test_the_console_accepts_only_options_that_select_its_own_cluster(shop, monk
     monkeypatch.chdir(shop)
 
     def is_refused(line: str) -> bool:
-        return refusal_of_other_cluster(line.split(), shop / ".swarmtui") is not None
+        return refuse_other_cluster(line.split(), shop / ".swarmtui") is not None
 
     assert not any(map(is_refused, ["service rm db", "service rm db --cluster shop", "up --file=compose.yaml"]))
     assert all(map(is_refused, ["service rm db --cluster e2e", "exec --cluster e2e db sh", "up -f e2e/compose.yaml"]))

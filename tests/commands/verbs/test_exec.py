@@ -8,7 +8,7 @@ import pytest
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
-from swarmtui.commands.interactive.attach import Typed
+from swarmtui.commands.interactive.attach import DetachFilter
 from swarmtui.commands.verbs.attach import parse_keys
 from swarmtui.objects.records import Task
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
@@ -105,7 +105,7 @@ def test_keys_that_leave_are_those_of_docker() -> None:
 
 
 def test_only_the_whole_sequence_of_keys_leaves() -> None:
-    typed = Typed(b"\x10\x11")
+    typed = DetachFilter(b"\x10\x11")
     assert typed.take(b"a\x10") == b"a"
     assert typed.take(b"b\x10\x10") == b"\x10b\x10"
     assert not typed.is_over
