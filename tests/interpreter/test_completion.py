@@ -13,7 +13,7 @@ import pytest
 from swarmtui.client.discovery import default_base
 from swarmtui.commands.index import INDEX
 from swarmtui.commands.verbs.completion import SCRIPTS
-from swarmtui.interpreter.completion import FILE, Answer, completions, split_line
+from swarmtui.interpreter.completion import FILE, Completion, completions, split_line
 from swarmtui.interpreter.completion_names import cluster_seems_running, complete_names, fetch_names
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create, Put
@@ -32,9 +32,9 @@ THERE = {
 
 
 def offered(line: str, cluster: str = "") -> list[str]:
-    def names(where: str, kind: str, begun: str) -> list[Answer]:
+    def names(where: str, kind: str, begun: str) -> list[Completion]:
         assert where == cluster
-        return [Answer(name) for name in THERE[kind]]
+        return [Completion(name) for name in THERE[kind]]
 
     return [found.word for found in completions(split_line(f"swarmtui {line}"), names)]
 

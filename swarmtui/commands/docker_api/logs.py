@@ -11,7 +11,8 @@ from swarmtui.commands.docker_api.messages import ApiError, Request, Send, Strea
 from swarmtui.commands.docker_api.reads import find, read
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Document, Item
-from swarmtui.commands.logs.task_output import parse_tail, show_logs
+from swarmtui.commands.logs.lines import parse_tail
+from swarmtui.commands.logs.task_output import show_logs
 from swarmtui.commands.query.inspect_json import engine_time
 from swarmtui.commands.query.targets import Kind
 

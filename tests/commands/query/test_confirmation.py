@@ -175,8 +175,10 @@ def test_whatever_may_ask_can_be_told_not_to() -> None:
         ("{order} </dev/null", b"typed: False"),
     ],
 )
-def test_what_is_typed_into_a_shell_is_told_from_what_a_script_does(tmp_path: Path, typed: str, answer: bytes) -> None:
-    order = f"{sys.executable} -c 'from swarmtui.commands.query.confirmation import is_typed; print(\"typed:\", is_typed())'"
+def test_what_is_interactive_into_a_shell_is_told_from_what_a_script_does(
+    tmp_path: Path, typed: str, answer: bytes
+) -> None:
+    order = f"{sys.executable} -c 'from swarmtui.commands.query.confirmation import is_interactive; print(\"typed:\", is_interactive())'"
     script = tmp_path / "script"
     script.write_text(f"{order}\ntrue\n")
     shell, terminal = pty.fork()
