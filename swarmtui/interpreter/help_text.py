@@ -18,27 +18,15 @@ PROGRAM = "swarmtui"
 HELP_WIDTH_MAX = 100  # columns
 
 SECTIONS: Mapping[str, tuple[str, ...]] = {
-    "Run a project": ("up", "down", "ls", "console", "config", "watch", "run", "exec", "attach", "cp", "rm"),
+    "Everyday commands": ("up", "down", "status", "ps", "logs", "console", "restart", "scale", "exec", "run"),
+    "Work on a project": ("ls", "config", "watch", "start", "stop", "attach", "cp", "rm"),
+    "Observe the cluster": ("top", "port", "stats", "events", "explain", "record", "replay"),
+    "Manage services and nodes": ("service", "stack", "secret", "node", "swarm", "drain", "activate", "docker"),
     "Manage images": ("build", "pull", "push", "images"),
-    "Observe the cluster": ("status", "ps", "top", "port", "logs", "stats", "events", "explain", "record", "replay"),
-    "Manage services and nodes": (
-        "service",
-        "stack",
-        "secret",
-        "node",
-        "swarm",
-        "start",
-        "stop",
-        "restart",
-        "scale",
-        "drain",
-        "activate",
-        "docker",
-    ),
     "Share state": ("kv", "lock"),
+    "Set up your shell": ("completion", "version"),
     "Inject faults": ("kill", "pause", "resume", "unpause", "partition", "cut", "link", "heal", "undo"),
     "Explore Raft": ("demo", "lab", "lesson", "raft", "pace", "timeout", "offer", "ask", "fill"),
-    "Set up your shell": ("completion", "version"),
 }
 """The top-level commands by purpose, for `swarmtui --help` and the command reference."""
 
