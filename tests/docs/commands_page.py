@@ -44,7 +44,7 @@ three names takes precedence.
 
 Two terms have two meanings each:
 
-- `up --watch` watches source files, like the `watch` command. `console --watch` opens the console read-only.
+- `up --watch` watches source files, like the `watch` command. `console --watch` is an alias for `console --read-only`.
 - A *Compose profile* (`--profile`) enables optional services. A *timing profile* (`up --timing`) sets the cluster's heartbeats and timeouts.
 
 To complete commands, options and the names in your cluster with the Tab key:

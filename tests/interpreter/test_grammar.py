@@ -1,5 +1,6 @@
-"""Words become orders, or one sentence that says what is wrong. Goal: every command parses, every mistake is exit 2 with
-the nearest right word. Method: lines as people type them."""
+"""Words become orders, or one sentence that says what is wrong. Goal: every command parses, every mistake is exit 2
+with the nearest right word. Method: lines as people type them.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +25,8 @@ from swarmtui.interpreter.help_text import command_help, group_help
         ("up", "up", {"wait_timeout": None, "foreground": False}),
         ("down --volumes", "down", {"volumes": True}),
         ("ls -q", "ls", {"quiet": True}),
-        ("console --watch", "console", {"watch": True}),
+        ("console --read-only", "console", {"read_only": True}),
+        ("console --watch", "console", {"read_only": True}),
         ("status", "status", {}),
         ("ps -a web.2", "ps", {"all": True, "target": ("web.2",)}),
         ("logs -f web ticker", "logs", {"follow": True, "targets": ("web", "ticker")}),

@@ -28,7 +28,7 @@ async def run_docker_console(context: Context, arguments: Arguments) -> None:
     target = context.place.docker
     assert target is not None
     _require_screen(context)
-    context.follow_up = OpenDockerConsole(target.context, target.may_write and not arguments.flag("watch"))
+    context.follow_up = OpenDockerConsole(target.context, target.may_write and not arguments.flag("read_only"))
 
 
 async def run_console(context: Context, arguments: Arguments) -> None:
@@ -37,14 +37,14 @@ async def run_console(context: Context, arguments: Arguments) -> None:
     if not context.machine.is_running(directory):
         name = context.machine.manifest(directory).name
         raise TryLater(f"{name} is not running; start it with: swarmtui up")
-    context.follow_up = OpenConsole(directory, watch=arguments.flag("watch"))
+    context.follow_up = OpenConsole(directory, watch=arguments.flag("read_only"))
 
 
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("console",),
         summary="Open the console of a running cluster",
-        parameters=(flag("--watch", "Open the console read-only"), *SHARE_OPTIONS),
+        parameters=(flag("--read-only --watch", "Open the console read-only", name="read_only"), *SHARE_OPTIONS),
         run=run_console,
         on_docker=run_docker_console,
         needs=Needs.NOTHING,

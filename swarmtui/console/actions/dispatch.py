@@ -110,7 +110,7 @@ class CommandDispatcher:
     def refuse_if_read_only(self, what: str) -> bool:
         """Whether the console is read-only. If so, notify the user that `what` is refused."""
         if self._state.read_only:
-            self._app.notify(f"read-only: {what} changes the cluster; open the console without --watch")
+            self._app.notify(f"read-only: {what} changes the cluster; open the console without --read-only")
         return self._state.read_only
 
     async def _confirm(self, invocation: Invocation) -> bool:

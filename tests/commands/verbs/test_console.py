@@ -27,13 +27,14 @@ scale = 2
 async def test_a_terminal_gets_the_console(machine, tmp_path, autojump_clock):
     machine.cluster = None
     (tmp_path / "cluster.toml").write_text(FILE)
-    for line, opens in (("up", True), ("up -d", False), ("console", True), ("console --watch", True)):
+    read_only = ("console --read-only", "console --watch")
+    for line in ("up", "up -d", "console", *read_only):
         parsed = parse(split_line(line))
         context = Context(out=Recorder(), place=Place(None, tmp_path, {}, is_terminal=True), machine=machine)
         assert parsed.command is not None
         await parsed.command.run(context, parsed.arguments)
-        expected = OpenConsole(tmp_path / ".swarmtui", watch="--watch" in line)
-        assert context.follow_up == (expected if opens else None), line
+        expected = OpenConsole(tmp_path / ".swarmtui", watch=line in read_only)
+        assert context.follow_up == (None if line == "up -d" else expected), line
 
 
 @pytest.mark.parametrize("line", ["up", "up --wait-timeout 2s"])
