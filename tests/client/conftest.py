@@ -74,6 +74,12 @@ def node_id(name: str) -> str:
     return name.ljust(25, "0")
 
 
+async def until(condition) -> None:
+    with trio.fail_after(10):
+        while not condition():
+            await trio.testing.wait_all_tasks_blocked(0.005)
+
+
 def be_host(directory: Path, address: str) -> None:
     """Register this process as the host of the cluster in `directory`."""
     (directory / LOCK_NAME).touch()
@@ -144,7 +150,7 @@ class FakeNode:
     def is_silent(self) -> bool:
         return self.deaf_to == (object,)
 
-    def tell(self, kind: str, text: str, at: float | None = None) -> None:
+    def add_event(self, kind: str, text: str, at: float | None = None) -> None:
         seq = self.events[-1].seq + 1 if self.events else 1
         self.events.append(Event(at or time.time(), self.entry.name, seq, kind, text))
         self.event_moved.set()
@@ -430,7 +436,7 @@ def authority() -> Authority:
 
 
 @pytest.fixture(autouse=True)
-def patient(monkeypatch: pytest.MonkeyPatch) -> None:
+def long_attestation_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     """Wait longer for attestations, since they come from this same, possibly busy, process."""
     monkeypatch.setattr(quorum_reads, "ATTESTATION_TIMEOUT_S", 5.0)
 

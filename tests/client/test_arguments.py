@@ -8,7 +8,7 @@ from swarmtui.client.services import Services
 
 
 async def test_an_argument_of_the_wrong_type_raises_type_error_naming_it(cluster):
-    for call, said in [
+    for call, message in [
         (lambda: cluster.kv.get(3), "key must be str, not int"),
         (lambda: cluster.kv.put(b"a", "b"), "key must be str, not bytes"),
         (lambda: cluster.kv.cas(3, 0, "b"), "key must be str, not int"),
@@ -19,7 +19,7 @@ async def test_an_argument_of_the_wrong_type_raises_type_error_naming_it(cluster
         (lambda: cluster.host.heal("n1"), "nodes must be a list of names, not str"),
         (lambda: cluster.host.partition(["n1", "n2"]), "each group must be a list of names, not str"),
     ]:
-        with pytest.raises(TypeError, match=said):
+        with pytest.raises(TypeError, match=message):
             await call()
 
 

@@ -13,17 +13,17 @@ from swarmtui.wire.node_calls import GetStatus, StatePiece, StreamState
 from swarmtui.wire.rpc import CallRejected
 from tests.client.conftest import FakeNode
 
-VOUCHED = "cannot save the state without confirmation from a quorum"
+NO_QUORUM_MESSAGE = "cannot save the state without confirmation from a quorum"
 
 
 @pytest.fixture
-def saving(monkeypatch):
-    """Make each manager stream a state that holds its name. A test can replace `saving.state`."""
+def state_source(monkeypatch):
+    """Make each manager stream a state that holds its name. A test can replace `state_source.state`."""
     plain = FakeNode.answer
 
     async def state(node: FakeNode, call: StreamState):
         if node.stale and not call.stale:
-            raise CallRejected("no-quorum", VOUCHED)
+            raise CallRejected("no-quorum", NO_QUORUM_MESSAGE)
         yield StatePiece(node.applied, node.term, node.entry.name.encode())
         yield StatePiece(node.applied, node.term, last=True)
 
@@ -51,7 +51,7 @@ async def test_no_quorum_is_reported_even_if_the_last_manager_tried_is_dead(worl
 
     async def pieces(state, name, stale):
         await state.connections.report(name) or await state.connections.ask(name, GetStatus())
-        raise Refused("no-quorum", VOUCHED)
+        raise Refused("no-quorum", NO_QUORUM_MESSAGE)
         yield
 
     monkeypatch.setattr("swarmtui.client.backup._receive_pieces", pieces)
@@ -59,21 +59,21 @@ async def test_no_quorum_is_reported_even_if_the_last_manager_tried_is_dead(worl
         await cluster.save_backup(tmp_path / "b.swarm")
 
 
-async def test_the_no_quorum_error_suggests_a_stale_backup(world, cluster, saving, tmp_path):
+async def test_the_no_quorum_error_suggests_a_stale_backup(world, cluster, state_source, tmp_path):
     await lose_majority(world)
     with pytest.raises(NoQuorum, match=r"2 of 5 managers reachable, 3 needed.* or save .* with --stale$"):
         await cluster.save_backup(tmp_path / "b.swarm")
     assert not list(tmp_path.glob("*b.swarm*"))
 
 
-async def test_an_election_raises_no_leader_rather_than_no_quorum(world, cluster, saving, tmp_path):
+async def test_an_election_raises_no_leader_rather_than_no_quorum(world, cluster, state_source, tmp_path):
     for name in world.nodes:
         world.nodes[name].stale = True
     with pytest.raises(NoLeader, match=r"try again, or save .* with --stale$"):
         await cluster.save_backup(tmp_path / "b.swarm")
 
 
-async def test_a_stale_backup_comes_from_the_most_up_to_date_manager(world, cluster, saving, tmp_path):
+async def test_a_stale_backup_comes_from_the_most_up_to_date_manager(world, cluster, state_source, tmp_path):
     await lose_majority(world)
     saved = await cluster.save_backup(tmp_path / "b.swarm", stale=True)
     assert (saved.head.saved_by, saved.head.index, saved.head.stale) == ("n4", 9, True)
@@ -81,13 +81,13 @@ async def test_a_stale_backup_comes_from_the_most_up_to_date_manager(world, clus
     assert b"".join(read_state(tmp_path / "b.swarm")) == b"n4"
 
 
-async def test_a_stale_backup_comes_from_the_named_manager(world, cluster, saving, tmp_path):
+async def test_a_stale_backup_comes_from_the_named_manager(world, cluster, state_source, tmp_path):
     await lose_majority(world)
     saved = await cluster.save_backup(tmp_path / "b.swarm", node="n3", stale=True)
     assert (saved.head.saved_by, saved.head.index) == ("n3", 7)
 
 
-async def test_a_stale_backup_raises_no_host_if_all_managers_are_down(world, cluster, saving, tmp_path):
+async def test_a_stale_backup_raises_no_host_if_all_managers_are_down(world, cluster, state_source, tmp_path):
     for name in ("n1", "n2", "n3", "n4", "n5"):
         await world.nodes[name].die()
     with pytest.raises(NoHost, match="swarmtui up"):
@@ -97,7 +97,7 @@ async def test_a_stale_backup_raises_no_host_if_all_managers_are_down(world, clu
 @pytest.mark.parametrize("stale", [False, True])
 @pytest.mark.parametrize("pieces", [0, 1])
 async def test_a_stalled_transfer_names_the_manager_and_leaves_no_file(
-    world, cluster, saving, monkeypatch, tmp_path, pieces, stale
+    world, cluster, state_source, monkeypatch, tmp_path, pieces, stale
 ):
 
     async def state(node: FakeNode, call: StreamState):
@@ -105,7 +105,7 @@ async def test_a_stalled_transfer_names_the_manager_and_leaves_no_file(
             yield StatePiece(node.applied, node.term, b"some of it")
         await trio.sleep_forever()
 
-    saving.state = state
+    state_source.state = state
     monkeypatch.setattr("swarmtui.client.backup.PIECE_TIMEOUT_S", 0.1)
     monkeypatch.setattr("swarmtui.client.backup.StreamState", partial(StreamState, timeout_s=0.1))
     with (
@@ -116,14 +116,16 @@ async def test_a_stalled_transfer_names_the_manager_and_leaves_no_file(
     assert not list(tmp_path.glob("*b.swarm*"))
 
 
-async def test_a_slow_transfer_that_keeps_progressing_does_not_time_out(world, cluster, saving, monkeypatch, tmp_path):
+async def test_a_slow_transfer_that_keeps_progressing_does_not_time_out(
+    world, cluster, state_source, monkeypatch, tmp_path
+):
     async def state(node: FakeNode, call: StreamState):
         for _ in range(8):
             await trio.sleep(0.1)
             yield StatePiece(node.applied, node.term, b"x")
         yield StatePiece(node.applied, node.term, last=True)
 
-    saving.state = state
+    state_source.state = state
     monkeypatch.setattr("swarmtui.client.backup.PIECE_TIMEOUT_S", 0.5)
     await cluster.save_backup(tmp_path / "b.swarm", stale=True)
     assert b"".join(read_state(tmp_path / "b.swarm")) == b"x" * 8

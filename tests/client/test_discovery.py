@@ -29,7 +29,7 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return state_directory()
 
 
-def make(base: Path, name: str, *, running: bool = False) -> Path:
+def make_cluster(base: Path, name: str, *, running: bool = False) -> Path:
     """Create a `.swarmtui/` with a manifest and, if `running`, a host."""
     directory = base / ".swarmtui"
     directory.mkdir(parents=True, mode=0o700)
@@ -41,13 +41,13 @@ def make(base: Path, name: str, *, running: bool = False) -> Path:
 
 
 def test_a_directory_selects_its_cluster_with_or_without_dot_swarmtui(tmp_path):
-    directory = make(tmp_path / "dev", "dev")
+    directory = make_cluster(tmp_path / "dev", "dev")
     for selector in (directory, directory.parent, str(directory), "dev", "./dev", Path("dev")):
         assert find_cluster(selector, tmp_path) == directory
 
 
 def test_the_nearest_cluster_upward_is_found(tmp_path):
-    outer, inner = make(tmp_path, "outer"), make(tmp_path / "a", "inner")
+    outer, inner = make_cluster(tmp_path, "outer"), make_cluster(tmp_path / "a", "inner")
     deep = tmp_path / "a" / "b" / "c"
     deep.mkdir(parents=True)
     assert find_cluster(None, deep) == inner
@@ -56,7 +56,7 @@ def test_the_nearest_cluster_upward_is_found(tmp_path):
 
 def test_a_nearer_cluster_file_hides_the_outer_cluster(tmp_path):
     """Otherwise `down` in a new work tree inside a project would stop the project's cluster."""
-    outer = make(tmp_path, "outer")
+    outer = make_cluster(tmp_path, "outer")
     (tmp_path / "cluster.toml").touch()
     tree = tmp_path / "trees" / "new"
     (tree / "src").mkdir(parents=True)
@@ -72,7 +72,11 @@ def test_a_nearer_cluster_file_hides_the_outer_cluster(tmp_path):
 
 
 def test_the_argument_overrides_the_variable_which_overrides_the_nearest_cluster(tmp_path, monkeypatch):
-    near, said, meant = make(tmp_path, "near"), make(tmp_path / "said", "said"), make(tmp_path / "meant", "meant")
+    near, said, meant = (
+        make_cluster(tmp_path, "near"),
+        make_cluster(tmp_path / "said", "said"),
+        make_cluster(tmp_path / "meant", "meant"),
+    )
     monkeypatch.setenv("SWARMTUI_CLUSTER", str(meant))
     assert find_cluster(None, tmp_path) == meant
     assert find_cluster(said, tmp_path) == said
@@ -83,7 +87,7 @@ def test_the_argument_overrides_the_variable_which_overrides_the_nearest_cluster
 @pytest.mark.parametrize("selector", [None, "dev"])
 def test_an_unreadable_own_directory_is_reported(tmp_path, monkeypatch, selector):
     """The permission error is simulated, because root can read everything."""
-    closed = make(tmp_path / "dev", "dev")
+    closed = make_cluster(tmp_path / "dev", "dev")
     is_file = Path.is_file
 
     def asked(path: Path) -> bool:
@@ -103,13 +107,13 @@ def test_an_unreadable_own_directory_is_reported(tmp_path, monkeypatch, selector
 
 @pytest.mark.parametrize("mode", [0o770, 0o707, 0o777])
 def test_a_directory_writable_by_others_is_skipped(tmp_path, mode):
-    outer = make(tmp_path, "outer")
-    make(tmp_path / "shared", "planted").chmod(mode)
+    outer = make_cluster(tmp_path, "outer")
+    make_cluster(tmp_path / "shared", "planted").chmod(mode)
     assert find_cluster(None, tmp_path / "shared") == outer
 
 
 def test_another_users_directory_is_skipped(tmp_path, monkeypatch):
-    make(tmp_path, "foreign")
+    make_cluster(tmp_path, "foreign")
     monkeypatch.setattr(os, "getuid", lambda: 12345)
     with pytest.raises(NoCluster):
         find_cluster(None, tmp_path)
@@ -118,24 +122,24 @@ def test_another_users_directory_is_skipped(tmp_path, monkeypatch):
 def test_the_default_cluster_is_selected_last_and_only_while_it_runs(tmp_path, state):
     here = tmp_path / "here"
     here.mkdir()
-    directory = make(state / "demo", "demo")
+    directory = make_cluster(state / "demo", "demo")
     with pytest.raises(NoCluster, match="swarmtui up"):
         find_cluster(None, here)
     be_host(directory, "127.0.0.1:1")
     assert find_cluster(None, here) == directory
-    near = make(here, "near")
+    near = make_cluster(here, "near")
     assert find_cluster(None, here) == near
 
 
 def test_clusters_are_found_by_name_from_anywhere(tmp_path):
-    directory = make(tmp_path / "one", "dev", running=True)
+    directory = make_cluster(tmp_path / "one", "dev", running=True)
     register_cluster(directory)
     assert find_cluster("dev", Path("/")) == directory
     assert [(found.name, found.running, found.directory) for found in list_clusters()] == [("dev", True, directory)]
 
 
 def test_a_shared_name_selects_the_running_cluster_or_is_ambiguous(tmp_path):
-    first, second = make(tmp_path / "one", "dev"), make(tmp_path / "two", "dev")
+    first, second = make_cluster(tmp_path / "one", "dev"), make_cluster(tmp_path / "two", "dev")
     for directory in (first, second):
         register_cluster(directory)
     with pytest.raises(NoCluster, match=r"2 clusters are called dev.*one.*two"):
@@ -148,23 +152,26 @@ def test_the_no_cluster_error_lists_the_running_clusters(tmp_path):
     here = tmp_path / "here"
     here.mkdir()
 
-    def told() -> str:
+    def error_message() -> str:
         with pytest.raises(NoCluster) as missing:
             find_cluster(None, here)
         return str(missing.value)
 
-    assert told() == "no cluster here, and none is running; start one with swarmtui up"
-    shop = make(tmp_path / "a", "shop", running=True)
+    assert error_message() == "no cluster here, and none is running; start one with swarmtui up"
+    shop = make_cluster(tmp_path / "a", "shop", running=True)
     register_cluster(shop)
-    assert told() == f"no cluster here; shop is running in {tmp_path / 'a'}: select it with --cluster shop"
-    register_cluster(make(tmp_path / "b", "dev", running=True))
-    assert told() == "no cluster here; dev, shop are running: select one with --cluster"
-    register_cluster(make(tmp_path / "c", "dev", running=True))
-    assert told() == f"no cluster here; {tmp_path / 'b'}, {tmp_path / 'c'}, shop are running: select one with --cluster"
+    assert error_message() == f"no cluster here; shop is running in {tmp_path / 'a'}: select it with --cluster shop"
+    register_cluster(make_cluster(tmp_path / "b", "dev", running=True))
+    assert error_message() == "no cluster here; dev, shop are running: select one with --cluster"
+    register_cluster(make_cluster(tmp_path / "c", "dev", running=True))
+    assert (
+        error_message()
+        == f"no cluster here; {tmp_path / 'b'}, {tmp_path / 'c'}, shop are running: select one with --cluster"
+    )
 
 
 def test_registrations_of_deleted_clusters_are_removed(tmp_path, state):
-    directory = make(tmp_path / "one", "dev")
+    directory = make_cluster(tmp_path / "one", "dev")
     register_cluster(directory)
     (state / "clusters" / "broken.json").write_text("{")
     (directory / "cluster.json").unlink()
@@ -173,7 +180,7 @@ def test_registrations_of_deleted_clusters_are_removed(tmp_path, state):
 
 
 def test_a_copied_cluster_is_refused_however_it_is_selected(tmp_path):
-    original = make(tmp_path / "one", "dev")
+    original = make_cluster(tmp_path / "one", "dev")
     (original / "nodes").mkdir()
     register_cluster(original)
     shutil.copytree(original.parent, tmp_path / "two")
@@ -198,7 +205,7 @@ def test_a_missing_cluster_or_bad_manifest_raises_no_cluster(tmp_path):
 
 
 def test_a_cluster_of_a_newer_version_is_refused_but_stays_registered(tmp_path, state):
-    directory = make(tmp_path, "dev")
+    directory = make_cluster(tmp_path, "dev")
     register_cluster(directory)
     manifest = json.loads((directory / "cluster.json").read_text())
     (directory / "cluster.json").write_text(json.dumps(manifest | {"format": MANIFEST_FORMAT + 1}))
@@ -210,5 +217,5 @@ def test_a_cluster_of_a_newer_version_is_refused_but_stays_registered(tmp_path, 
 
 async def test_a_missing_certificate_raises_no_cluster(tmp_path):
     with pytest.raises(NoCluster, match="cannot read the observer certificate"):
-        async with connect(make(tmp_path, "dev"), role="observer"):
+        async with connect(make_cluster(tmp_path, "dev"), role="observer"):
             pytest.fail("connected")

@@ -41,5 +41,5 @@ def test_try_again_catches_exactly_the_errors_with_its_exit_code():
 
 
 def test_the_client_opens_only_nurseries_that_unwrap_errors():
-    sources = Path(swarmtui.client.__file__).parent.glob("*.py")
+    sources = Path(swarmtui.client.__file__).parent.rglob("*.py")
     assert not [source.name for source in sources if "trio.open_nursery" in source.read_text()]

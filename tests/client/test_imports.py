@@ -24,7 +24,8 @@ def imported(module: Path) -> set[str]:
 
 
 def test_the_clients_modules_have_no_import_cycle():
-    modules = {path.stem: path for path in Path(swarmtui.client.__file__).parent.glob("*.py")}
+    root = Path(swarmtui.client.__file__).parent
+    modules = {".".join(path.relative_to(root).with_suffix("").parts): path for path in root.rglob("*.py")}
     graph = {name: imported(path) & modules.keys() for name, path in modules.items()}
-    assert graph["cluster"] > {"kv", "services"}
+    assert graph["cluster"] > {"kv", "services", "routing.connections"}
     assert list(TopologicalSorter(graph).static_order())  # raises CycleError, which names the cycle

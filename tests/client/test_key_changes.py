@@ -11,22 +11,22 @@ import trio.testing
 from swarmtui.client import Cluster, NoCluster
 from swarmtui.client.key_changes import KeyChange
 from swarmtui.wire.node_calls import WatchRecords
-from tests.client.conftest import FakeSwarm
+from tests.client.conftest import FakeSwarm, until
 
-Told = list[KeyChange]
+Changes = list[KeyChange]
 
 
 @pytest.fixture(autouse=True)
-def quickly(monkeypatch):
+def short_timeouts(monkeypatch):
     monkeypatch.setattr("swarmtui.client.routing.connections.QUIET_S", 0.05)
     monkeypatch.setattr("swarmtui.client.routing.hedged_requests.QUIET_S", 0.05)
     monkeypatch.setattr("swarmtui.client.following.SILENT_S", 0.2)
 
 
 @pytest.fixture
-async def told(world: FakeSwarm, cluster: Cluster, nursery: trio.Nursery) -> Told:
+async def received(world: FakeSwarm, cluster: Cluster, nursery: trio.Nursery) -> Changes:
     """The changes that a watcher of q/ receives from now on."""
-    changes: Told = []
+    changes: Changes = []
 
     async def watch() -> None:
         async for change in cluster.kv.watch("q/"):
@@ -40,12 +40,6 @@ async def told(world: FakeSwarm, cluster: Cluster, nursery: trio.Nursery) -> Tol
     return changes
 
 
-async def until(what) -> None:
-    with trio.fail_after(10):
-        while not what():
-            await trio.testing.wait_all_tasks_blocked(0.01)
-
-
 def watched(world: FakeSwarm) -> list[str]:
     return [name for name, node in world.nodes.items() if node.calls["WatchRecords"]]
 
@@ -54,14 +48,14 @@ async def write(cluster: Cluster, *numbers: int) -> list[tuple[str, int]]:
     return [(f"q/{number}", await cluster.kv.put(f"q/{number}", "x")) for number in numbers]
 
 
-def seen(told: Told) -> list[tuple[str, int]]:
-    return [(change.key, change.version) for change in told]
+def seen(received: Changes) -> list[tuple[str, int]]:
+    return [(change.key, change.version) for change in received]
 
 
-async def test_a_watch_leaves_a_paused_or_partitioned_manager_without_losing_changes(world, cluster, told):
-    expected = seen(told)
+async def test_a_watch_leaves_a_paused_or_partitioned_manager_without_losing_changes(world, cluster, received):
+    expected = seen(received)
     expected += await write(cluster, 1, 2)
-    await until(lambda: len(told) == len(expected))
+    await until(lambda: len(received) == len(expected))
     (source,) = watched(world)
     world.nodes[source].fall_silent()
     world.elect("n2", but=source)
@@ -69,23 +63,23 @@ async def test_a_watch_leaves_a_paused_or_partitioned_manager_without_losing_cha
     version = await cluster.kv.put("other", "x")
     await cluster.kv.delete("q/3")
     expected.append(("q/3", version + 1))
-    await until(lambda: len(told) == len(expected))
+    await until(lambda: len(received) == len(expected))
 
     (source,) = set(watched(world)) - {source}
     world.nodes[source].deaf_to = (WatchRecords,)
     world.nodes[source].heard = (source,)
     world.elect("n3", but=source)
     expected += await write(cluster, 3, 5)
-    await until(lambda: len(told) == len(expected))
-    assert seen(told) == expected
-    assert not any(change.missed for change in told)
+    await until(lambda: len(received) == len(expected))
+    assert seen(received) == expected
+    assert not any(change.missed for change in received)
 
 
-async def test_changes_missing_from_the_history_are_reconstructed_and_marked_missed(world, cluster, told):
+async def test_changes_missing_from_the_history_are_reconstructed_and_marked_missed(world, cluster, received):
     (source,) = watched(world)
     await write(cluster, 2, 1)
-    await until(lambda: len(told) == 3)
-    told.clear()
+    await until(lambda: len(received) == 3)
+    received.clear()
     await world.nodes[source].die()
     world.elect("n2", but=source)
     (z, a) = await write(cluster, 9, 0)
@@ -93,10 +87,10 @@ async def test_changes_missing_from_the_history_are_reconstructed_and_marked_mis
     await cluster.kv.delete("q/before")
     last = world.store.index
     world.store._history.restart(last)
-    await until(lambda: len(told) == 4)
-    assert seen(told[:2]) == [z, a]
-    assert sorted(seen(told[2:])) == [("q/1", last), ("q/before", last)]
-    assert all(change.missed for change in told)
+    await until(lambda: len(received) == 4)
+    assert seen(received[:2]) == [z, a]
+    assert sorted(seen(received[2:])) == [("q/1", last), ("q/before", last)]
+    assert all(change.missed for change in received)
 
 
 async def test_a_watch_can_start_after_a_given_version(world, cluster):

@@ -18,14 +18,14 @@ class SlowDials:
 
     def __init__(self) -> None:
         self.begun = 0
-        self.may_go_on = trio.Event()
+        self.released = trio.Event()
         self.fails = False
 
     async def __call__(self, address, credentials, expected, **options):
         if expected != node_id("n1"):
             return await dial(address, credentials, expected, **options)
         self.begun += 1
-        await self.may_go_on.wait()
+        await self.released.wait()
         if self.fails:
             raise DialFailed("no answer")
         return await dial(address, credentials, expected, **options)
@@ -45,7 +45,7 @@ async def test_a_dial_continues_after_its_caller_times_out(world, dials):
         for _ in range(3):
             with pytest.raises(NotReached, match=r"connection timed out after 0(\.01)? s"):
                 await cluster.ask("n1", GetStatus(), 0.01)
-        dials.may_go_on.set()
+        dials.released.set()
         with trio.fail_after(5):
             assert isinstance(await cluster.ask("n1", GetStatus(), 5.0), NodeReport)
         assert dials.begun == 1
@@ -66,12 +66,12 @@ async def test_a_caller_that_joins_a_failing_dial_dials_again(world, dials):
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(ask)
                 await trio.testing.wait_all_tasks_blocked()
-                failing, dials.may_go_on = dials.may_go_on, trio.Event()
+                failing, dials.released = dials.released, trio.Event()
                 failing.set()
                 while dials.begun < 2:
                     await trio.lowlevel.checkpoint()
                 dials.fails = False
-                dials.may_go_on.set()
+                dials.released.set()
         assert isinstance(found[0], NodeReport)
         assert dials.begun == 2
 
@@ -97,17 +97,17 @@ async def test_a_call_waits_for_the_first_connection_if_all_dials_are_slow(
     world, monkeypatch: pytest.MonkeyPatch, what
 ):
     """The dials succeed only after every first attempt has timed out."""
-    may_go_on = trio.Event()
+    released = trio.Event()
     for module, name in ((leader_finder, "DIAL_TIMEOUT_S"), (links, "PATIENCE_S"), (lookups, "TIMEOUT_S")):
         monkeypatch.setattr(module, name, 0.01)
 
     async def crowded(*args, **options):
-        await may_go_on.wait()
+        await released.wait()
         return await dial(*args, **options)
 
     async def until_all_wait_for_connections() -> None:
         await reaching.wait()
-        may_go_on.set()
+        released.set()
 
     monkeypatch.setattr(links, "dial", crowded)
     await world.start()

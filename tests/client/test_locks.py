@@ -12,16 +12,10 @@ from swarmtui.client.locks import RENEWALS, default_ttl_s
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import LEASE_TTL_MAX_S, Remove, Transaction
 from swarmtui.objects.records import KeyValue, Lease
-from tests.client.conftest import connected
+from tests.client.conftest import connected, until
 
 TTL_S = 1.0
 GRACE_S = 0.2
-
-
-async def until(condition) -> None:
-    with trio.fail_after(10):
-        while not condition():
-            await trio.testing.wait_all_tasks_blocked(0.005)
 
 
 def keys(world) -> list[str]:

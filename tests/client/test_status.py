@@ -27,7 +27,7 @@ NODE_FIELDS = (
 
 
 @pytest.fixture(autouse=True)
-def patient(monkeypatch, request):
+def long_timeouts(monkeypatch, request):
     """Lengthen the timeouts for a busy machine, except in tests with "silence" in their name."""
     if "silence" not in request.node.name:
         monkeypatch.setattr("swarmtui.client.status.STATUS_TIMEOUT_S", 10.0)

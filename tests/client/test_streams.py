@@ -5,7 +5,7 @@ import time
 import trio
 
 from swarmtui.objects.records import KeyValue
-from tests.client.conftest import connected
+from tests.client.conftest import connected, until
 
 
 async def texts(events, count: int) -> list[str]:
@@ -21,9 +21,9 @@ async def texts(events, count: int) -> list[str]:
 async def test_past_events_of_all_nodes_are_merged_by_time(world, cluster):
     await world.start_host()
     now = time.time()
-    world.nodes["n2"].tell("raft", "second", now - 2)
-    world.nodes["n1"].tell("raft", "first", now - 3)
-    world.host_events.tell("host", "third", now - 1)
+    world.nodes["n2"].add_event("raft", "second", now - 2)
+    world.nodes["n1"].add_event("raft", "first", now - 3)
+    world.host_events.add_event("host", "third", now - 1)
     found = [event async for event in cluster.events(follow=False)]
     assert [event.text for event in found] == ["first", "second", "third"]
     assert [event.node for event in found] == ["n1", "n2", "host"]
@@ -33,7 +33,7 @@ async def test_past_events_of_all_nodes_are_merged_by_time(world, cluster):
 
 async def test_events_resume_after_a_disconnection_without_duplicates(world, cluster):
     n1, n2 = world.nodes["n1"], world.nodes["n2"]
-    n2.tell("raft", "held", time.time())
+    n2.add_event("raft", "held", time.time())
     events = cluster.events(since=time.time() - 60)
     assert await texts(events, 1) == ["n2: held"]
     events = cluster.events(since=time.time() - 60)
@@ -50,18 +50,15 @@ async def test_events_resume_after_a_disconnection_without_duplicates(world, clu
     async with trio.open_nursery() as nursery:
         nursery.start_soon(read)
         with trio.fail_after(10):
-            while "held" not in received or not n1.calls["Observe"]:
-                await trio.testing.wait_all_tasks_blocked(0.01)
-            n2.tell("raft", "live")
-            while "live" not in received:
-                await trio.testing.wait_all_tasks_blocked(0.01)
+            await until(lambda: "held" in received and n1.calls["Observe"])
+            n2.add_event("raft", "live")
+            await until(lambda: "live" in received)
             await n2.die()
-            n1.tell("election", "n2 is gone")
-            n2.tell("raft", "said while nobody listened")
+            n1.add_event("election", "n2 is gone")
+            n2.add_event("raft", "said while nobody listened")
             await n2.start()
-            while "said while nobody listened" not in received:
-                await trio.testing.wait_all_tasks_blocked(0.01)
-            n2.tell("raft", "last")
+            await until(lambda: "said while nobody listened" in received)
+            n2.add_event("raft", "last")
             await enough.wait()
     assert received == ["held", "live", "n2 is gone", "said while nobody listened", "last"]
 
@@ -69,25 +66,23 @@ async def test_events_resume_after_a_disconnection_without_duplicates(world, clu
 async def test_events_of_a_restarted_node_are_followed_from_its_first(world, cluster):
     n3 = world.nodes["n3"]
     for number in range(5):
-        n3.tell("raft", f"before {number}")
+        n3.add_event("raft", f"before {number}")
     received: list[str] = []
 
     async def read() -> None:
         async for event in cluster.events(since=time.time() - 60):
-            received.append(event.text)  # noqa: PERF401 - what was received by now is looked at
+            received.append(event.text)  # noqa: PERF401 - the list is read while it grows
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(read)
         with trio.fail_after(10):
-            while len(received) < 5:
-                await trio.testing.wait_all_tasks_blocked(0.01)
+            await until(lambda: len(received) >= 5)
             await n3.die()
             n3.events.clear()
             n3.started_at += 1.0
-            n3.tell("raft", "after")
+            n3.add_event("raft", "after")
             await n3.start()
-            while len(received) < 6:
-                await trio.testing.wait_all_tasks_blocked(0.01)
+            await until(lambda: len(received) >= 6)
         nursery.cancel_scope.cancel()
     assert received == [*(f"before {number}" for number in range(5)), "after"]
 
@@ -97,34 +92,28 @@ async def test_a_watch_yields_new_changes_and_survives_its_managers_death(world)
     async with connected(world) as cluster:
         for key in ("a/first", "a/old", "a/same", "a/still"):
             await cluster.kv.put(key, "1")
-        told: list[tuple[str, bytes | None]] = []
+        changes: list[tuple[str, bytes | None]] = []
 
         async def watch() -> None:
             async for change in cluster.kv.watch("a/"):
-                told.append((change.key, change.record.value if change.record else None))  # noqa: PERF401 - as above
-
-        async def until(count: int) -> None:
-            with trio.fail_after(10):
-                while len(told) < count:
-                    await trio.testing.wait_all_tasks_blocked(0.01)
+                changes.append((change.key, change.record.value if change.record else None))  # noqa: PERF401 - as above
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(watch)
             with trio.fail_after(10):
-                while not sum(node.calls["WatchRecords"] for node in world.nodes.values()):
-                    await trio.testing.wait_all_tasks_blocked(0.01)
+                await until(lambda: sum(node.calls["WatchRecords"] for node in world.nodes.values()))
             await cluster.kv.put("b/other", "x")
             await cluster.kv.put("a/new", "2")
-            await until(1)
+            await until(lambda: len(changes) >= 1)
             watched = next(node for node in world.nodes.values() if node.calls["WatchRecords"])
             await watched.die()
             world.nodes["n1"].role, world.nodes["n2"].role = "follower", "leader"
             await cluster.kv.delete("a/old")
             await cluster.kv.put("a/new", "3")
-            await until(3)
+            await until(lambda: len(changes) >= 3)
             nursery.cancel_scope.cancel()
-        assert told[0] == ("a/new", b"2")
-        assert sorted(told[1:], key=str) == [("a/new", b"3"), ("a/old", None)]
+        assert changes[0] == ("a/new", b"2")
+        assert sorted(changes[1:], key=str) == [("a/new", b"3"), ("a/old", None)]
         assert isinstance(await cluster.kv.get("a/new"), KeyValue)
 
 
@@ -149,56 +138,52 @@ async def test_events_that_are_followed_never_end(world, cluster):
 async def test_events_until_a_past_time_end_without_following(world, cluster):
     now = time.time()
     for age, text in ((30, "early"), (20, "in time"), (10, "late")):
-        world.nodes["n2"].tell("raft", text, now - age)
+        world.nodes["n2"].add_event("raft", text, now - age)
     with trio.fail_after(10):
-        told = [event.text async for event in cluster.events(since=now - 25, until=now - 15)]
-    assert told == ["in time"]
+        changes = [event.text async for event in cluster.events(since=now - 25, until=now - 15)]
+    assert changes == ["in time"]
 
 
 async def test_events_until_a_future_time_are_followed_until_then(world, cluster, nursery, monkeypatch):
     """An event from before `until` is included even if it arrives slightly later."""
     monkeypatch.setattr("swarmtui.client.events.LATE_S", 1.0)  # for a busy machine
     n1 = world.nodes["n1"]
-    until = time.time() + 1.0
-    n1.tell("raft", "held", until - 5)
+    end = time.time() + 1.0
+    n1.add_event("raft", "held", end - 5)
     received: list[str] = []
 
-    async def tell() -> None:
+    async def add_event() -> None:
         with trio.fail_after(10):
-            while "held" not in received or not n1.calls["Observe"]:
-                await trio.testing.wait_all_tasks_blocked(0.01)
-            n1.tell("raft", "live", until - 0.1)
-            while "live" not in received:
-                await trio.testing.wait_all_tasks_blocked(0.01)
-            n1.tell("raft", "too late", until + 0.001)
-            while time.time() < until:
-                await trio.testing.wait_all_tasks_blocked(0.01)
-            n1.tell("raft", "just before", until - 0.001)
+            await until(lambda: "held" in received and n1.calls["Observe"])
+            n1.add_event("raft", "live", end - 0.1)
+            await until(lambda: "live" in received)
+            n1.add_event("raft", "too late", end + 0.001)
+            await until(lambda: time.time() >= end)
+            n1.add_event("raft", "just before", end - 0.001)
 
-    nursery.start_soon(tell)
+    nursery.start_soon(add_event)
     with trio.fail_after(10):
-        async for event in cluster.events(since=until - 60, until=until):
-            received.append(event.text)  # noqa: PERF401 - what was received by now is looked at
+        async for event in cluster.events(since=end - 60, until=end):
+            received.append(event.text)  # noqa: PERF401 - the list is read while it grows
     assert received == ["held", "live", "just before"]
-    assert time.time() >= until
+    assert time.time() >= end
 
 
 async def test_events_are_not_lost_if_until_passes_while_waiting_for_a_paused_node(world, cluster):
     world.nodes["n2"].fall_silent()
-    until = time.time() + 0.4
-    world.nodes["n1"].tell("raft", "held", until - 2)
+    end = time.time() + 0.4
+    world.nodes["n1"].add_event("raft", "held", end - 2)
     received: list[str] = []
 
     async def read() -> None:
-        async for event in cluster.events(since=until - 60, until=until):
+        async for event in cluster.events(since=end - 60, until=end):
             received.append(event.text)  # noqa: PERF401 - as above
 
     with trio.fail_after(10):
         async with trio.open_nursery() as nursery:
             nursery.start_soon(read)
-            while not world.nodes["n1"].calls["Observe"]:
-                await trio.testing.wait_all_tasks_blocked(0.01)
-            world.nodes["n1"].tell("raft", "meanwhile", until - 0.001)
+            await until(lambda: world.nodes["n1"].calls["Observe"])
+            world.nodes["n1"].add_event("raft", "meanwhile", end - 0.001)
     assert received == ["held", "meanwhile"]
 
 
@@ -211,14 +196,14 @@ async def test_a_slow_but_responsive_node_delivers_all_its_past_events(world, cl
             yield answer
 
     monkeypatch.setattr(type(world.nodes["n2"]), "_observe", slowly)
-    world.nodes["n2"].tell("raft", "first")
-    world.nodes["n2"].tell("raft", "second")
+    world.nodes["n2"].add_event("raft", "first")
+    world.nodes["n2"].add_event("raft", "second")
     assert [event.text async for event in cluster.events(follow=False)] == ["first", "second"]
 
 
 async def test_events_are_delivered_after_the_clock_is_set_back(world, cluster):
     n2 = world.nodes["n2"]
-    n2.tell("raft", "before")
+    n2.add_event("raft", "before")
     events = cluster.events()
     received: list[str] = []
 
@@ -231,8 +216,7 @@ async def test_events_are_delivered_after_the_clock_is_set_back(world, cluster):
     with trio.fail_after(10):
         async with trio.open_nursery() as nursery:
             nursery.start_soon(read)
-            while n2.calls["Observe"] < 2:
-                await trio.testing.wait_all_tasks_blocked(0.01)
-            n2.tell("raft", "an hour ago", time.time() - 3600)
-            n2.tell("raft", "and a little later", time.time() - 3599)
+            await until(lambda: n2.calls["Observe"] >= 2)
+            n2.add_event("raft", "an hour ago", time.time() - 3600)
+            n2.add_event("raft", "and a little later", time.time() - 3599)
     assert received == ["an hour ago", "and a little later"]
