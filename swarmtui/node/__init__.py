@@ -1,20 +1,21 @@
 """The node process, which connects the other packages and runs them in one nursery.
 
-    bytes ──wire──▶ peers ──▶ consensus (owns the raft core) ──▶ disk thread ──▶ storage
-                      │            │ apply
-                      │            ▼
-                      │          store ──watch──▶ leadership (manager, only while leading)
-                      │            ▲ transactions        │ assignments
-    clients ─────▶ answers ──▶ proposals                 ▼
-                      └────────────────────────────── sessions ◀──▶ agent ──▶ launcher ──▶ tasks
-
     run           starts a node from its directory; power_pipe kills it when the host exits
     node          the parts of every node; manager_side adds a manager's parts, which role_switch starts and stops
-    consensus     drives the Raft core and carries out its effects; disk performs its writes on one thread
-    writes        proposes a client's write or forwards it to the leader; proposals and reads track the pending requests
-    leadership    runs the manager from the moment the leader's first entry is applied until it steps down
-    answers       handles client calls; observers streams events to clients
+    answers       handles client calls
+    replication/  drives the Raft core: proposals, reads, the disk, snapshots and the connections to peers
+    leadership    runs the manager's loops from when the leader's first entry is applied until it steps down
+    sessions      routes messages between agents (agent_session) and the leader's dispatcher
+    reporting/    events and status updates for observers; journal writes them to disk
 
-Decisions about consensus, scheduling and tasks belong in other packages. A disk failure or a violated invariant terminates the
-process, and only a new process may reopen the directory.
+The path of a write, with the modules of `replication/`:
+
+    1. `answers` receives the Propose call. `writes` forwards it to the leader, unless this node is the leader.
+    2. `proposals` packs its transactions into log entries, and `consensus` feeds those to the Raft core.
+    3. `peers` sends the entries to the followers while `disk` writes them to the local log.
+    4. Once a majority has an entry on disk, `consensus` applies it to the store.
+    5. `proposals` gives the store's results to the waiting call, which sends them to the client.
+
+Decisions about consensus, scheduling and tasks belong in other packages. A disk failure or a violated invariant
+terminates the process, and only a new process may reopen the directory.
 """

@@ -1,8 +1,7 @@
 """Handles client calls, one method each. Authorization has already been checked.
 
-Views are answered from this node's own store. `VIEW` tries to confirm with a quorum for one election timeout and else
-answers what is here, marked stale; `LINEARIZABLE` is confirmed or refused; `STALE` does not ask. Keys are given unconfirmed to
-a client that confirms them by itself, with this manager's word (`raft.attestation`).
+Reads are served from this node's own store, after confirming with a quorum as far as their `Consistency` requires. In a
+quorum read the client does the confirming, using this manager's attestation (`raft.attestation`).
 """
 
 from __future__ import annotations
@@ -72,24 +71,26 @@ from swarmtui.wire.rpc import CallRejected
 from swarmtui.wire.rules import NOT_A_MANAGER
 from swarmtui.wire.task_calls import EnterTask, SignalTask, TaskOutput
 
-HEARD_S = 1.5  # without a leader: who said anything at all in this time counts as answering (or two election timeouts)
+HEARD_S = 1.5  # a non-leader counts a peer as reachable for this long, or for two election timeouts
 
 
 @attrs.define
 class Manager:
-    """What only a manager has to answer with."""
+    """The parts of a manager that the handlers need."""
 
     consensus: Consensus
     writes: Writes
     take_snapshot: Callable[[], None]
     disk_refuses: Callable[[], str]
-    why_stays: Callable[[str], str]  # why this node could not leave the consensus now
-    let_go: Callable[[Frozen], None]  # of a state that nobody reads any more
-    role_since: Callable[[], float] = trio.current_time  # in real time, which the core does not know
+    why_stays: Callable[[str], str]  # why a node cannot be removed from Raft now; "" if it can
+    let_go: Callable[[Frozen], None]  # releases a frozen state in the background
+    role_since: Callable[[], float] = trio.current_time  # when the Raft role last changed, in real time
 
 
 @attrs.define
 class Answers:
+    """The handlers for all calls to one node. `manager` is None on a worker."""
+
     node: NodeEntry
     election_timeout_s: float
     started_at: float
@@ -98,11 +99,11 @@ class Answers:
     observers: Observers
     faults: LinkFaults
     stop: Callable[[], None]
-    read_role: Callable[[], Awaitable[str]]  # "" once it is acted upon, else why not
+    read_role: Callable[[], Awaitable[str]]  # reloads the role from disk; returns "" or the reason for a failure
     manager: Manager | None = None
 
     def __call__(self, call: Call, caller: Identity) -> Answering:
-        """The wire's `Answerer`."""
+        """Return the coroutine or stream that answers a call. This implements `wire.responder.Answerer`."""
         match call:
             case Propose():
                 return self._manager(call).writes.propose(call)
@@ -169,7 +170,7 @@ class Answers:
     # ------------------------------------------------------------------------------------------------------- status
 
     def report(self) -> NodeReport:
-        """What this node says of itself, from memory."""
+        """Return this node's status, from memory."""
         manager = self.manager
         base = NodeReport(
             node_id=self.node.id,
@@ -201,7 +202,7 @@ class Answers:
         return base if manager is None else self._manager_report(base, manager)
 
     def _peer_report(self, member: Member, peer: PeerStatus | None) -> PeerReport:
-        """`peer` is None unless this node leads."""
+        """Build the report on another member. `peer` is None unless this node is the leader."""
         connected = self.peers.connection(member.id) is not None
         if peer is None:
             return PeerReport(member.id, member.name, "", 0, None, connected)
@@ -240,7 +241,7 @@ class Answers:
         )
 
     def reachable(self) -> list[str]:
-        """The voters this manager can vouch for: as raft says if it leads, however few they are, else who speaks to us."""
+        """Return the IDs of the reachable voters: by Raft's count on a leader, otherwise by recent traffic."""
         if self.manager is None:
             return []
         status = self.manager.consensus.status()
@@ -252,13 +253,11 @@ class Answers:
     # -------------------------------------------------------------------------------------------------------- reads
 
     async def _confirm(self, manager: Manager, consistency: Consistency, timeout_s: float) -> str:
-        """Why the local state may not be served as linearizable; "" if it may."""
+        """Confirm that the local state is current. Return "" on success, otherwise the reason."""
         if consistency is Consistency.STALE:
             return "a stale read was requested"
         patience_s = min(timeout_s, 2 * self.election_timeout_s)
-        if (
-            consistency is Consistency.VIEW
-        ):  # who only looks waits for two round trips, not for an election in slow motion
+        if consistency is Consistency.VIEW:  # in slow motion, wait for two round trips rather than a whole election
             patience_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
         return await manager.consensus.reads.confirm(patience_s)
 
@@ -297,7 +296,7 @@ class Answers:
         return self._key_rows(call, await self._confirm(self._manager(call), Consistency.LINEARIZABLE, call.timeout_s))
 
     def _attest(self, call: Attest | GetKeys) -> Attestation:
-        """What this manager says to a client that reads from a quorum."""
+        """Return this manager's attestation for a client's quorum read."""
         _check_number(len(call.asked), ASKED_TOGETHER_MAX, "nodes")
         word = self._manager(call).consensus.attest(call.asked)
         if word is None:
@@ -305,7 +304,7 @@ class Answers:
         return word
 
     def _key_rows(self, call: GetKeys, why: str) -> KeyRows:
-        """What the confirmed local state holds, or `why` it is not confirmed."""
+        """Return as many rows as fit in an answer, or a refusal if `why` gives a reason."""
         store = self._manager(call).consensus.store
         rows = [] if why else store.key_rows(call.keys)
         sizes = [0 if row is None else len(row.value) for row in rows]

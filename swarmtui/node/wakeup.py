@@ -10,7 +10,7 @@ T = TypeVar("T")
 
 
 class Wakeup:
-    """Rung any number of times by anybody, heard once by its one listener: naturally batches what happens meanwhile."""
+    """A signal with one waiter. Any number of notifications before the next wait wake it once, which batches work."""
 
     def __init__(self) -> None:
         self._event = trio.Event()
@@ -23,18 +23,18 @@ class Wakeup:
         return self._event.is_set()
 
     def clear(self) -> None:
-        """Forget that it was rung."""
+        """Discard a pending notification."""
         if self._event.is_set():
             self._event = trio.Event()
 
     async def heard(self) -> None:
-        """Wait until it was rung since the last call."""
+        """Wait for a notification, or return immediately if there was one since the last wait."""
         await self._event.wait()
         self._event = trio.Event()
 
 
 class Promise(Generic[T]):
-    """A value that somebody will give exactly once; giving it again is ignored (the first answer holds)."""
+    """A value that is set once and can be awaited. Later attempts to set it are ignored."""
 
     __slots__ = ("_event", "_value")
 

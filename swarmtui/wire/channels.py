@@ -1,7 +1,6 @@
 """A connection's channels: their priorities, queue limits and permitted roles.
 
-A frame of a higher channel is written before any waiting frame of a lower one, so that a flood of task output never holds
-back a heartbeat.
+Queued frames are sent in order of priority, so a flood of task output never delays a heartbeat.
 """
 
 from __future__ import annotations
@@ -17,19 +16,19 @@ KIB, MIB = 1024, 1024 * 1024
 
 
 class Channel(enum.IntEnum):
-    """In the order of their priority. CONTROL is the wire's own: greeting and farewell."""
+    """The channels, highest priority first. CONTROL carries Hello and Goodbye."""
 
     CONTROL = 0
-    RAFT = 1  # consensus
-    FORWARD = 2  # calls that one manager makes of another
+    RAFT = 1
+    FORWARD = 2  # calls between managers
     AGENT = 3  # sessions between agents and the dispatcher
-    CLIENT = 4  # calls from outside
-    OUTPUT = 5  # output of tasks
+    CLIENT = 4  # calls from clients
+    OUTPUT = 5  # task output and backups
 
 
 @attrs.frozen
 class QueueLimits:
-    """How much of one channel may wait in one connection to be written."""
+    """The size limits of one channel's send queue on one connection."""
 
     frames_max: int
     bytes_max: int
@@ -56,16 +55,16 @@ _OPENS: Mapping[PeerRole, frozenset[Channel]] = {
     PeerRole.HOST: _AS_CLIENT,
     PeerRole.TASK: _AS_CLIENT,
 }
-"""Where each role may begin to speak. Everybody may on CLIENT: there the table of calls decides, and its refusal says why."""
+"""The channels on which each role may send. All may use CLIENT, where `calls.ALLOWED` gives a clearer refusal."""
 
 
 _CLIENTS = frozenset({PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST, PeerRole.TASK})
 
 
 def may_speak(speaker: PeerRole, listener: PeerRole) -> frozenset[Channel]:
-    """The channels on which frames from a holder of one role are read by a holder of the other."""
+    """Return the channels on which a peer of the role `speaker` may send to one of the role `listener`."""
     if speaker in (PeerRole.MANAGER, PeerRole.WORKER) and listener in _CLIENTS:
-        return _AS_CLIENT | {Channel.OUTPUT}  # answers
+        return _AS_CLIENT | {Channel.OUTPUT}  # for answers
     if speaker is PeerRole.HOST and listener in (PeerRole.ADMIN, PeerRole.OBSERVER):
         return _AS_CLIENT | {Channel.OUTPUT}
     if speaker is PeerRole.MANAGER and listener is PeerRole.WORKER:

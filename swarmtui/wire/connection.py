@@ -1,13 +1,12 @@
 """A mutually authenticated connection with prioritized channels and bounded queues.
 
-The whole picture: a message is encoded and its frame put into its channel's queue. `flush` takes all that waits, highest
-channel first, and sends it in one piece (a send through TLS costs more than the encoding of ten messages, so under load
-frames share one). Whoever has several messages `post`s them and flushes; `send_soon` leaves the flushing to the writer, a
-task that also finishes what the socket did not take at once. Whoever `hear`s is called with every whole message of
-what has arrived, in the step in which it arrives. A link fault acts on frames as they are queued and written, and on all that is received.
+Sending encodes a message and puts its frame in the channel's queue. `flush` writes all queued frames together, highest
+priority first, because one TLS write costs more than encoding ten messages. A writer task flushes for the senders that
+do not, and finishes any write that the socket did not accept at once. `hear` passes each batch of received messages to
+a callback. Link faults apply to frames in both directions.
 
-A connection ends once, for one reason (`ended`): a side said goodbye, the stream broke, or the other side sent what it
-must not. From then on `send_soon` answers False and `hear` returns. While the link is cut the end is not noticed.
+A connection ends once, with one reason (`ended`): either side sent Goodbye, the stream broke, or the peer sent invalid
+input. After that, sending fails and `hear` returns. A broken stream is not noticed while the link is cut.
 """
 
 from __future__ import annotations
@@ -32,14 +31,14 @@ from swarmtui.wire.outgoing import Outgoing
 from swarmtui.wire.queues import Budget, Queue, Statistics
 from swarmtui.wire.stream import Stream
 
-GOODBYE_TIMEOUT_S = 0.5  # to write what waits and the farewell
-LINGER_TIMEOUT_S = 0.25  # after a refusal: closing with unread input would reset, and the reason would never arrive
+GOODBYE_TIMEOUT_S = 0.5  # for sending the queued frames and the Goodbye
+LINGER_TIMEOUT_S = 0.25  # closing with unread input would reset the connection and discard the Goodbye
 TORN = "frames were lost while the link was cut"
 HUNG_UP = "the peer closed the connection"
 
 
 class ConnectionEnded(Exception):
-    """Nothing can be sent any more; the text says why, and `rule` is the farewell's, if it had one."""
+    """The connection has ended. `rule` comes from the peer's Goodbye, if there was one."""
 
     def __init__(self, reason: str, rule: str = "") -> None:
         super().__init__(reason)
@@ -47,11 +46,14 @@ class ConnectionEnded(Exception):
 
 
 class MessageTooLong(MalformedMessage):
-    """A message whose frame nobody would read."""
+    """The message does not fit in a frame."""
 
 
 class Connection:
-    """Use as `async with connection: await connection.hear(take)`. One task hears; any may send."""
+    """One end of a connection. `identity` is the peer's.
+
+    Use it as `async with connection: await connection.hear(callback)`. One task receives, and any number may send.
+    """
 
     def __init__(
         self,
@@ -64,16 +66,16 @@ class Connection:
         on_refused: Callable[[Refusal], None] | None = None,
         clients: Budget | None = None,
     ) -> None:
-        """`clients`: what may wait for all clients of a listener together."""
+        """`clients` is the queue budget that all client connections of a listener share."""
         self.local = local
         self.identity = identity
         self.address = address
         self.ended: str | None = None
-        """Why the connection ended; None while it stands."""
+        """Why the connection ended, or None while it is open."""
         self.heard_at = trio.current_time()
-        """When the other side was last heard (trio's clock); not while the link is cut."""
+        """When data last arrived, on trio's clock. Not updated while the link is cut."""
         self.answering: Sized = ()
-        """The other side's calls that are under way, as far as anybody answers any."""
+        """The peer's calls in progress. Set by `Responder`."""
         self._stream = stream
         self._faults = faults if identity.is_on_node and local.is_node else None
         self._on_refused = on_refused
@@ -82,14 +84,14 @@ class Connection:
         self._incoming = Incoming(
             Admission(local, identity), partial(_tell_forged, on_refused, identity, address), self._outgoing.lose
         )
-        self._early: Received = []  # what came in one piece with the hello
+        self._early: Received = []  # messages that arrived together with the Hello
         self._statistics = self._outgoing.counters
         self._work = trio.lowlevel.ParkingLot()
         self._closing = False
-        self._stuck = False  # the stream has not taken all of the last write: the writer waits for it
-        self._failure: Exception | None = None  # what the stream said at the last write
-        self._hangs_up = False  # this side ends it because frames were lost
-        self._written = trio.Event()  # the writer is done for good
+        self._stuck = False  # the socket did not accept the whole last write, so the writer must drain it
+        self._failure: Exception | None = None  # the error from the last write
+        self._hangs_up = False  # this side is closing because frames were lost
+        self._written = trio.Event()  # the writer task has exited
         self._over = trio.Event()
         self._nursery_manager: AbstractAsyncContextManager[trio.Nursery] | None = None
         self._nursery: trio.Nursery | None = None
@@ -108,7 +110,7 @@ class Connection:
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> bool:
-        """Says goodbye, closes, and waits for the writer. An exception of the body passes through as it is."""
+        """Close the connection and wait for the writer. An exception from the block is not wrapped in a group."""
         manager, nursery = self._nursery_manager, self._nursery
         assert manager is not None
         assert nursery is not None
@@ -121,7 +123,7 @@ class Connection:
         return bool(handled) and not passing
 
     async def aclose(self, reason: str = "closed") -> None:
-        """End the connection: what waits is written, if the other side takes it soon, and the reason with it."""
+        """Close the connection, after briefly trying to send the queued frames and a Goodbye with the reason."""
         if not self._closing and self.ended is None:
             self._say_goodbye(reason)
             if self._nursery is not None:
@@ -132,7 +134,7 @@ class Connection:
             await trio.aclose_forcefully(self._stream)  # type: ignore[arg-type]
 
     def dismiss(self, reason: str, rule: str) -> None:
-        """Say goodbye at once, as far as the stream takes it, for whoever is about to cancel those who use it."""
+        """Send a Goodbye without waiting. For a caller that is about to cancel the connection's tasks."""
         if not self._closing and self.ended is None:
             self._say_goodbye(reason, rule)
             self.flush()
@@ -145,7 +147,7 @@ class Connection:
             self._outgoing.clear()
 
     async def _broke(self, reason: str) -> None:
-        """The stream is broken. If the link is cut, that is not noticed before the cut is over."""
+        """End the connection because its stream broke. If the link is cut, first wait until the cut ends."""
         if self._faults is not None and self.ended is None and not self._closing:
             with trio.CancelScope() as waiting:
                 async with trio.open_nursery() as nursery:
@@ -159,8 +161,10 @@ class Connection:
         scope.cancel()
 
     async def greet(self) -> None:
-        """Before anything else, and before `async with`: say hello and wait for the other side's, which it says only if
-        it admits us. Raises ConnectionEnded with the reason."""
+        """Send Hello and wait for the peer's, which means that it admits this side. Raises ConnectionEnded.
+
+        Call this before entering the connection.
+        """
         try:
             await self._say(Hello())
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
@@ -172,7 +176,7 @@ class Connection:
                 raise ConnectionEnded(self.ended, self._incoming.farewell_rule)
 
     async def turn_away(self, reason: str, rule: str = "") -> None:
-        """Instead of `greet`: say why not, and end."""
+        """Refuse the peer instead of greeting it: send a Goodbye with the reason, and end the connection."""
         try:
             await self._say(Goodbye(reason[:REASON_LENGTH_MAX], rule))
             await self._linger()
@@ -181,21 +185,23 @@ class Connection:
         self._end(reason)
 
     async def _say(self, message: Message) -> None:
-        """While there is no writer yet."""
+        """Send a control message directly, before the writer task has started."""
         if not self._stream.write(self._frame(Channel.CONTROL, message)):
             await self._stream.drain()
 
     # ------------------------------------------------------------------------------------------------------- sending
 
     def send_soon(self, channel: Channel, message: Message) -> bool:
-        """Queue a message and return at once; the writer sends it. False, and the message is gone, when the channel's
-        queue is full or the connection has ended. Raises MalformedMessage for a message that cannot be written."""
+        """Queue a message for the writer task, without blocking. Raises MalformedMessage if it cannot be encoded.
+
+        Return False, dropping the message, if the channel's queue is full or the connection has ended.
+        """
         queued = self.post(channel, message)
         self._work.unpark_all()
         return queued
 
     def post(self, channel: Channel, message: Message) -> bool:
-        """`send_soon` for whoever calls `flush` after the last of several messages."""
+        """Like `send_soon`, but do not wake the writer task. The caller must call `flush`."""
         if self.ended is not None or self._closing:
             return False
         queue, frame = self._queues[channel], self._frame(channel, message)
@@ -223,7 +229,7 @@ class Connection:
         self._work.unpark_all()
 
     def _say_goodbye(self, reason: str, rule: str = "") -> None:
-        """Behind all that waits, however much that is."""
+        """Queue a Goodbye behind all other frames, ignoring the queue's limit, and accept no more messages."""
         self._put(self._queues[-1], self._frame(Channel.CONTROL, Goodbye(reason[:REASON_LENGTH_MAX], rule)))
         self._closing = True
         self._work.unpark_all()
@@ -236,7 +242,7 @@ class Connection:
 
     def _put(self, queue: Queue, frame: bytes) -> None:
         if self._outgoing.put(queue, frame):
-            self._work.unpark_all()  # the writer waits until it may go
+            self._work.unpark_all()  # the frame is delayed or lost, which the writer handles
 
     def _end_torn(self) -> None:
         if not self._closing and self.ended is None:
@@ -244,9 +250,9 @@ class Connection:
             self._say_goodbye(TORN)
 
     def flush(self) -> None:
-        """Send what waits, as far as the stream takes it at once; the writer sends the rest."""
+        """Write as many queued frames as the socket accepts now, and leave the rest to the writer task."""
         if self._nursery is None:
-            return  # nobody has entered yet: the writer will
+            return  # the writer task flushes when it starts
         try:
             while not self._stuck and self._failure is None and (frames := self._take()):
                 data = b"".join(frames)
@@ -258,7 +264,7 @@ class Connection:
             self._work.unpark_all()
 
     async def _write(self) -> None:
-        """The writer: flushes for those who do not, waits for the stream, and ends the connection when it breaks."""
+        """The writer task: flush the queues, wait for the socket, and end the connection if a write fails."""
         try:
             while True:
                 self.flush()
@@ -268,7 +274,7 @@ class Connection:
                     await self._stream.drain()
                     self._stuck = False
                 elif self._closing or self.ended is not None:
-                    if self._hangs_up:  # the other end may be deaf yet: it hears no goodbye, but that nobody is there
+                    if self._hangs_up:  # the peer's side may still be cut and miss the Goodbye, so close the socket
                         self._end(TORN)
                         await trio.aclose_forcefully(self._stream)  # type: ignore[arg-type]
                     return
@@ -290,8 +296,7 @@ class Connection:
     # ------------------------------------------------------------------------------------------------------ receiving
 
     async def hear(self, take: Callable[[Received], None]) -> None:
-        """Hand all messages that arrive together to `take`, in the step in which they arrive, until the connection has
-        ended. Raises what `take` raises."""
+        """Pass each batch of received messages to `take`, until the connection ends. Exceptions from it propagate."""
         if self._early:
             early, self._early = self._early, []
             take(early)
@@ -301,8 +306,7 @@ class Connection:
         await self._face()
 
     async def _fill(self) -> Received:
-        """Take in what the stream has, wait for it if need be, and read every whole message of it. A bad one ends the
-        connection, after those before it."""
+        """Wait for data and return the complete messages in it, up to any invalid one."""
         try:
             data = await self._stream.receive_some()
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
@@ -311,7 +315,7 @@ class Connection:
         return self._read(data)
 
     def _read(self, data: bytes | bytearray) -> Received:
-        """Every whole message of what the stream gave; whether that was all, `_goes_on` says."""
+        """Decode received data into messages. Empty data means that the peer has closed the stream."""
         if not data:
             self._incoming.hung_up = True
             return []
@@ -327,21 +331,22 @@ class Connection:
 
     @property
     def _goes_on(self) -> bool:
-        """There may be more to read."""
+        """Whether more messages may arrive."""
         return self.ended is None and not self._incoming.is_over
 
     async def _face(self) -> None:
-        """What has come, or that nothing more comes, ends the connection."""
+        """End the connection if the peer sent invalid input or closed the stream."""
         if self._incoming.fault is not None:
             await self._refuse(*self._incoming.fault)
         elif self._incoming.hung_up:
             await self._broke(HUNG_UP)
 
     async def _refuse(self, rule: str, reason: str) -> None:
+        """Report invalid input, send the reason to the peer, and end the connection."""
         self._tell(Refusal(self.identity, self.address, rule, reason))
         if self.ended is not None:
             return
-        if self._nursery is None:  # it came in one piece with the hello: there is no writer yet
+        if self._nursery is None:  # the input arrived with the Hello, before the writer started
             await self.turn_away(reason)
             return
         if not self._closing:
@@ -352,6 +357,7 @@ class Connection:
         self._end(reason)
 
     async def _linger(self) -> None:
+        """Discard input briefly, so that the peer can read the Goodbye before the socket closes."""
         with trio.move_on_after(LINGER_TIMEOUT_S):
             try:
                 while await self._stream.receive_some():
@@ -366,19 +372,21 @@ class Connection:
     # --------------------------------------------------------------------------------------------------------- status
 
     def statistics(self) -> Statistics:
-        """Counters up to now."""
         return self._outgoing.statistics()
 
 
 def _tell_forged(tell: Callable[[Refusal], None] | None, peer: Identity, address: str, sender: str) -> None:
-    """No method: a connection that knows itself lies here with all it has, 40 kB, until Python looks for such things, which a
-    node lets it do seldom."""
+    """Report a message with a forged sender.
+
+    This is not a method, because a reference cycle would keep each closed connection (40 kB) alive until the next
+    garbage collection, which a node runs rarely.
+    """
     if tell is not None:
         tell(Refusal(peer, address, "forged-sender", f"{peer} ({peer.node_id}) claims to be {sender}"))
 
 
 def _why(error: BaseException) -> str:
-    """The oldest cause in a sentence: trio wraps what the system said."""
+    """Describe a stream error by its root cause, which trio wraps."""
     if isinstance(error, trio.ClosedResourceError):
         return "closed locally"
     cause = error

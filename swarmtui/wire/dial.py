@@ -1,8 +1,7 @@
 """Opens outgoing connections.
 
-A dial ends in a connection, in `Refused` (nobody listens there: the operating system said so), or in `DialFailed` (all
-else: silence, a stranger, a farewell). The difference matters: a refused dial is evidence of death, everything else is not
-(`HungUp` is a reason to dial again soon).
+A dial fails with `Refused` only if the operating system reports that nothing is listening, which proves that the peer
+is not running. Any other failure, such as a timeout or a wrong certificate, proves nothing.
 """
 
 from __future__ import annotations
@@ -28,20 +27,22 @@ PROBE_TIMEOUT_S = 1.0
 
 
 class DialFailed(Exception):
-    """No connection, and no telling what became of the other side."""
+    """No connection was established."""
 
 
 class Refused(DialFailed):
-    """Nobody listens there (ECONNREFUSED), and nothing else."""
+    """Nothing is listening at the address (ECONNREFUSED)."""
 
 
 class HungUp(DialFailed):
-    """The connection ended before a word was said: so does a process that is dying (its listener may be the last thing
-    that the system closes), and one that wants no stranger. No evidence by itself; the next dial may bring it."""
+    """The peer closed the connection during the handshake.
+
+    A dying process does this, because its listener may be closed last, so an immediate redial may be refused.
+    """
 
 
 class TooManyConnections(DialFailed):
-    """It lives, and has no place left; the text says whose connections there are."""
+    """The peer is running but has no free connection slot. The message says who holds the slots."""
 
 
 async def dial(
@@ -53,7 +54,7 @@ async def dial(
     on_refused: Callable[[Refusal], None] | None = None,
     timeout_s: float = DIAL_TIMEOUT_S,
 ) -> Connection:
-    """A connection to exactly this node, greeted and ready for `async with`. Raises Refused, DialFailed."""
+    """Connect to the expected node and return a connection that is ready for `async with`. Raises DialFailed."""
     stream: SocketStream | None = None
     connection: Connection | None = None
     try:
@@ -74,7 +75,7 @@ async def dial(
     except ConnectionEnded as error:
         kind = TooManyConnections if error.rule == TOO_MANY else DialFailed
         raise kind(f"{address}: {error}") from None
-    except OSError as error:  # of this machine: no descriptors, no memory
+    except OSError as error:  # a local problem, such as running out of descriptors or memory
         raise DialFailed(f"{address}: {error.strerror or error}") from None
     finally:
         if connection is None and stream is not None:
@@ -94,7 +95,7 @@ async def _open(address: str, credentials: Credentials, node_id: str) -> tuple[S
 async def probe(
     address: str, *, node_id: str = "", faults: LinkFaults | None = None, timeout_s: float = PROBE_TIMEOUT_S
 ) -> bool:
-    """True if a dial is refused: nobody listens there. A dial that succeeds, hangs or fails otherwise is no evidence."""
+    """Return whether a TCP connection to the address is refused. A timeout or another failure counts as False."""
     with trio.move_on_after(timeout_s):
         try:
             if faults is not None:
@@ -115,8 +116,8 @@ async def _connect(address: str) -> trio.SocketStream:
         socket = trio.socket.socket(family, kind, protocol)
     except OSError as error:
         raise DialFailed(f"{address}: {error.strerror or error}") from None
-    for option in keepalive_options():  # only the dialling side: a listener's clients may stop reading for long
-        with suppress(OSError):  # a system without the option just notices an outage later
+    for option in keepalive_options():  # only on the dialling side, because clients may stop reading for a long time
+        with suppress(OSError):  # without the option, an outage is only noticed later
             socket.setsockopt(*option)
     try:
         await socket.connect(target)
@@ -132,7 +133,7 @@ async def _connect(address: str) -> trio.SocketStream:
 
 
 def parse_address(address: str) -> tuple[str, int]:
-    """ "127.0.0.1:7101" in its parts. Raises ValueError."""
+    """Split an address such as `127.0.0.1:7101` into host and port. Raises ValueError."""
     host, colon, port = address.rpartition(":")
     if not (colon and host and port.isdecimal() and int(port) <= 65535):
         raise ValueError(f"{address!r} is not HOST:PORT")

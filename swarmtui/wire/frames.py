@@ -1,8 +1,8 @@
 """Splits a byte stream into length-prefixed frames.
 
-    length u32 | format u8 | channel u8 | body        (big endian; length counts what follows it)
+    length u32 | format u8 | channel u8 | body        (big endian; length counts the bytes that follow it)
 
-The reader holds at most one unfinished frame, and refuses a frame by its first six bytes, before it takes in the rest.
+The reader buffers at most one incomplete frame, and rejects a bad frame by its six-byte head alone.
 """
 
 from __future__ import annotations
@@ -10,38 +10,37 @@ from __future__ import annotations
 import struct
 
 FRAME_FORMAT = 1
-FRAME_BYTES_MAX = 8 * 1024 * 1024  # body; the longest is an Append of one entry of 4 MiB behind 1 MiB of others
+FRAME_BYTES_MAX = 8 * 1024 * 1024  # of a body; the largest is an Append with a 4 MiB entry after 1 MiB of others
 
 _HEAD = struct.Struct(">IBB")
 HEAD_BYTES = _HEAD.size
-_LENGTH_COUNTS = HEAD_BYTES - 4  # of the head, in `length`
+_LENGTH_COUNTS = HEAD_BYTES - 4  # the head bytes that `length` includes
 
 
 class BadFrame(Exception):
-    """Bytes that are no frame of a format this version reads. The peer's fault; that connection ends."""
+    """The bytes are not a frame that this version can read. The connection is closed."""
 
 
 def encode_frame(channel: int, body: bytes) -> bytes:
-    """One frame. The body's length is the caller's to check (`FRAME_BYTES_MAX`)."""
+    """Build a frame. The caller must check the body against FRAME_BYTES_MAX."""
     return _HEAD.pack(_LENGTH_COUNTS + len(body), FRAME_FORMAT, channel) + body
 
 
 class FrameReader:
-    """Bytes in as they come, whole frames out.
+    """An incremental frame parser: call `feed(data)`, then `next_frame()` until it returns None.
 
-    `feed(data)`, then `next_frame()` until it gives None. After a BadFrame the reader is finished: where the next frame
-    would begin is not known, and the same BadFrame is raised for ever.
+    After a BadFrame the frame boundaries are lost, so every later call raises the same error.
     """
 
     def __init__(self, body_bytes_max: int = FRAME_BYTES_MAX) -> None:
         self._body_bytes_max = body_bytes_max
-        self._buffer: bytes | bytearray = b""  # what came at once, as it came; what comes in pieces is joined
-        self._position = 0  # of the next frame's head
+        self._buffer: bytes | bytearray = b""  # a bytearray only while a frame arrives in pieces
+        self._position = 0  # the offset of the next frame
         self._fault: BadFrame | None = None
 
     @property
     def waiting_bytes(self) -> int:
-        """Bytes taken in and not yet given out."""
+        """The number of bytes that were fed but not yet returned in a frame."""
         return len(self._buffer) - self._position
 
     def feed(self, data: bytes | bytearray) -> None:
@@ -58,7 +57,7 @@ class FrameReader:
         self._position = 0
 
     def next_frame(self) -> tuple[int, bytes] | None:
-        """The next whole frame's channel number and body, or None if more bytes are needed. Raises BadFrame."""
+        """Return the next frame's channel number and body, or None if more bytes are needed. Raises BadFrame."""
         if self._fault is not None:
             raise self._fault
         position = self._position
@@ -77,7 +76,7 @@ class FrameReader:
         self._position = stop
         if isinstance(self._buffer, bytes):
             return channel, self._buffer[position + HEAD_BYTES : stop]
-        with memoryview(self._buffer) as joined:  # a slice of the bytearray would be one copy more
+        with memoryview(self._buffer) as joined:  # slicing the bytearray would make an extra copy
             return channel, bytes(joined[position + HEAD_BYTES : stop])
 
     def _finish(self, reason: str) -> BadFrame:

@@ -1,7 +1,4 @@
-"""Decodes received bytes into messages. Invalid or unauthorized input closes the connection.
-
-A frame that arrives while the link is cut is swallowed. Never waits and never sends.
-"""
+"""Decodes received bytes into messages, without any I/O. Invalid or unauthorized input closes the connection."""
 
 from __future__ import annotations
 
@@ -14,15 +11,18 @@ from swarmtui.wire.codec import MalformedMessage, Message, decode_message
 from swarmtui.wire.frames import FRAME_BYTES_MAX, BadFrame, FrameReader
 from swarmtui.wire.messages import Goodbye, Hello
 
-REASON_LENGTH_MAX = 300  # characters
+REASON_LENGTH_MAX = 300  # in characters
 
 Received = list[tuple[Channel, Message]]
-"""Messages that came together, in their order."""
+"""A batch of messages that arrived together, in order."""
 
 
 class Incoming:
-    """`greeted`: the other side has said hello. Nothing more is read once there is a `farewell` (why it said goodbye), a
-    `fault` (the rule and the reason), or whoever reads the stream has found that it `hung_up`."""
+    """The receiving state of a connection.
+
+    `greeted` is set by the peer's Hello. Input ends with a `farewell` (the reason in the peer's Goodbye), a `fault`
+    (the rule and reason for invalid input), or `hung_up`, which the connection sets at EOF.
+    """
 
     def __init__(self, admission: Admission, forged: Callable[[str], None], lose: Callable[[int], None]) -> None:
         self.greeted = False
@@ -40,7 +40,7 @@ class Incoming:
         return self.fault is not None or self.farewell is not None or self.hung_up
 
     def read(self, data: bytes | bytearray, *, cut: bool) -> Received:
-        """Every message that is whole now, those before a fault or a farewell included."""
+        """Return the complete messages up to any Goodbye or invalid input. If the link is `cut`, drop them all."""
         messages: Received = []
         self._reader.feed(data)
         try:
@@ -58,7 +58,7 @@ class Incoming:
         return messages
 
     def _admit(self, frame: tuple[int, bytes], messages: Received) -> None:
-        """Raises BadFrame, MalformedMessage, WrongChannel."""
+        """Decode and check one frame, and append its message. Raises BadFrame, MalformedMessage, WrongChannel."""
         admission = self._admission
         channel = admission.channel(frame[0])
         message = decode_message(frame[1])
@@ -66,17 +66,17 @@ class Incoming:
         if channel is Channel.CONTROL:
             self._control(message)
         elif forged := admission.forgery(message):
-            self._forged(forged)  # dropped: it changes nothing
+            self._forged(forged)  # report and drop the message
         else:
             messages.append((channel, message))
 
     def _control(self, message: Message) -> None:
-        """Raises MalformedMessage for somebody whom we would not understand."""
+        """Handle Hello or Goodbye. Raises MalformedMessage if the peer uses another protocol version."""
         if isinstance(message, Goodbye):
             self.farewell = message.reason[:REASON_LENGTH_MAX]
             self.farewell_rule = message.rule
             return
-        assert isinstance(message, Hello)  # the other message of its channel
+        assert isinstance(message, Hello)
         self.greeted = True
         if message.protocol != PROTOCOL_VERSION:
             raise MalformedMessage(f"protocol {message.protocol}, this version speaks {PROTOCOL_VERSION}")

@@ -1,10 +1,9 @@
 """Accepts incoming connections without letting one client block the others.
 
-A handshake costs some milliseconds of processor time, so of all that are under way one goes a step further at a time, and
-everything else has a turn before the next: a thousand clients that dial in the same moment are let in one after another, and no
-heartbeat is late. Until its certificate is checked a caller costs one place in a row: when the row is full the one that has
-waited longest goes, so that silent strangers cannot keep out a node. Then it needs one of the `connection_slots`. Whoever is
-refused is told why, if it speaks TLS at all, and so is the log.
+A handshake takes milliseconds of CPU time, so only one advances at a time and other tasks run in between. That keeps
+heartbeats on time even if a thousand clients connect at once. The number of pending handshakes is limited, and the
+oldest is dropped first, so idle connections cannot lock out a node. An authenticated client then needs one of the
+`connection_slots`. A refusal is reported locally and, if the peer speaks TLS, to the peer.
 """
 
 from __future__ import annotations
@@ -34,31 +33,31 @@ from swarmtui.wire.rules import TOO_MANY
 from swarmtui.wire.stream import SocketStream
 from swarmtui.wire.tls import HUNG_UP, HandshakeFailed, shake_hands
 
-HANDSHAKE_TIMEOUT_S = 30.0  # the wait for its turn included
-HANDSHAKES_MAX = 4096  # each costs a descriptor and some kB
-HANDSHAKES_AT_LEAST = 64  # with few descriptors: out of those that are kept for other things
-BACKLOG = 4096  # a dial that finds no place in it is tried again by the system a second later
-SCARCE = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)  # there may be more of it any moment
-SCARCE_S = 10.0  # without a refusal: the next one is news
-ACCEPT_PAUSE_S = 0.05  # after a refusal; each further pause is twice as long,
-ACCEPT_PAUSE_MAX_S = 1.0  # at most
-WAITING_BYTES_MAX = 64 * MIB  # for all clients together
+HANDSHAKE_TIMEOUT_S = 30.0  # including the wait for other handshakes
+HANDSHAKES_MAX = 4096  # each takes a descriptor and a few kB
+HANDSHAKES_AT_LEAST = 64  # if descriptors are short, these come out of the process's reserve
+BACKLOG = 4096  # the kernel retries a connection that does not fit after a second
+SCARCE = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)  # temporary shortages
+SCARCE_S = 10.0  # a shortage is reported again only after this long without one
+ACCEPT_PAUSE_S = 0.05  # the first delay after a failed accept
+ACCEPT_PAUSE_MAX_S = 1.0  # the delay doubles up to this
+WAITING_BYTES_MAX = 64 * MIB  # queued for all clients together
 
 Handler = Callable[[Connection], Awaitable[None]]
 
 
 @attrs.frozen(kw_only=True)
 class ListenerLimits:
-    """How many connections may wait for admission, and be open."""
+    """The limits on pending handshakes and open connections."""
 
-    handshakes_max: int = 0  # under way at once; 0: as many as descriptors allow
+    handshakes_max: int = 0  # 0: as many as the descriptor limit allows
     handshake_timeout_s: float = HANDSHAKE_TIMEOUT_S
-    connections_max: int = 0  # admitted, nodes and host not counted; 0: as many as `slots_for` says
+    connections_max: int = 0  # not counting nodes and the host; 0: as computed by `slots_for`
 
 
 @attrs.define(eq=False)
 class _Acceptor:
-    """One listener's state. `waiting` is in order of arrival, `wall` the clock by which certificates end."""
+    """One listener's state. `waiting` has the pending handshakes, oldest first. `wall` is the clock for expiry."""
 
     credentials: Credentials
     handler: Handler
@@ -81,7 +80,7 @@ class _Acceptor:
         self.handshakes_max = self.limits.handshakes_max or max(HANDSHAKES_AT_LEAST, left)
 
     async def accept(self, listener: trio.SocketListener, address: str, nursery: trio.Nursery) -> None:
-        """Take connections until cancelled. While the system has none left callers wait in its queue."""
+        """Accept connections until cancelled. During a shortage of descriptors, clients wait in the backlog."""
         refused_at, pause_s = float("-inf"), 0.0
         async with listener:
             while True:
@@ -97,7 +96,7 @@ class _Acceptor:
                     refused_at, pause_s = trio.current_time(), min(ACCEPT_PAUSE_MAX_S, 2 * pause_s)
 
     async def receive(self, transport: trio.SocketStream) -> None:
-        """One caller from its arrival to its end. Never raises what the caller is to blame for."""
+        """Admit and serve one connection until it ends. A misbehaving peer never causes an exception here."""
         address = _address_of(transport)
         try:
             place = await self._admit(transport, address)
@@ -108,6 +107,7 @@ class _Acceptor:
                 await trio.aclose_forcefully(transport)
 
     async def _admit(self, transport: trio.SocketStream, address: str) -> ConnectionSlot | None:
+        """Authenticate the peer and allocate its slot. Return None if it is refused or disconnects."""
         self.arrivals += 1
         arrival = self.arrivals
         with trio.move_on_after(self.limits.handshake_timeout_s) as scope:
@@ -128,14 +128,14 @@ class _Acceptor:
                     clients=self.waiting_for_clients,
                 )
                 if self.faults is not None and identity.is_on_node:
-                    await self.faults.wait_reaches(identity.node_id)  # the dial hangs
+                    await self.faults.wait_reaches(identity.node_id)  # a cut link makes the dial hang
                 return await self._seat(connection)
             except HandshakeFailed as error:
-                if error.rule != HUNG_UP:  # it was not refused: a client that has what it wanted leaves its dials
+                if error.rule != HUNG_UP:  # clients abandon the dials that they no longer need
                     self._tell(Refusal(None, address, error.rule, error.reason))
             except ConnectionEnded:
-                return None  # gone before it greeted; what was refused of it has been told
-            except OSError as error:  # of this machine: no descriptors, no memory. Whoever called tries again
+                return None  # the peer left before its Hello; any refusal is already reported
+            except OSError as error:  # a local shortage of descriptors or memory; the peer will retry
                 self._tell(_no_room(address, error))
             finally:
                 self.waiting.pop(arrival, None)
@@ -147,7 +147,7 @@ class _Acceptor:
         if self.admin_pem is not None and transport.socket.family == socket.AF_UNIX:
             return await admin_socket.admit(transport, self.credentials.identity, self.admin_pem)
         if not await _says_something(transport):
-            return None  # a dial that only asked whether anybody listens
+            return None  # a probe
         self.credentials.look()
         assert self.credentials.server is not None, "a listener needs a server certificate"
         return await shake_hands(transport, self.credentials.server, turn=self.turn)
@@ -158,7 +158,7 @@ class _Acceptor:
             self.waiting.pop(longest).cancel()
 
     async def _seat(self, connection: Connection) -> ConnectionSlot | None:
-        """Greeted, or turned away."""
+        """Allocate a slot and greet the peer, or refuse it with a reason and return None."""
         place: ConnectionSlot | None = None
         rule, reason = self._objection(connection.identity)
         if not rule:
@@ -178,6 +178,7 @@ class _Acceptor:
         return place
 
     def _objection(self, peer: Identity) -> tuple[str, str]:
+        """Return the rule and reason for refusing an authenticated peer, or two empty strings."""
         own = self.credentials.identity
         if peer.cluster != own.cluster:
             return (
@@ -217,9 +218,11 @@ async def serve(
     admin_pem: Path | None = None,
     task_status: trio.TaskStatus[str] = trio.TASK_STATUS_IGNORED,
 ) -> None:
-    """Listen on `address` ("127.0.0.1:0" takes a free port) until cancelled, and call `handler(connection)` in a task of
-    its own for every connection that is admitted; the connection is closed when the handler returns. Starts with the
-    address that is listened on. Raises OSError when it cannot be (taken). With `admin_pem` there is an `admin_socket` as well."""
+    """Listen on `address` until cancelled, and run `handler(connection)` in a new task for each admitted peer.
+
+    The connection is closed when the handler returns. The task starts with the bound address, so port 0 selects a free
+    port. With `admin_pem`, it also listens on an `admin_socket`. Raises OSError if it cannot listen.
+    """
     host, port = parse_address(address)
     check_before_bind(host, port)
     listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG)
@@ -237,7 +240,7 @@ def _no_room(address: str, error: OSError) -> Refusal:
 
 
 async def _says_something(transport: trio.SocketStream) -> bool:
-    """False if the caller hangs up without a byte, as a probe does."""
+    """Wait for the peer's first byte. Return False if it disconnects first, as a probe does."""
     try:
         return bool(await transport.socket.recv(1, socket.MSG_PEEK))
     except OSError:

@@ -1,6 +1,6 @@
-"""Queues a connection's outgoing frames and applies link faults to them.
+"""Queues a connection's outgoing frames and applies link faults to them, without any I/O.
 
-A frame is delayed or lost as it is queued, and swallowed as it is taken while the link is cut. Never waits and never sends.
+Delay and loss are applied when a frame is queued. A cut also drops the frames that are already queued.
 """
 
 from __future__ import annotations
@@ -15,13 +15,12 @@ from swarmtui.wire.channels import Channel
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.queues import Budget, Queue, Statistics, make_queues
 
-SEND_BYTES_MAX = 128 * 1024  # coalesced into one send; what is urgent waits behind at most this much
-RETRANSMIT_S = 0.2  # what a lossy link costs a channel that must not lose anything, as TCP would
+SEND_BYTES_MAX = 128 * 1024  # per write, which bounds the delay of a higher-priority frame
+RETRANSMIT_S = 0.2  # on a reliable channel, loss becomes this delay, like a TCP retransmission
 
 
 class Outgoing:
-    """`torn`: a frame was lost of a channel that must not lose any, so the connection has to end. `counters` are those of
-    the whole connection."""
+    """The sending state of a connection. `torn` means that a reliable channel lost a frame, so it must close."""
 
     def __init__(self, faults: LinkFaults | None, other: Identity, clients: Budget | None = None) -> None:
         self.queues = make_queues(clients)
@@ -29,21 +28,21 @@ class Outgoing:
         self.torn = False
         self._faults = faults
         self._other = other
-        self._ready = 0  # frames in the queues
+        self._ready = 0  # frames in the queues, not counting delayed ones
         self._delayed: deque[tuple[float, Queue, bytes]] = deque()
 
     @property
     def is_cut(self) -> bool:
-        """Nothing that is sent now would arrive."""
+        """Whether outgoing frames are being dropped."""
         return self._faults is not None and (fault := self._faults.of(self._other)) is not None and fault.cut_out
 
     @property
     def next_due(self) -> float | None:
-        """When the first delayed frame may go (the node's clock)."""
+        """When the first delayed frame is due, on the node's clock."""
         return self._delayed[0][0] if self._delayed else None
 
     def put(self, queue: Queue, frame: bytes) -> bool:
-        """False if it may go at once; else it waits for its time, or for that of an earlier one (`next_due`), or is lost."""
+        """Queue a frame. Return True if a fault or slow motion delays or drops it."""
         held_s = NODE_CLOCK.transit_s if queue.channel is Channel.RAFT else 0.0
         if self._faults is not None and (fault := self._faults.of(self._other)) is not None:
             delay_s = self._faults.delay_s(fault)
@@ -55,7 +54,7 @@ class Outgoing:
             held_s += delay_s * NODE_CLOCK.beat_share
         due = NODE_CLOCK.links.now() + held_s if held_s else 0.0
         queue.added(len(frame))
-        if due or self._delayed:  # never before what was sent earlier
+        if due or self._delayed:  # a frame never overtakes a delayed one
             due = max(due, self._delayed[-1][0] if self._delayed else due)
             self._delayed.append((due, queue, frame))
             return True
@@ -64,13 +63,15 @@ class Outgoing:
         return False
 
     def lose(self, channel: int) -> None:
-        """A fault swallowed a frame. Raft is made for that; every other channel promises all or the connection's end,
-        which comes as soon as the link carries anything again."""
+        """Record that a fault dropped a frame.
+
+        Raft tolerates loss. The other data channels are reliable, so the connection closes once the link works again.
+        """
         if channel not in (Channel.RAFT, Channel.CONTROL):
             self.torn = True
 
     def take(self) -> list[bytes]:
-        """All that may be sent now, highest channel first, up to SEND_BYTES_MAX (or one frame that is longer)."""
+        """Remove and return the frames that are due, by priority, up to SEND_BYTES_MAX or one larger frame."""
         if self._delayed:
             now = NODE_CLOCK.links.now()
             while self._delayed and self._delayed[0][0] <= now:
@@ -97,14 +98,13 @@ class Outgoing:
         return frames
 
     def clear(self) -> None:
-        """The connection has ended. Its objects know each other, so what they hold would lie here until Python looks."""
+        """Free the queued frames of a closed connection now, without waiting for the garbage collector."""
         self._delayed.clear()
         self._ready = 0
         for queue in self.queues:
             queue.clear()
 
     def statistics(self) -> Statistics:
-        """Counters up to now."""
         return attrs.evolve(
             self.counters,
             frames_waiting=sum(queue.frames_waiting for queue in self.queues),

@@ -1,7 +1,7 @@
 """A connection's send queues, one bounded queue per channel.
 
-What waits for clients has one bound for all of them together (`Budget`), too: who asks for much and does not read it takes
-no more of that than is left for the others, however many do so.
+The client queues of a listener also share a `Budget`. A queue may hold no more than is still free in it, so clients
+that do not read their answers always leave room for the others.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class Statistics:
 
 @attrs.define(eq=False)
 class Budget:
-    """How much may wait in the queues that share it, in bytes."""
+    """A limit in bytes that several queues share."""
 
     bytes_max: float = math.inf
     bytes_waiting: int = 0
@@ -34,19 +34,19 @@ class Budget:
 
 @attrs.define(eq=False)
 class Queue:
-    """The frames of one channel that wait to be written; those that a link fault delays count from the beginning."""
+    """The unsent frames of one channel. The counters include frames that a link fault is delaying."""
 
     channel: Channel
     frames_max: int
     bytes_max: int
     budget: Budget
     frames: deque[bytes] = attrs.field(factory=deque)
-    frames_waiting: int = 0  # delayed ones included
+    frames_waiting: int = 0
     bytes_waiting: int = 0
     room: trio.lowlevel.ParkingLot = attrs.field(factory=trio.lowlevel.ParkingLot)
 
     def has_room(self, size: int) -> bool:
-        """One frame always fits: a long one must not wait for ever."""
+        """Whether a frame of this size fits. An empty queue accepts any frame, so that a large one cannot starve."""
         if not self.frames_waiting:
             return True
         budget, bytes_waiting = self.budget, self.bytes_waiting + size
@@ -69,7 +69,7 @@ class Queue:
             self.room.unpark_all()
 
     def clear(self) -> None:
-        """Nobody will take it any more."""
+        """Drop all frames and wake the blocked senders."""
         self.frames.clear()
         self.budget.bytes_waiting -= self.bytes_waiting
         self.frames_waiting = self.bytes_waiting = 0
@@ -77,7 +77,7 @@ class Queue:
 
 
 def make_queues(clients: Budget | None = None) -> list[Queue]:
-    """One a channel, by its number. `clients` is what those for clients share with other connections."""
+    """Return one queue per channel, indexed by its number. CLIENT and OUTPUT use the shared budget `clients`."""
     own = Budget()
     return [
         Queue(

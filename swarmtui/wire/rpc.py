@@ -1,11 +1,11 @@
 """The client side of single and streaming calls; `responder` is the server side.
 
-`Caller` and `Responder` never read the connection themselves: whoever iterates over it hands them their messages (`take`),
-so that on a connection between managers both live beside Raft. `Caller.run` and `responder.answer_calls` are that loop for
+`Caller` and `Responder` do not read the connection themselves. Its receive loop passes them their messages, so that
+they can share a connection between managers with Raft. `Caller.run` and `responder.answer_calls` are that loop for
 connections that carry nothing else.
 
-A stream's items are paid for: the caller gives the responder room for so many and gives more as it consumes, so a slow
-reader holds up its own stream and nobody else's, and nothing piles up at either end.
+Streams use credit-based flow control: the responder may send STREAM_ITEMS_MAX items, and the caller grants more as it
+consumes them. So a slow reader delays only its own stream, and neither side buffers without limit.
 """
 
 from __future__ import annotations
@@ -28,25 +28,24 @@ from swarmtui.wire.rules import INTERNAL, TOO_LARGE
 
 CALL_TIMEOUT_S = 5.0
 FAILED_RULES = frozenset({INTERNAL, TOO_LARGE})
-"""Refusals of a call that failed while it was carried out, or was carried out and has an answer that no frame holds: how far
-it had come is not known."""
-STREAM_ITEMS_MAX = 64  # on their way or waiting, a stream
+"""The rules of a CallRefused whose call may have taken effect: the handler crashed, or its answer was too large."""
+STREAM_ITEMS_MAX = 64  # sent but not yet consumed, per stream
 
 
 class CallFailed(Exception):
-    """No answer. What that means for what was asked, the subclass says."""
+    """A call got no answer. The subclass says whether it may have taken effect."""
 
 
 class NotSent(CallFailed):
-    """The call never left: certainly nothing happened."""
+    """The call was not sent, so it had no effect."""
 
 
 class Broken(CallFailed):
-    """The connection ended, or the time was over, after the call was sent: it may have happened or may happen yet."""
+    """The connection ended or the timeout expired after the call was sent, so it may still take effect."""
 
 
 class CallRefused(CallFailed):
-    """The other side did not do it, or, where `rule` is one of FAILED_RULES, failed over it. `rule` is a short fixed name."""
+    """The peer refused the call. It had no effect, unless `rule` is in FAILED_RULES."""
 
     def __init__(self, rule: str, reason: str) -> None:
         super().__init__(reason)
@@ -55,7 +54,7 @@ class CallRefused(CallFailed):
 
 
 class CallRejected(Exception):
-    """Raised by whoever answers calls, to refuse one by name: arrives as CallRefused."""
+    """Raised by a handler to refuse a call. The caller receives it as CallRefused."""
 
     def __init__(self, rule: str, reason: str) -> None:
         super().__init__(reason)
@@ -67,7 +66,7 @@ class CallRejected(Exception):
 
 
 class Caller:
-    """The asking end. Calls may be made by any number of tasks at once."""
+    """Makes calls over one connection. Any number of tasks may use it concurrently."""
 
     def __init__(self, connection: Connection, channel: Channel = Channel.CLIENT) -> None:
         self.connection = connection
@@ -76,7 +75,9 @@ class Caller:
         self._waiting: dict[int, _Waiting | AnswerStream] = {}
 
     async def call(self, call: Call, timeout_s: float = CALL_TIMEOUT_S) -> Answer:
-        """The answer. With no time left it is not sent. Raises NotSent, Broken, CallRefused."""
+        """Send a call and return its answer. With no time left, nothing is sent. Raises NotSent, Broken,
+        CallRefused.
+        """
         waiting = _Waiting()
         timeout_s = max(0.0, timeout_s)
         with trio.move_on_after(timeout_s):
@@ -93,11 +94,11 @@ class Caller:
         raise (Broken if waiting.sent else NotSent)(f"the request timed out after {timeout_s:g} s")
 
     def stream(self, call: Call) -> AnswerStream:
-        """The answers, as they come: `async with caller.stream(call) as answers: async for answer in answers`."""
+        """Start a streaming call: `async with caller.stream(call) as answers: async for answer in answers`."""
         return AnswerStream(self, call)
 
     def take(self, message: Message) -> bool:
-        """Hand over a message of the connection. True if it was an answer to something asked here."""
+        """Pass a received response to the call that waits for it. Return False if the message is not a response."""
         if isinstance(message, Reply):
             if (waiting := self._waiting.get(message.id)) is not None:
                 waiting.take(message)
@@ -112,13 +113,13 @@ class Caller:
         return True
 
     def lose(self, reason: str) -> None:
-        """The connection has ended: nothing more will be answered."""
+        """Fail all pending calls with Broken, because the connection has ended."""
         waiting, self._waiting = list(self._waiting.values()), {}
         for one in waiting:
             one.fail(Broken(reason))
 
     async def run(self) -> None:
-        """Read the connection until it ends, where it carries answers only."""
+        """Receive responses until the connection ends. For a connection that carries nothing else."""
         try:
             await self.connection.hear(self._take_all)
         finally:
@@ -129,6 +130,7 @@ class Caller:
             self.take(message)
 
     async def _ask(self, call: Call, waiting: _Waiting | AnswerStream) -> int:
+        """Send a request, register `waiting` for its responses, and return its ID."""
         self._last_id += 1
         id = self._last_id
         request = Request(id, call)
@@ -154,14 +156,14 @@ class Caller:
 
 @attrs.define(eq=False)
 class _Waiting:
-    """One call that is under way."""
+    """A call that waits for its single answer, which may arrive in parts."""
 
     done: trio.Event = attrs.field(factory=trio.Event)
     sent: bool = False
     answer: Answer | None = None
     failure: CallFailed | None = None
     parts: list[Records] = attrs.field(factory=list)
-    count: int = 0  # of records in the parts
+    count: int = 0  # records in `parts`
 
     def take(self, reply: Reply) -> None:
         if not reply.more and not self.parts:
@@ -182,7 +184,7 @@ class _Waiting:
 
 
 class AnswerStream:
-    """The answers to a stream call. Iteration ends with the stream; raises NotSent, Broken, CallRefused."""
+    """The answers to a streaming call, which is sent on first iteration. Raises NotSent, Broken, CallRefused."""
 
     def __init__(self, caller: Caller, call: Call) -> None:
         self.sent = False
@@ -204,7 +206,7 @@ class AnswerStream:
         self.close()
 
     def close(self) -> None:
-        """No more answers are wanted."""
+        """Cancel the call and discard its unread answers."""
         self._over = True
         self._items.clear()
         if self._id:

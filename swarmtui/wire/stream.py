@@ -1,7 +1,7 @@
 """A socket stream optimized for many small messages.
 
-`write` hands them to the socket at once, in the step of the writing task: no other has to wake up for it. Only what the socket
-does not take waits for `drain`. `receive_some` gives everything that has arrived.
+Unlike in trio's streams, `write` is synchronous: it passes data to the socket immediately, without waking another task.
+Only data that the socket does not accept has to wait for `drain`.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from typing import Protocol
 
 import trio
 
-RECEIVE_BYTES_MAX = 64 * 1024  # taken from the socket at a time
+RECEIVE_BYTES_MAX = 64 * 1024  # per read from the socket
 
 
 class Stream(Protocol):
-    """What carries a connection's frames: a `SocketStream`, or one of memory in tests."""
+    """The transport of a connection: a `SocketStream`, or an in-memory stream in tests."""
 
     def write(self, data: bytes) -> bool: ...
     async def drain(self) -> None: ...
@@ -26,25 +26,27 @@ class Stream(Protocol):
 
 
 class SocketStream:
-    """One side of a connection, not encrypted. One task receives and one drains; any may write between two drains."""
+    """An unencrypted stream. One task may receive and one may drain; any task may write while no drain is needed."""
 
     def __init__(self, sock: socket.socket) -> None:
         sock.setblocking(False)
         self._socket = sock
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-        self._unsent = b""  # not yet taken by the socket
+        self._unsent = b""
         self._closed = False
 
     # ------------------------------------------------------------------------------------------------------- sending
 
     def write(self, data: bytes) -> bool:
-        """Send at once what the socket takes. False if some of it waits: then `drain` comes before the next `write`.
-        Raises trio.BrokenResourceError, trio.ClosedResourceError."""
+        """Write as much as the socket accepts now. If this returns False, call `drain` before the next write.
+
+        Raises trio.BrokenResourceError, trio.ClosedResourceError.
+        """
         self._outgoing.write(data)
         return self._send()
 
     async def drain(self) -> None:
-        """Until the socket has taken everything that was written."""
+        """Wait until the socket has accepted all written data."""
         while self._unsent:
             await self._wait(trio.lowlevel.wait_writable)
             self._send()
@@ -69,8 +71,8 @@ class SocketStream:
     # ----------------------------------------------------------------------------------------------------- receiving
 
     async def receive_some(self) -> bytes:
-        """What has arrived, at least a byte; nothing at the end. Raises trio.BrokenResourceError, ClosedResourceError."""
-        if (data := self._unwrapped()) is not None:  # it arrived together with the end of the handshake
+        """Wait for data and return it, or b"" at EOF. Raises trio.BrokenResourceError, trio.ClosedResourceError."""
+        if (data := self._unwrapped()) is not None:  # data can arrive together with the end of the handshake
             return data
         while True:
             await self._wait(trio.lowlevel.wait_readable)
@@ -80,7 +82,7 @@ class SocketStream:
                 return data
 
     def _unwrapped(self) -> bytes | None:
-        """What was taken in; None if there is nothing yet."""
+        """Return the buffered application data, or None if there is none yet."""
         return self._incoming.read() or None
 
     async def _wait(self, until_ready: Callable[[socket.socket], Awaitable[None]]) -> None:
@@ -93,7 +95,7 @@ class SocketStream:
             raise trio.BrokenResourceError(str(error)) from error
 
     def _take_in(self) -> bool:
-        """What the socket has, perhaps nothing after all. False at its end."""
+        """Move the socket's data, if any, into the input buffer. Return False at EOF."""
         try:
             data = self._socket.recv(RECEIVE_BYTES_MAX)
         except BlockingIOError:
@@ -106,7 +108,7 @@ class SocketStream:
     # -------------------------------------------------------------------------------------------------------- ending
 
     async def aclose(self) -> None:
-        """At once and without a farewell of TLS: a connection says its own, and its frames say where they end."""
+        """Close immediately. TLS's close_notify is not needed, because the protocol has its own framing and Goodbye."""
         self.close()
         await trio.lowlevel.checkpoint()
 

@@ -14,12 +14,12 @@ from swarmtui.wire.certificates import Identity, NotCertified, identity_of
 from swarmtui.wire.stream import RECEIVE_BYTES_MAX, SocketStream
 
 Turn = AbstractAsyncContextManager[None]
-"""Held for each step of a handshake, and never while the other side is waited for."""
+"""A lock that is held while a handshake computes, but not while it waits for the peer."""
 AT_ONCE: Turn = nullcontext()
 
 
 class HandshakeFailed(Exception):
-    """No TLS connection came about. `rule` is a short fixed name for what was wrong with the other side."""
+    """The TLS handshake failed. `rule` is a short, fixed name for the cause."""
 
     def __init__(self, rule: str, reason: str) -> None:
         super().__init__(reason)
@@ -28,7 +28,7 @@ class HandshakeFailed(Exception):
 
 
 class TlsStream(SocketStream):
-    """With TLS between the socket and its user."""
+    """A socket stream that is encrypted with TLS."""
 
     def __init__(
         self, sock: socket.socket, context: ssl.SSLContext, *, server_side: bool, hostname: str | None
@@ -37,7 +37,7 @@ class TlsStream(SocketStream):
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side, hostname)
 
     async def shake_hands(self, turn: Turn = AT_ONCE) -> None:
-        """Raises ssl.SSLError, trio.BrokenResourceError."""
+        """Perform the handshake. Raises ssl.SSLError, trio.BrokenResourceError."""
         while True:
             try:
                 async with turn:
@@ -45,7 +45,7 @@ class TlsStream(SocketStream):
                 return
             except ssl.SSLWantReadError:
                 pass
-            finally:  # also the alert that says why there will be no connection
+            finally:  # after a failure, this sends the TLS alert
                 if not self._send():
                     await self.drain()
             await self._wait(trio.lowlevel.wait_readable)
@@ -60,13 +60,13 @@ class TlsStream(SocketStream):
         return self._send()
 
     def _unwrapped(self) -> bytes | None:
-        """Every whole record that is here; None if there is none, nothing at the end."""
+        """Decrypt all complete TLS records. Return None if there is none, or b"" if the peer has closed the stream."""
         parts: list[bytes] = []
         try:
             while self._incoming.pending:
                 parts.append(self._tls.read(RECEIVE_BYTES_MAX))
         except ssl.SSLWantReadError:
-            pass  # the next record is not whole yet
+            pass  # the next record is incomplete
         except ssl.SSLZeroReturnError:
             parts = parts or [b""]
         except ssl.SSLError as error:
@@ -77,8 +77,10 @@ class TlsStream(SocketStream):
 async def shake_hands(
     transport: trio.SocketStream, context: ssl.SSLContext, *, dialled: str | None = None, turn: Turn = AT_ONCE
 ) -> tuple[TlsStream, Identity]:
-    """Both sides' certificates are checked; `dialled` is the node id that the other side's must be for (the dialling
-    side names it). The socket is the stream's from now on. Raises HandshakeFailed; has no timeout of its own."""
+    """Take over a socket, perform a mutual TLS handshake, and return the stream and the peer's identity.
+
+    The client passes the node ID that it expects as `dialled`. Has no timeout. Raises HandshakeFailed.
+    """
     sock = socket.socket(fileno=transport.socket.detach())
     stream = TlsStream(sock, context, server_side=dialled is None, hostname=dialled)
     try:

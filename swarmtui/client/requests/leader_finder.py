@@ -1,7 +1,7 @@
 """Finds the leader and makes one attempt to deliver a batch of writes.
 
-What certainly did not leave is tried with the next manager; what left and was not answered is unknown here. Whether it is
-sent once more is not decided here (`writes`).
+A call that was certainly not sent goes to the next manager. One that was sent but not answered has an unknown outcome,
+and `writes` decides whether to send it again.
 """
 
 from __future__ import annotations
@@ -20,44 +20,44 @@ from swarmtui.wire.rpc import FAILED_RULES, Caller, CallFailed, CallRefused, Not
 from swarmtui.wire.rules import LOST, NO_LEADER, NO_QUORUM, NOT_A_MANAGER, NOT_LEADER
 
 DIAL_TIMEOUT_S = 1.0
-LOOKS_MAX = 3  # times that a leader is looked for while managers refuse for want of one
-ANSWER_GRACE_S = 2.0  # beyond what the node itself was given
-TRUST_SILENT_S = 1.0  # a leader that said nothing for longer is asked whether it leads before it is given a write,
-TRUST_S = 5.0  # and one that was not asked for longer: it may have handed over, and would forward for ever
-LEADER_LOST_S = (
-    0.3  # after the leader's connection ended any manager will do: it waits for the next one as well as we can
-)
+LOOKS_MAX = 3  # searches for a leader in one attempt, while managers refuse because there is none
+ANSWER_GRACE_S = 2.0  # added to the call's timeout, so that the node's own timeout answer can arrive
+TRUST_SILENT_S = 1.0  # a leader that has been silent for longer is checked before it gets a write
+TRUST_S = 5.0  # check the leader this often, or a former leader would forward writes indefinitely
+LEADER_LOST_S = 0.3  # after the leader dies, send writes to any manager, which waits for the election
 
 ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
-"""Refusals by a manager that stands apart: another one may know better."""
+"""Refusals from a manager that may be partitioned, so that another manager is worth trying."""
 
-FAULT_RULE = "fault"  # of an unknown outcome that no further copy would better: a node failed over this very call
+FAULT_RULE = "fault"  # marks an unknown outcome that is not retried, because the call itself crashed the handler
 NOT_ACCEPTED = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
 READ_FIRST = "check whether it was applied before retrying"
 
 
 @attrs.define(eq=False)
 class _Look:
-    """One round of asking the managers who leads, shared by all who want to know meanwhile."""
+    """One search for the leader, shared by all concurrent writers."""
 
     done: trio.Event = attrs.field(factory=trio.Event)
     hears: dict[str, int] = attrs.field(factory=dict)
 
 
 class LeaderFinder:
-    """Finds whoever leads."""
+    """Tracks the leader and sends Propose calls to it."""
 
     def __init__(self, cluster: Connections) -> None:
         self._cluster = cluster
-        self._asked_at = float("-inf")  # when the leader last said that it leads
-        self._leader_lost_at = float("-inf")  # when the connection to the leader ended under a write
-        self._lost = ""  # the id of that leader
+        self._asked_at = float("-inf")  # when the leader was last checked
+        self._leader_lost_at = float("-inf")  # when the leader's connection broke during a write
+        self._lost = ""  # that leader's ID
         self._looking: _Look | None = None
 
     async def propose(self, call: Propose, goes_to: Callable[[str], None] = lambda _: None) -> tuple[Outcome, ...]:
-        """The outcome of each transaction of this call. A manager that refuses for want of a quorum or a leader may stand
-        on the wrong side of a partition, so the others are asked as well; `goes_to` is told each before it is sent the call.
-        Raises NoHost or NoQuorum if none answers."""
+        """Send a call to the leader and return its outcomes. Raises NoHost or NoQuorum if no manager responds.
+
+        A manager that refuses because it has no quorum or leader may be partitioned, so others are tried too. `goes_to`
+        is called with a manager's name before the call is sent to it.
+        """
         refused: tuple[Outcome, ...] = ()
         deadline = self._cluster.clock.now() + call.timeout_s
         if (leader := self._fresh_leader()) is not None:
@@ -71,7 +71,7 @@ class LeaderFinder:
             managers, hears = await self._by_promise(deadline, refused=bool(refused))
             call = attrs.evolve(call, timeout_s=max(0.0, deadline - self._cluster.clock.now()))
             if refused and max(hears.values(), default=0) < refused[0].needed:
-                return refused  # nobody else hears a quorum either
+                return refused  # no other manager can reach a quorum either
             for manager in managers:
                 outcomes = await self._through(manager.name, call, goes_to)
                 if outcomes is None:
@@ -85,7 +85,7 @@ class LeaderFinder:
         return refused
 
     async def _through(self, manager: str, call: Propose, goes_to: Callable[[str], None]) -> tuple[Outcome, ...] | None:
-        """The outcomes; None if the call certainly did not leave."""
+        """Connect to a manager and send the call. Return the outcomes, or None if the call was certainly not sent."""
         if self._has_just_lost_leader():
             call = attrs.evolve(call, lost=self._lost)
         try:
@@ -106,8 +106,9 @@ class LeaderFinder:
         return self._interpret(caller, call, answer)
 
     def _interpret(self, caller: Caller, call: Propose, answer: Answer | CallFailed) -> tuple[Outcome, ...] | None:
-        """What an answer, or its failing to come, means for the transactions of this call; None if it certainly did not
-        leave. Raises Refused."""
+        """Convert an answer or a failure to outcomes, or to None if the call certainly had no effect. Raises
+        Refused.
+        """
         peer = caller.connection.identity
         manager = peer.name or peer.node_id
         if isinstance(answer, Proposed) and len(answer.outcomes) == call.count:
@@ -118,11 +119,11 @@ class LeaderFinder:
             if answer.rule in FAILED_RULES:
                 return _lost(manager, str(answer), call, FAULT_RULE)
             if answer.rule == NOT_A_MANAGER:
-                return None  # it was demoted a moment ago
+                return None  # the manager has just been demoted
             raise Refused(answer.rule, answer.reason)
         if isinstance(answer, CallFailed):
-            self._cluster.leader = ""  # it may be paused or cut off: the next write looks first
-            if caller.connection.ended is not None:  # it is dead, as far as anybody can tell
+            self._cluster.leader = ""  # the manager may be paused or partitioned, so search before the next write
+            if caller.connection.ended is not None:  # the manager has probably died
                 self._leader_lost_at, self._lost = trio.current_time(), peer.node_id
             return _lost(manager, str(answer), call)
         return _lost(manager, f"the response was an unexpected {type(answer).__name__}", call)
@@ -136,15 +137,16 @@ class LeaderFinder:
         return link.live if now - link.heard_at < TRUST_SILENT_S and now - self._asked_at < TRUST_S else None
 
     async def _by_promise(self, deadline: float, *, refused: bool) -> tuple[list[NodeEntry], dict[str, int]]:
-        """The managers, those first through which a write is most likely to be done: whoever leads with a quorum, then
-        those that answer at all, by how many voters they hear; and that number by name, where it was asked. `refused`: one
-        of them refused already for want of a leader, so they are asked in any case. Raises NoHost or NoQuorum if there is no
-        connection to any until `deadline`."""
+        """Return the managers in the order to try them, and how many voters each can reach if they were queried.
+
+        The leader comes first, then the best-connected managers. `refused` means that a manager has already refused
+        this call. Raises NoHost or NoQuorum if no manager is connected by the deadline.
+        """
         cluster = self._cluster
         if await self._leader_is_trusted():
             return cluster.managers(), {}
         if not refused and self._has_just_lost_leader():
-            return cluster.managers(), {}  # those with a connection first
+            return cluster.managers(), {}  # connected managers come first
         hears = await self.look()
         if not self._is_connected():
             if not await cluster.reach_any(deadline - self._cluster.clock.now()):
@@ -154,7 +156,7 @@ class LeaderFinder:
         return order, hears
 
     def _has_just_lost_leader(self) -> bool:
-        """The leader has just died, and somebody else is connected."""
+        """Whether the leader has just died and another manager is connected."""
         young = trio.current_time() < self._leader_lost_at + LEADER_LOST_S
         return young and self._is_connected()
 
@@ -162,8 +164,10 @@ class LeaderFinder:
         return any(self._cluster.link(node.name).connected for node in self._cluster.manifest.managers)
 
     async def look(self) -> dict[str, int]:
-        """Who leads now (`cluster.leader`), and how many voters each manager hears. A thousand writers that lost their
-        leader in the same moment ask once."""
+        """Query the managers, update `cluster.leader`, and return how many voters each manager can reach.
+
+        Concurrent callers share one search.
+        """
         look = self._looking
         if look is None:
             look = self._looking = _Look()
@@ -183,6 +187,7 @@ class LeaderFinder:
             look.done.set()
 
     async def _leader_is_trusted(self) -> bool:
+        """Whether the known leader still leads, querying it unless it was confirmed recently."""
         leader = self._cluster.leader
         if self._fresh_leader() is not None:
             return True

@@ -7,32 +7,32 @@ import secrets
 from swarmtui.objects.operations import SESSION_RESULTS_MAX
 
 SESSION_BITS = 63
-IN_FLIGHT_MAX = SESSION_RESULTS_MAX // 2  # serials from the lowest unanswered to the highest given out
+IN_FLIGHT_MAX = SESSION_RESULTS_MAX // 2  # the largest span from the lowest unanswered serial to the newest
 
 
 class Session:
-    """One session. `since` is the highest log index that was seen when its number was drawn."""
+    """A client session. `since` is the highest log index that the client had seen when it created the session."""
 
     def __init__(self, since: int) -> None:
         self.id = 1 + secrets.randbits(SESSION_BITS)
         self.since = since
-        self.lowest = 1  # every serial below is answered
-        self.over = False  # the store does not know it any more
+        self.lowest = 1  # all lower serials are answered
+        self.over = False  # the store has forgotten this session
         self._serial = 0
-        self._answered: set[int] = set()  # above `lowest`
+        self._answered: set[int] = set()  # the answered serials above `lowest`
 
     @property
     def full(self) -> bool:
-        """No serial can be given out: the next write begins a session of its own."""
+        """Whether the next write needs a new session."""
         return self.over or self._serial - self.lowest >= IN_FLIGHT_MAX
 
     def next(self) -> int:
-        """The serial of another request. It must be answered some time, or this session fills up."""
+        """Return the serial for a new request. `answered` must be called for it eventually, or the session fills up."""
         self._serial += 1
         return self._serial
 
     def answered(self, serial: int) -> None:
-        """The request will not be sent again: its outcome is known, or nobody waits for it any more."""
+        """Record that a request will not be sent again, because it is decided or abandoned."""
         answered = self._answered
         if serial != self.lowest:
             answered.add(serial)

@@ -1,12 +1,13 @@
 """Decides when a snapshot is due and takes it in the background.
 
-Due after `snapshot_every` transactions (an entry holds many of them under load) *and* as many bytes of log as the last snapshot
-held, at least 32 MiB (about etcd's 100,000 entries), unless the user named `snapshot_every`; and after 64 MiB however few they
-were. Managers apply the same entries, so all of it would be due on all at once, and for seconds none would have its machine or
-disk for the writes: each waits for a little more of the log than the one before it. The store is frozen at once (cheap),
-encoded and written on a thread of its own, so the log's disk thread and the event loop go on; only then is the core told, which
-decides what may be dropped. Whatever ends with a snapshot, files, rows and entries of the log, ends on that thread too, part by
-part: all at once it would stop the event loop, wherever it was done.
+A snapshot is due after `snapshot_every` transactions, once the log has also grown by 32 MiB (about etcd's 100,000
+entries), or after 64 MiB regardless of the count. The log must also have outgrown the last snapshot. If the user set
+`snapshot_every`, that count alone is enough. All managers apply the same entries, so each adds a different margin;
+otherwise they would all be slowed down at the same time.
+
+The store is frozen, which is cheap, and then encoded and written on a separate thread, so that neither the event loop
+nor the log's thread waits. Afterwards the core decides which entries to drop. The replaced files, rows and entries are
+freed on the same thread, in slices, because freeing them at once would hold the GIL and stall the event loop.
 """
 
 from __future__ import annotations
@@ -34,13 +35,15 @@ T = TypeVar("T")
 
 REST_MAX_S = 0.01
 LOG_BYTES_MIN = 32 * 1024 * 1024
-LOG_BYTES_MAX = 64 * 1024 * 1024  # of few, large transactions
-ENTRIES_AT_ONCE = 256  # forgotten
-GIVEN_BACK_BYTES = 32 * 1024 * 1024  # at once: some five milliseconds
-TURNS_SHARE = 0.5  # of the log that makes a snapshot due: all managers have had their turn within it
+LOG_BYTES_MAX = 64 * 1024 * 1024  # for a log of few, large transactions
+ENTRIES_AT_ONCE = 256  # freed in one slice
+GIVEN_BACK_BYTES = 32 * 1024 * 1024  # returned to the system at a time, which takes about 5 ms
+TURNS_SHARE = 0.5  # the managers' margins are spread over this share of the threshold
 
 
 class Compaction:
+    """Takes a manager's snapshots, and frees the data that they replace."""
+
     def __init__(
         self,
         consensus: Consensus,
@@ -62,7 +65,7 @@ class Compaction:
         self._asked = False
 
     def installed(self, mark: SnapshotMark) -> None:
-        """A leader's snapshot took the place of ours: the next one counts from there."""
+        """Count towards the next snapshot from one that was received from the leader."""
         self._last_index, self._last_bytes = mark.index, mark.size_bytes
         self._last_transactions = self._consensus.transactions_applied
 
@@ -78,36 +81,35 @@ class Compaction:
         log_bytes = log.bytes_between(max(self._last_index, log.base), index)
         due_bytes = max(LOG_BYTES_MIN if enough else LOG_BYTES_MAX, self._last_bytes)
         if log_bytes < due_bytes:
-            return False  # whoever's turn it is: asked with every entry
+            return False  # the common case, which must be cheap because it runs for every entry
         return log_bytes >= due_bytes * (1 + self._turn())
 
     def _turn(self) -> float:
-        """When it is this manager's turn: how much more than the first one it waits for, as a share."""
+        """Return this manager's margin, as a share of the threshold."""
         core = self._consensus.core
         ids = sorted(core.members.ids)
         return TURNS_SHARE * ids.index(core.node_id) / len(ids) if core.node_id in ids else 0.0
 
     def ask(self) -> None:
-        """Take a snapshot now, due or not."""
+        """Request a snapshot even if none is due."""
         self._asked = True
         self._wakeup.ring()
 
     def let_go(self, frozen: Frozen) -> None:
-        """Nobody reads it any more: what nobody else holds ends beside the event loop, and leaves the process."""
+        """Free a frozen state in the background, and return its memory to the system."""
         self._worker.begin(_over, _forget, resting(frozen.release_incrementally()))
 
     def discarded(self, forgotten: list[Entry]) -> None:
-        """Segments and snapshots have lost their names: what they take of the disk is freed beside its writes. So is what
-        these entries take of the memory, unless the log still has them."""
+        """Free the disk space of discarded log segments and snapshots, and the dropped entries, in the background."""
         self._worker.begin(_over, _carry_out, resting(self._snapshots.discarded.free()))
         self._worker.begin(_over, _carry_out, resting(_forget_entries(forgotten)))
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Take snapshots when they are due or requested, until cancelled."""
         while True:
             await self._wakeup.heard()
             store = self._consensus.store
-            asked, self._asked = self._asked, False  # a later caller wants what is written from here on
+            asked, self._asked = self._asked, False  # a request during the snapshot gets another one
             if (asked or self._is_due(store.index)) and store.index > self._last_index:
                 await self._take()
 
@@ -120,7 +122,7 @@ class Compaction:
         try:
             mark = await self._worker.run(self._snapshots.save, index, term, configuration, resting(frozen.chunks()))
         except DiskRefuses as refusal:
-            self._last_index = index  # tried again after as many entries
+            self._last_index = index  # retry when the next one is due
             self._events.tell("raft", f"{refusal}; the log keeps growing until then", term=term, index=index)
             return
         finally:
@@ -137,9 +139,11 @@ class Compaction:
 
 
 def resting(steps: Iterator[T]) -> Iterator[T]:
-    """For a long work in a thread: after each step it rests for as long as it computed, so that half of the time at least
-    nobody contends with the event loop for the interpreter. Without that each of the loop's system calls could wait a
-    thread's turn of 5 ms to go on, and a write needs a dozen."""
+    """Throttle work in a background thread: after each step, sleep for as long as the step computed.
+
+    This leaves the GIL free at least half of the time. Otherwise the event loop could wait 5 ms for it after each
+    system call, and a write makes a dozen.
+    """
     worked_until = time.thread_time()
     for step in steps:
         yield step
@@ -158,7 +162,7 @@ def _forget(steps: Iterator[None]) -> None:
 
 
 def _forget_entries(entries: list[Entry]) -> Iterator[None]:
-    """From the last to the first. Their memory is given back part by part, for what the event loop wants meanwhile waits."""
+    """Free entries in slices from the end, trimming the heap as it goes, because one large trim would block."""
     freed_bytes = 0
     while entries:
         freed_bytes += sum(len(entry.data) for entry in entries[-ENTRIES_AT_ONCE:])
@@ -171,4 +175,4 @@ def _forget_entries(entries: list[Entry]) -> Iterator[None]:
 
 
 def _over(result: Outcome[None]) -> None:
-    """There is nothing to report of it."""
+    """Ignore the result of background work."""

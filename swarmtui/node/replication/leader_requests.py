@@ -9,22 +9,22 @@ from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.inputs import Input, MembersAsked, TransferAsked
 
 Told = Callable[[Refused | None], None]
-"""None: the change is appended, or the transfer has begun."""
+"""Called with the refusal, or with None once the change is appended or the transfer has begun."""
 
 
 class LeaderRequests:
-    """Their tickets count downwards; those of `Proposals` count upwards."""
+    """The pending requests. Their tickets are negative, so they never collide with those of `Proposals`."""
 
     def __init__(self, feed: Callable[[Input], None]) -> None:
         self._feed = feed
-        self._waiting: dict[int, Told] = {}  # by ticket
+        self._waiting: dict[int, Told] = {}  # keyed by ticket
         self._ticket = 0
 
     def change_members(self, term: int, changes: tuple[Change, ...], told: Told) -> None:
         self._feed(MembersAsked(self._wait(told), term, changes))
 
     def transfer(self, target: str, told: Told) -> None:
-        """To this member; "" means the one that is best."""
+        """Request a transfer to the member `target`, or to the most up-to-date one if it is ""."""
         self._feed(TransferAsked(self._wait(told), target))
 
     def _wait(self, told: Told) -> int:
@@ -33,7 +33,7 @@ class LeaderRequests:
         return self._ticket
 
     def settle(self, effect: Accepted | Refused) -> bool:
-        """False if it answers something else."""
+        """Pass the core's response to its request. Return False if the ticket is not one of these."""
         told = self._waiting.pop(effect.ticket, None)
         if told is None:
             return False

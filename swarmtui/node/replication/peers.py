@@ -1,11 +1,11 @@
 """Maintains one connection to each peer. Either side reconnects when it is lost.
 
-Two nodes may dial each other at the same moment; both then keep the connection that the lower node id dialled. When the
-last connection to a peer ends it is dialled again at once, and if the dial is *refused* (the process is gone, silence is
-not enough) the caller is told: that is the only evidence of death there is.
+If two nodes dial each other simultaneously, both keep the connection that the lower node ID dialled. A lost connection
+is redialled immediately. A *refused* dial is reported, because unlike a timeout it proves that the peer's process is
+gone.
 
-Whom to dial may change while the node runs: members come, go and move. A connection that stands outlives that, for the node
-that has it knows better.
+The set of peers to dial changes as members join, leave and move. An open connection is kept even if its peer is no
+longer in that set, because the peer may know of a newer membership.
 """
 
 from __future__ import annotations
@@ -26,24 +26,24 @@ from swarmtui.wire.dial import DialFailed, HungUp, Refused
 
 REDIAL_FIRST_S = 0.02
 REDIAL_MOST_S = 0.5
-REDIAL_HUNG_UP_S = 0.001  # a process that is dying takes no longer than a few of these to refuse
-SAME_MOMENT_S = 0.5  # two connections within this are a race, a later one is a peer that came back
+REDIAL_HUNG_UP_S = 0.001  # a dying process starts refusing within a few of these
+SAME_MOMENT_S = 0.5  # two connections within this time are a race; a later one means the peer restarted
 
 Dial = Callable[[str, str], Awaitable[Connection]]
-"""Dials (node id, address). Raises Refused or DialFailed."""
+"""Dials a node, given its ID and address. Raises Refused or DialFailed."""
 
 
 @attrs.define
 class PeerEvents:
-    """Who is told what: all called synchronously, in order."""
+    """Callbacks for changes of a peer's connection. Each gets the peer's node ID."""
 
     connected: Callable[[str], None]
     disconnected: Callable[[str], None]
-    refused: Callable[[str], None]  # no connection is left and a dial was refused
+    refused: Callable[[str], None]  # the peer is disconnected and a dial was refused
 
 
 class Outgoing:
-    """Connections to which something was posted in this step: it all leaves together when the step ends."""
+    """The connections that have queued Raft messages and are waiting for a flush."""
 
     def __init__(self) -> None:
         self._connections: set[Connection] = set()
@@ -65,10 +65,12 @@ class _Peer:
     since: float = 0.0
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
     missing: Wakeup = attrs.field(factory=Wakeup)
-    is_kept: bool = False  # a task dials it whenever it is missing
+    is_kept: bool = False  # a task is running that redials this peer
 
 
 class Peers:
+    """The connections of one node to all others. `serve` runs the receive loop of a connection."""
+
     def __init__(
         self, node_id: str, dial: Dial, serve: Callable[[Connection], Awaitable[None]], events: PeerEvents
     ) -> None:
@@ -84,8 +86,7 @@ class Peers:
     # --------------------------------------------------------------------------------------------------- sending
 
     def send_raft(self, message: AnyMessage) -> None:
-        """It leaves with the next flush of `outgoing`. What finds no connection, or its queue full, is lost: the core
-        notices by what is not answered."""
+        """Queue a Raft message until `outgoing` is flushed. Drop it if that fails, since Raft retries."""
         peer = self._peers.get(node_of(message.target))
         if peer is not None and peer.connection is not None and self.is_manager(peer.node_id):
             peer.connection.post(Channel.RAFT, message)
@@ -102,7 +103,7 @@ class Peers:
         return peer.connection if peer else None
 
     def is_manager(self, node_id: str) -> bool:
-        """It is connected, and showed a manager's certificate. To anybody else raft may not be spoken."""
+        """Whether the peer is connected with a manager's certificate, which Raft messages require."""
         connection = self.connection(node_id)
         return connection is not None and connection.identity.role is PeerRole.MANAGER
 
@@ -110,7 +111,7 @@ class Peers:
         return [peer.node_id for peer in self._peers.values() if peer.connection is not None]
 
     def heard_within(self, seconds: float) -> list[str]:
-        """Peers that said anything at all in the last `seconds`."""
+        """Return the IDs of the peers from which data arrived in the last `seconds`."""
         since = trio.current_time() - seconds
         return [
             peer.node_id
@@ -121,7 +122,7 @@ class Peers:
     # ------------------------------------------------------------------------------------------------ connections
 
     async def adopt(self, connection: Connection, *, dialled_here: bool) -> None:
-        """Serve this connection until it ends; it is the peer's one connection unless a better one takes its place."""
+        """Make this the peer's connection and serve it until it ends or is replaced, unless it loses a dial race."""
         node_id = connection.identity.node_id
         peer = self._peers.setdefault(node_id, _Peer(node_id, ""))
         now = trio.current_time()
@@ -148,24 +149,24 @@ class Peers:
         self._events.disconnected(peer.node_id)
 
     def _kept(self, peer_id: str, dialled_here: bool) -> bool:
-        """Of two connections dialled at the same moment, is one dialled by that side the one to keep?"""
+        """Whether a connection in this direction wins a dial race: the one dialled by the lower node ID does."""
         return dialled_here == (self._node_id < peer_id)
 
     def want(self, members: Mapping[str, str]) -> None:
-        """Keep a connection to each of these (address by node id) from now on, and to no others."""
+        """Set the peers to keep dialling, as addresses by node ID."""
         wanted = {node_id: address for node_id, address in members.items() if node_id != self._node_id}
         if wanted != self._wanted:
             self._wanted = wanted
             self._wants_changed.ring()
 
     def part(self) -> None:
-        """End every connection: the next ones show who we are now."""
+        """Close every connection, so that the new ones use this node's current certificate."""
         for peer in self._peers.values():
             if peer.connection is not None:
                 peer.scope.cancel()
 
     async def run(self) -> None:
-        """Keep the connections that are wanted, until cancelled."""
+        """Run a dialling task for each wanted peer, until cancelled."""
         async with trio.open_nursery() as nursery:
             while True:
                 for node_id, address in self._wanted.items():
@@ -179,6 +180,7 @@ class Peers:
                 await self._wants_changed.heard()
 
     async def _keep(self, peer: _Peer) -> None:
+        """Redial a peer with exponential backoff whenever it is disconnected, until it is no longer wanted."""
         pause_s = REDIAL_FIRST_S
         while True:
             if peer.connection is not None:
@@ -203,7 +205,7 @@ class Peers:
                 async with connection:
                     await self.adopt(connection, dialled_here=True)
                 if peer.since > trio.current_time() - REDIAL_FIRST_S:
-                    await trio.sleep(REDIAL_FIRST_S)  # it ended at once: never dial in a tight loop
+                    await trio.sleep(REDIAL_FIRST_S)  # the connection ended at once; avoid a tight loop
                 continue
             with trio.move_on_after(pause_s):
                 await peer.missing.heard()

@@ -1,16 +1,15 @@
 """Proposes transactions to the log and delivers each outcome to its caller.
 
-Every write ends as done, refused or unknown, and this file is where that promise is kept:
+Every write ends as done, refused or unknown, by these rules:
 
-- *refused* is said only when nothing was appended, or when another entry was applied at the index where it stood;
-- a write that was appended is settled when its index is applied: same term, its result; another term, refused. Not
-  before: that this node had to drop it, and leads again and appends in its place, does not mean that nobody has it;
-- losing leadership settles nothing: the entry may still be committed, so its call waits on until its deadline, and then
-  the answer is *unknown*.
+- A write that was never appended is *refused*.
+- An appended write is decided when its index is applied. If the applied entry has the same term, the write gets its
+  result; otherwise it was overwritten and is *refused*. Overwriting it in the local log decides nothing, because
+  another manager may still have the entry and commit it.
+- Losing leadership decides nothing either. The call waits until its timeout, and then the outcome is *unknown*.
 
-What is asked for between two drains of the core, or while its disk is at work, travels together: one proposal of few
-entries, one sync, one round. A transaction is bytes here: looked into once, to see whether it may be proposed and what it
-writes, and then only passed on.
+Calls that arrive between two flushes are batched into a few entries, which share one disk sync and one replication
+round. Transactions stay encoded: they are inspected once, for validity and for the keys that they write.
 """
 
 from __future__ import annotations
@@ -32,19 +31,17 @@ from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import Fate, Outcome
 from swarmtui.wire.rules import LOST, OVERWRITTEN
 
-ENTRY_DATA_BYTES_MAX = 1024 * 1024  # of transactions put into one entry; a larger one has an entry of its own
-WAITING_MAX = 20_000  # transactions waiting for their result; more are refused
-ROUND_ENOUGH = (
-    32  # transactions: what a round costs whatever it carries is little beside what so many cost by themselves
-)
-NO_TRANSACTION = encode(None)  # in the place of one that no bytes can hold
+ENTRY_DATA_BYTES_MAX = 1024 * 1024  # of transactions in one entry; a larger transaction gets its own
+WAITING_MAX = 20_000  # undecided transactions; more are refused
+ROUND_ENOUGH = 32  # transactions that outweigh the fixed cost of a replication round
+NO_TRANSACTION = encode(None)  # stands in for a transaction that cannot be encoded
 
 Decided = Callable[[tuple[Outcome, ...]], None]
 
 
 @attrs.define(eq=False)
 class PendingCall:
-    """One call. Told once, when the last of its transactions is decided. The first answer of each holds."""
+    """A call with undecided transactions. `decided` is called once, when all of them have an outcome."""
 
     outcomes: list[Outcome | None]
     undecided: int
@@ -53,8 +50,10 @@ class PendingCall:
 
 @attrs.define(eq=False)
 class _Share:
-    """Of the transactions of one call those that stand side by side in one entry: `count` of them from `first` on, as the
-    call counts them, encoded in `pieces` until they are handed over. They are decided together."""
+    """Consecutive transactions of one call that are in the same entry, and are therefore decided together.
+
+    `first` is their position in the call. `pieces` holds their bytes until the entry is encoded.
+    """
 
     asked: PendingCall
     first: int
@@ -63,23 +62,23 @@ class _Share:
 
 
 _Appended = tuple[int, list[_Share]]
-"""The term in which an entry was appended, and who waits for it."""
+"""The term in which an entry was appended, and the slices of calls that it contains."""
 
 
 @attrs.define(eq=False)
 class _Filling:
-    """An entry that is being filled, and who waits for its transactions."""
+    """A log entry that is still collecting transactions."""
 
     batcher: Batcher
     shares: list[_Share] = attrs.field(factory=list)
 
     @property
     def count(self) -> int:
-        """Transactions in it."""
+        """The number of transactions in the entry."""
         return sum([share.count for share in self.shares])
 
     def close(self, time: float) -> bytes:
-        """The data of the entry: from here on the log alone holds what is in it."""
+        """Encode the entry's data, and drop the slices' copies of it."""
         data = encode_entry(self.count, [piece for share in self.shares for piece in share.pieces], time)
         for share in self.shares:
             share.pieces = []
@@ -87,9 +86,11 @@ class _Filling:
 
 
 class Proposals:
-    """Feeds the core with `Proposed`, keeps who waits by (index, term), settles them as entries are applied.
+    """Batches calls into log entries, tracks the entries by index and term, and decides the calls as they are applied.
 
-    `ring` is called when something waits to be handed over, by `flush`. `wall` is the clock of the entries. The simulator, which has neither trio nor real time, uses `begin` and all that is not async."""
+    `ring` is called when there is something to `flush`. `wall` is the clock for the entries' timestamps. The simulator
+    has no trio, and uses only the synchronous methods.
+    """
 
     def __init__(
         self,
@@ -103,50 +104,50 @@ class Proposals:
         self._ring = ring
         self._wall = wall
         self._entry_bytes_max = entry_bytes_max
-        self._pending: dict[int, list[_Filling]] = {}  # by the term they are meant for
-        self._asked: dict[int, list[_Filling]] = {}  # by ticket: entries not yet accepted
-        self._waiting: dict[int, _Appended] = {}  # by index: appended, not yet applied
-        self._displaced: dict[int, list[_Appended]] = {}  # where this node, leading again, has appended since
+        self._pending: dict[int, list[_Filling]] = {}  # not yet flushed; keyed by term
+        self._asked: dict[int, list[_Filling]] = {}  # flushed but not yet accepted by the core; keyed by ticket
+        self._waiting: dict[int, _Appended] = {}  # appended but not yet applied; keyed by index
+        self._displaced: dict[int, list[_Appended]] = {}  # earlier proposals at an index that was appended again
         self._calls: dict[PendingCall, None] = {}  # the undecided calls, as an ordered set
         self._ticket = 0
         self._count = 0
         self._none_waits = Wakeup()
-        self.closed = ""  # why nothing is taken any more (a full disk), "" while it is
+        self.closed = ""  # why new calls are refused, such as a full disk; "" normally
 
     @property
     def count(self) -> int:
-        """Transactions that wait for an answer."""
+        """The number of transactions in undecided calls."""
         return self._count
 
     @property
     def calls(self) -> int:
-        """Calls that wait for an answer."""
+        """The number of undecided calls."""
         return len(self._calls)
 
     @property
     def has_pending(self) -> bool:
-        """Something waits to be handed to the core."""
+        """Whether there is something to flush."""
         return bool(self._pending)
 
     @property
     def fill_a_round(self) -> bool:
-        """As many transactions wait to be handed to the core as are on their way, or enough to share the cost of a round."""
+        """Whether the unflushed transactions justify their own round: ROUND_ENOUGH, or as many as are in flight."""
         pending = sum([entry.count for fillings in self._pending.values() for entry in fillings])
         return pending >= min(ROUND_ENOUGH, self._count - pending)
 
     async def all_answered(self) -> None:
-        """Wait until no transaction waits for an answer."""
+        """Wait until every call is decided."""
         while self._count:
             await self._none_waits.heard()
 
     # ------------------------------------------------------------------------------------------------------ asking
 
     async def submit(self, transactions: Sequence[Transaction], term: int, timeout_s: float) -> tuple[Outcome, ...]:
-        """Propose in exactly `term` and wait for the outcome of each. Never raises but Cancelled."""
+        """Propose transactions in `term` and return their outcomes. Failures are outcomes too, not exceptions."""
         return await self.submit_encoded(Bundle.of(list(map(_encoded, transactions))), term, timeout_s)
 
     async def submit_encoded(self, bundle: Bundle, term: int, timeout_s: float) -> tuple[Outcome, ...]:
-        """The same of transactions that are bytes already."""
+        """Propose encoded transactions in `term` and return their outcomes, which are unknown after the timeout."""
         promise: Promise[tuple[Outcome, ...]] = Promise()
         call = self.begin(bundle, term, promise.keep)
         try:
@@ -157,8 +158,7 @@ class Proposals:
         return await promise.value()
 
     def begin(self, bundle: Bundle, term: int, decided: Decided) -> PendingCall:
-        """Propose these transactions in exactly `term`; `decided` is called once with the outcome of each, perhaps before
-        this returns."""
+        """Queue transactions for `term`. `decided` is called once with their outcomes, possibly before this returns."""
         count = bundle.count
         asked = PendingCall([None] * count, count, decided)
         if not count:
@@ -183,7 +183,10 @@ class Proposals:
         return _Filling(Batcher(self._entry_bytes_max))
 
     def _fill(self, asked: PendingCall, bundle: Bundle, entries: list[_Filling]) -> None:
-        """Put all of a call into an entry that may hold it, or each of it, or refuse it."""
+        """Add a call's transactions to the open entries, starting new entries as needed and refusing invalid ones.
+
+        Usually the whole bundle fits in the last entry and is added without being split.
+        """
         entry = entries[-1]
         written_by_all = examine_all(bundle)
         if written_by_all is not None and entry.batcher.add_all(bundle.count, len(bundle.array), written_by_all):
@@ -213,7 +216,7 @@ class Proposals:
             share.count += 1
 
     def flush(self) -> None:
-        """Hand everything pending to the core. Called before a drain."""
+        """Feed all open entries to the core. The driver calls this before it drains the core's effects."""
         pending, self._pending = self._pending, {}
         time = self._wall()
         for term, fillings in pending.items():
@@ -228,6 +231,7 @@ class Proposals:
     # ---------------------------------------------------------------------------------------------------- answering
 
     def accepted(self, effect: Accepted) -> None:
+        """Record the log indexes at which the core has appended a proposal's entries."""
         for index, entry in enumerate(self._asked.pop(effect.ticket, []), effect.first_index):
             before = self._waiting.get(index)
             if before is not None:
@@ -235,12 +239,13 @@ class Proposals:
             self._waiting[index] = (effect.term, entry.shares)
 
     def refused(self, effect: Refused) -> None:
+        """Refuse the calls of a proposal that the core did not append."""
         outcome = Outcome(Fate.REFUSED, rule=effect.rule, reason=effect.reason)
         for entry in self._asked.pop(effect.ticket, []):
             self._settle_each(entry.shares, outcome)
 
     def applied(self, index: int, term: int, results: Sequence[Result]) -> None:
-        """The entry (index, term) was applied with these results."""
+        """Decide the calls that wait for `index`, now that the entry of `term` there was applied with these results."""
         found = self._waiting.pop(index, None)
         if found is None:
             return
@@ -250,6 +255,7 @@ class Proposals:
                 self._judge(earlier, index, term, results)
 
     def _judge(self, appended: _Appended, index: int, term: int, results: Sequence[Result]) -> None:
+        """Give the slices their results if the applied entry is theirs, otherwise refuse them as overwritten."""
         asked_term, shares = appended
         if asked_term != term or len(results) != sum([share.count for share in shares]):
             reason = f"entry {index} of term {asked_term} was overwritten by an entry of term {term}"
@@ -264,7 +270,7 @@ class Proposals:
             begin = end
 
     def passed_over(self, index: int) -> None:
-        """A snapshot replaced the state up to `index`: what became of those writes cannot be told here."""
+        """Mark the writes up to `index` as unknown, because a snapshot has replaced their entries."""
         reason = "its entry was replaced by a snapshot; check whether it was applied before retrying"
         outcome = Outcome(Fate.UNKNOWN, rule="snapshot", reason=reason)
         for waiting_index in [waiting for waiting in self._waiting if waiting <= index]:
@@ -272,21 +278,21 @@ class Proposals:
                 self._settle_each(shares, outcome)
 
     def expire(self, asked: PendingCall, timeout_s: float) -> None:
-        """Stop waiting for a call, unless it is already decided."""
+        """Decide a call that has timed out. Does nothing if it is already decided."""
         if asked.undecided:
             self._withdraw(asked)
             reason = f"appended but not known to be committed after {timeout_s:g} s; check whether it was applied before retrying"
             self._settle_all(asked, Outcome(Fate.UNKNOWN, rule="timeout", reason=reason))
 
     def abandon(self, why: str) -> None:
-        """Answer every call now: nothing more will be heard of the log here."""
+        """Decide all calls now, because the driver is stopping."""
         reason = f"appended but not known to be committed, and {why}; check whether it was applied before retrying"
         for asked in list(self._calls):
             self._withdraw(asked)
             self._settle_all(asked, Outcome(Fate.UNKNOWN, rule=LOST, reason=reason))
 
     def _withdraw(self, asked: PendingCall) -> None:
-        """What never reached the core is certainly not appended."""
+        """Remove a call's unflushed transactions and refuse them, since they were never appended."""
         outcome = Outcome(Fate.REFUSED, rule="timeout", reason="the leader was too busy to accept it in time")
         for fillings in self._pending.values():
             for entry in fillings:
@@ -296,7 +302,7 @@ class Proposals:
                     self._settle(share, outcome)
 
     def _settle_all(self, asked: PendingCall, outcome: Outcome) -> None:
-        """The same for all that is not decided yet of this call."""
+        """Give one outcome to all undecided transactions of a call."""
         if asked.undecided:
             asked.outcomes = [outcome if known is None else known for known in asked.outcomes]
             self._tell_when_decided(asked, asked.undecided)
@@ -309,7 +315,7 @@ class Proposals:
         self._decide(share, [outcome] * share.count)
 
     def _decide(self, share: _Share, outcomes: Sequence[Outcome]) -> None:
-        """A share is decided once, unless its call was told everything before that."""
+        """Record the outcomes of a slice, unless its call has already been decided by a timeout."""
         asked = share.asked
         if asked.undecided:
             asked.outcomes[share.first : share.first + share.count] = outcomes
@@ -326,7 +332,7 @@ class Proposals:
 
 
 def _encoded(transaction: Transaction) -> bytes:
-    """Of one that no bytes can hold what is no transaction."""
+    """Encode a transaction. If it cannot be encoded, return a placeholder that validation rejects."""
     try:
         return encode(transaction)
     except MalformedObject:
@@ -334,7 +340,7 @@ def _encoded(transaction: Transaction) -> bytes:
 
 
 def _outcomes_of(results: Sequence[Result]) -> list[Outcome]:
-    """Those of one entry: mostly there is the same to say of all."""
+    """Convert one entry's results to outcomes. Identical results share one object, which the codec compresses."""
     first = results[0]
     if results.count(first) == len(results):
         return [outcome_of(first)] * len(results)
@@ -342,7 +348,7 @@ def _outcomes_of(results: Sequence[Result]) -> list[Outcome]:
 
 
 def outcome_of(result: Result) -> Outcome:
-    """The store's verdict as the outcome of the request."""
+    """Convert a result of the store to an outcome."""
     if result.verdict is Verdict.DONE:
         return Outcome(Fate.DONE, result)
     return Outcome(Fate.REFUSED, result, rule=str(result.verdict), reason=result.text)

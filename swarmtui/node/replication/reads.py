@@ -1,7 +1,7 @@
 """Tracks linearizable reads until the Raft core responds with ReadReady or ReadRefused.
 
-All who ask before the core is next drained share one ticket, and the core lets many tickets share one quorum round. Who asks
-while no other read is under way is alone: nobody would be there to share with, and it leaves at once.
+Reads that start between two drains of the core share one ticket, and the core confirms many tickets in one quorum
+round. A read that starts while no other is pending has nothing to share with, so it is sent immediately.
 """
 
 from __future__ import annotations
@@ -15,24 +15,24 @@ from swarmtui.raft.effects import ReadReady, ReadRefused
 from swarmtui.raft.inputs import ReadAsked
 from swarmtui.stretched_clock import NODE_CLOCK
 
-RETRY_S = 0.02  # after a refusal for want of a leader, until the caller's patience ends
+RETRY_S = 0.02  # between attempts while there is no leader
 
 
 Told = Callable[[str], None]
-"""Told once: "" if the local state may serve a linearizable read now, else why not."""
+"""Called once, with "" if the local state may serve a linearizable read, otherwise with the reason."""
 
 
 class Reads:
-    """`ask` hands a question to the core; its second argument says whether it is alone."""
+    """The pending reads. `ask(input, is_alone)` feeds a new ticket to the core."""
 
     def __init__(self, ask: Callable[[ReadAsked, bool], None]) -> None:
         self._ask = ask
-        self._waiting: dict[int, list[Told]] = {}  # by ticket
+        self._waiting: dict[int, list[Told]] = {}  # keyed by ticket
         self._joining: list[Told] | None = None
         self._ticket = 0
 
     async def confirm(self, patience_s: float) -> str:
-        """Wait until the local state may serve a linearizable read. Returns "" then, else why it may not."""
+        """Wait until the local state may serve a linearizable read. Return "", or the reason after the timeout."""
         reason = "timed out waiting for a leader"
         with NODE_CLOCK.move_on_after(max(0.0, patience_s)):
             while True:
@@ -45,7 +45,7 @@ class Reads:
         return reason
 
     def begin(self, told: Told) -> None:
-        """Ask once, without a task that waits; `told` is perhaps called before this returns."""
+        """Start one attempt to confirm a read. The callback may be called before this returns."""
         if self._joining is not None:
             self._joining.append(told)
             return
@@ -55,14 +55,14 @@ class Reads:
         self._ask(ReadAsked(self._ticket), is_alone)
 
     def drained(self) -> None:
-        """The core has taken the last ticket: a later read needs a new one."""
+        """Close the current ticket, whose request may have been sent. A later read must not join it."""
         self._joining = None
 
     def settle(self, effect: ReadReady | ReadRefused) -> None:
         self._tell(effect.ticket, "" if isinstance(effect, ReadReady) else effect.reason)
 
     def abandon(self, why: str) -> None:
-        """The core says nothing more."""
+        """Fail all pending reads, because the driver is stopping."""
         self._joining = None
         for ticket in list(self._waiting):
             self._tell(ticket, why)

@@ -1,8 +1,8 @@
 """Proposes a client's write on the leader, or forwards it there once.
 
-While no leader is known the request waits, at most two election timeouts, so that a client does not notice an election;
-after that it is refused with the quorum's arithmetic. What certainly was not sent is tried again with the next leader;
-what was sent and not answered is *unknown* and never sent twice.
+While no leader is known, a write waits for up to two election timeouts, which hides most elections from clients. After
+that it is refused with the number of reachable managers. A write that was certainly not appended is retried with the
+next leader. One that was forwarded but not answered is *unknown*, and only its client may send it again.
 """
 
 from __future__ import annotations
@@ -16,26 +16,28 @@ from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, Outcome, Propose, Proposed
 from swarmtui.wire.rules import LOST, NO_LEADER, NO_QUORUM, NOT_LEADER, TRANSFER, WRONG_TERM
 
-ELECTION_TIMEOUTS_MAX = 2  # a write waits for a leader this long
-LOOK_AGAIN_S = 0.005  # at a leader that could not be reached or does not take anything; another one wakes us
-LOST_LEADER_S = 0.1  # for this long a client is believed that its leader is dead; if it lives, we hear it until then
-# Refusals by a leader that mean "ask the next one": nothing was appended.
+ELECTION_TIMEOUTS_MAX = 2  # how long a write waits for a leader
+LOOK_AGAIN_S = 0.005  # before retrying a leader that is unreachable or refusing; a new leader ends the wait
+LOST_LEADER_S = 0.1  # how long to wait for a new leader after a client reports the current one as dead
+# After these refusals nothing was appended, so the write can be retried with the next leader.
 RETRY_RULES = frozenset({NOT_LEADER, WRONG_TERM, TRANSFER})
 
 
 class NotSent(Exception):
-    """The request did not leave this node: certainly not appended anywhere."""
+    """The write did not reach the leader's log."""
 
 
 class Lost(Exception):
-    """The request left and no answer came back."""
+    """The write was forwarded, but its outcome is unknown."""
 
 
 Forward = Callable[[str, Propose, float], Awaitable[Proposed]]
-"""Sends to this node id with this patience. Raises NotSent or Lost."""
+"""Sends a call to the node with the given ID, with a timeout. Raises NotSent or Lost."""
 
 
 class Writes:
+    """Handles the Propose calls that one manager receives."""
+
     def __init__(
         self,
         node_id: str,
@@ -51,6 +53,7 @@ class Writes:
         self._patience_s = ELECTION_TIMEOUTS_MAX * election_timeout_s
 
     async def propose(self, call: Propose) -> Proposed:
+        """Get the call's transactions into the leader's log, and return their outcomes."""
         timeout_s = min(call.timeout_s, PROPOSAL_TIMEOUT_MAX_S)
         deadline = NODE_CLOCK.now() + timeout_s
         give_up = min(deadline, NODE_CLOCK.now() + self._patience_s)
@@ -70,14 +73,16 @@ class Writes:
                 await self._consensus.leadership_changed()
 
     async def _let_lost_leader_go(self, call: Propose) -> None:
-        """The client has seen the leader die and we have not: wait for what comes next, a little while."""
+        """If the client saw the leader die before this node did, wait briefly for the leader to change."""
         if call.lost and call.lost != self._node_id:
             with trio.move_on_after(LOST_LEADER_S):
                 while self._consensus.leadership[0] == call.lost:
                     await self._consensus.leadership_changed()
 
     async def _once(self, call: Propose, left_s: float) -> tuple[Outcome, ...] | str:
-        """The outcomes, or why there was no leader to ask."""
+        """Propose or forward the call once. Return its outcomes, or a string with the reason if it should be
+        retried.
+        """
         leader, term = self._consensus.leadership
         if leader == self._node_id:
             outcomes = await self._consensus.proposals.submit_encoded(call.bundle, term, left_s)
@@ -101,13 +106,14 @@ class Writes:
 
     @staticmethod
     def _or_retry(outcomes: tuple[Outcome, ...]) -> tuple[Outcome, ...] | str:
+        """Return the reason for the refusal if the whole call should be retried, otherwise the outcomes."""
         if outcomes and all(outcome.fate is Fate.REFUSED and outcome.rule in RETRY_RULES for outcome in outcomes):
             return outcomes[0].reason
         return outcomes
 
     def _with_arithmetic(self, outcomes: tuple[Outcome, ...]) -> tuple[Outcome, ...]:
-        """A leader that is in contact with too few refuses as a follower would: with the same count."""
-        if outcomes[0].rule != NO_QUORUM:  # of one call none or all are
+        """Add the counts of reachable and needed managers to a leader's no-quorum refusals."""
+        if outcomes[0].rule != NO_QUORUM:  # this refusal applies to a whole call
             return outcomes
         status = self._consensus.status()
         found = self._no_quorum(len(set(self._reachable()) & set(status.configuration.voter_ids)))
@@ -120,7 +126,7 @@ class Writes:
         return Outcome(Fate.REFUSED, rule=NO_QUORUM, reason=text, reachable=reachable, needed=needed, voters=voters)
 
     def _refusal(self, reason: str) -> Outcome:
-        """No leader: say how many managers answer and how many are needed."""
+        """Return the refusal for a write that found no leader: either there is no quorum, or an election is running."""
         configuration = self._consensus.status().configuration
         voters = len(configuration.voters)
         needed = voters // 2 + 1
