@@ -19,7 +19,7 @@ import trio
 from swarmtui.agent.launcher.cgroups import enforcement
 from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.leader_session import LeaderSession
-from swarmtui.agent.order_fence import DamagedState, OrderFence
+from swarmtui.agent.order_fence import AssignmentFence, DamagedState
 from swarmtui.agent.port_drain import PortDrain
 from swarmtui.agent.reports import Reports
 from swarmtui.agent.session import SessionConnector, SessionLost
@@ -43,7 +43,7 @@ from swarmtui.version import __version__
 from swarmtui.wire.task_calls import OutputLines, TaskSurroundings
 
 TASKS_MAX = 1000  # live tasks per node
-REMARKS_MAX = 1000  # distinct warnings logged per run of a node
+WARNINGS_MAX = 1000  # distinct warnings logged per run of a node
 
 WRITE_BEHIND_S = 1.0  # delay before the last assignment's index is saved; a new term is saved at once
 LAST_REPORT_S = 1.0  # how long a stopping node waits for its last report to be acknowledged
@@ -83,32 +83,32 @@ class Agent:
         self._directory, self._tasks_directory = directory, directory / "tasks"
         self._executor, self._launcher = executor, launcher
         self._narrate = narrate
-        self._order_fence = OrderFence(directory / "agent.json")
+        self._fence = AssignmentFence(directory / "agent.json")
         self._reports = Reports()
         self._claims = VolumeClaims(directory, node)
         self._runners: dict[str, TaskRunner] = {}
         self._dropped: set[str] = set()  # unassigned tasks, whose files are deleted once they have exited
-        self._strays: set[str] = set()  # tasks that an earlier run of this node prepared but never started
+        self._never_started: set[str] = set()  # tasks that an earlier run of this node prepared but never started
         self._addresses: Mapping[str, str] = {}
-        self._remarks: set[str] = set()  # warnings already logged, for any task
+        self._warnings: set[str] = set()  # warnings already logged, for any task
         self._stopping = False
         self._runner_ended = trio.Event()
         self._nursery: trio.Nursery | None = None
         self._port_drain: PortDrain  # set by `run`
         if launcher is not None:
-            launcher.on_output_lost = self._output_lost
+            launcher.on_output_lost = self._on_output_lost
         self._leader_session = LeaderSession(
-            node, description or describe_node(node), connect, self._reports, self._obey, narrate
+            node, description or describe_node(node), connect, self._reports, self._apply_assignment, narrate
         )
-        self._secrets = TaskSecrets(self._tasks_directory, self._leader_session.ask_value)
-        self._leader_session.on_value = self._secrets.take
+        self._secrets = TaskSecrets(self._tasks_directory, self._leader_session.request_value)
+        self._leader_session.on_value = self._secrets.on_response
 
     # ---- called by the node ----
 
     @property
-    def obeyed(self) -> tuple[int, int]:
+    def last_applied(self) -> tuple[int, int]:
         """The highest (term, index) of any applied assignment."""
-        return self._order_fence.term, self._order_fence.index
+        return self._fence.term, self._fence.index
 
     @property
     def statuses(self) -> Mapping[str, TaskStatus]:
@@ -118,7 +118,7 @@ class Agent:
     @property
     def connected(self) -> bool:
         """Whether a session with the leader is open."""
-        return self._leader_session.open
+        return self._leader_session.is_open
 
     def pids(self) -> dict[str, int]:
         """Return the PID of each running task's main process, keyed by task ID."""
@@ -138,10 +138,12 @@ class Agent:
         if runner is None:
             return f"task {task_id} is not running on {self._node.name}"
         try:
-            await runner.act(wanted)
+            await runner.apply_action(wanted)
         except TaskFailed as error:
             return str(error)
-        self._narrate("fault", f"{action} {self._name(runner.task)} on {self._node.name}, as requested", object=task_id)
+        self._narrate(
+            "fault", f"{action} {self._display_name(runner.task)} on {self._node.name}, as requested", object=task_id
+        )
         return ""
 
     async def enter_task(self, task_id: str, attach: bool) -> TaskSurroundings:
@@ -157,13 +159,13 @@ class Agent:
         try:
             found = await self._launcher.enter(task_id, attach)
         except (LauncherRefused, LauncherLost):
-            return TaskSurroundings(refused=f"{self._name(runner.task)} is not running")
+            return TaskSurroundings(refused=f"{self._display_name(runner.task)} is not running")
         return TaskSurroundings(found.environment, found.directory, found.socket, found.is_terminal, found.reads)
 
     @property
     def is_behind(self) -> bool:
         """Whether the leader may lack the latest status of a task on this node."""
-        return not (self._leader_session.open and self._reports.settled)
+        return not (self._leader_session.is_open and self._reports.is_settled)
 
     def output(
         self, task_id: str, tail: int = 1000, follow: bool = False, since: float = 0.0
@@ -172,9 +174,9 @@ class Agent:
         try:
             directory = TaskDirectory(self._tasks_directory, task_id)
         except ValueError as error:
-            return _single(OutputLines(task_id, (), str(error)))
+            return _yield_once(OutputLines(task_id, (), str(error)))
         if not directory.path.is_dir():
-            return _single(OutputLines(task_id, (), f"{self._node.name} has no output for task {task_id}"))
+            return _yield_once(OutputLines(task_id, (), f"{self._node.name} has no output for task {task_id}"))
         return read_output(task_id, directory.output, tail, follow, lambda: task_id in self._runners, since)
 
     # ---- running ----
@@ -186,8 +188,8 @@ class Agent:
             self._nursery = nursery
             self._port_drain = PortDrain(self._directory, nursery)
             if self._launcher is not None:
-                await nursery.start(self._launcher.run, self._launcher_lost)
-            nursery.start_soon(self._write_behind)
+                await nursery.start(self._launcher.run, self._on_launcher_lost)
+            nursery.start_soon(self._write_fence_on_change)
             task_status.started()
             await self._leader_session.run()
 
@@ -195,14 +197,14 @@ class Agent:
         """Stop all tasks gracefully and concurrently, start no more, and tell the leader that this node is leaving."""
         self._stopping = True
         for runner in self._runners.values():
-            runner.want(TaskState.SHUTDOWN)
+            runner.set_desired_state(TaskState.SHUTDOWN)
         while self._runners:
             await self._runner_ended.wait()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._remove_containers)
             with trio.move_on_after(LAST_REPORT_S):
                 await self._leader_session.leave(f"stopping: {self._node.name} was stopped gracefully")
-            await self._write_state()
+            await self._write_fence()
 
     async def _remove_containers(self) -> None:
         """Remove this node's containers now, which is faster than the cleanup program that the launcher would start."""
@@ -219,105 +221,107 @@ class Agent:
             return
         await self._sweep()
         await run_in_thread(remove_secrets, self._tasks_directory)
-        await run_in_thread(self._claims.forget_earlier)
-        await remove_left_containers(self._directory, self._cluster_id, self._node.id, self._tell_of_sweep)
+        await run_in_thread(self._claims.remove_stale)
+        await remove_left_containers(self._directory, self._cluster_id, self._node.id, self._log_sweep)
         for task_id, status in (await run_in_thread(load_statuses, self._tasks_directory)).items():
             if status is None:
-                self._strays.add(task_id)
+                self._never_started.add(task_id)
             elif status.state.is_terminal:
                 self._reports.put(task_id, status)
             else:  # Save the failure, so that the next restart does not report it as a new one.
-                failed = _restarted(status)
-                await self._save(task_id, task_id, failed)
+                failed = _failed_by_restart(status)
+                await self._write_status(task_id, task_id, failed)
                 self._reports.put(task_id, failed)
 
     async def _sweep(self) -> None:
         killed = await kill_marked(self._cluster_id, self._node.id)
         if killed:
-            self._tell_of_sweep(
+            self._log_sweep(
                 f"killed {len(killed)} process{'' if len(killed) == 1 else 'es'} left by earlier tasks", killed
             )
 
-    def _tell_of_sweep(self, text: str, pids: Sequence[int] = ()) -> None:
+    def _log_sweep(self, text: str, pids: Sequence[int] = ()) -> None:
         self._narrate("task", text, object=self._node.id, data={"pids": list(pids)})
 
-    async def _launcher_lost(self) -> None:
+    async def _on_launcher_lost(self) -> None:
         self._narrate(
             "task", f"the launcher of {self._node.name} was killed; its tasks died with it", object=self._node.id
         )
         await self._sweep()
 
-    def _output_lost(self, task_id: str, reason: str) -> None:
+    def _on_output_lost(self, task_id: str, reason: str) -> None:
         runner = self._runners.get(task_id)
-        name = task_id if runner is None else self._name(runner.task)
+        name = task_id if runner is None else self._display_name(runner.task)
         self._narrate("task", f"output of {name} is lost on {self._node.name}: {reason}", object=task_id)
 
-    async def _write_behind(self) -> None:
+    async def _write_fence_on_change(self) -> None:
         while True:
-            await self._order_fence.changed.wait()
+            await self._fence.changed.wait()
             await trio.sleep(WRITE_BEHIND_S)
-            await self._write_state()
+            await self._write_fence()
 
-    async def _write_state(self) -> None:
+    async def _write_fence(self) -> None:
         try:
-            await self._order_fence.write()
+            await self._fence.write()
         except DamagedState as error:  # Only the index can be out of date on disk. The next assignment retries.
             self._narrate("node", f"{self._node.name}: {error}", object=self._node.id)
 
     # ---- assignments ----
 
-    async def _obey(self, order: Assignment) -> None:
+    async def _apply_assignment(self, assignment: Assignment) -> None:
         """Start, stop and drop tasks as the leader's assignment says, unless the assignment is stale."""
-        if self._order_fence.outdated(order.term, order.index):
-            term, index = self.obeyed
-            text = f"ignored stale assignment (term {order.term} index {order.index}): already applied term {term} index {index}"
+        if self._fence.is_stale(assignment.term, assignment.index):
+            term, index = self.last_applied
+            text = f"ignored stale assignment (term {assignment.term} index {assignment.index}): already applied term {term} index {index}"
             self._narrate("refused", text, object=self._node.id)
             return
         try:
-            await self._order_fence.obey(order.term, order.index)
+            await self._fence.advance(assignment.term, assignment.index)
         except DamagedState as error:  # The disk is full. The next session receives the assignment again.
             raise SessionLost(str(error)) from None
-        if order.complete or order.addresses:
-            self._addresses = order.addresses
-        for task in order.tasks:
-            self._apply(task)
-        for task_id in order.removed:
+        if assignment.complete or assignment.addresses:
+            self._addresses = assignment.addresses
+        for task in assignment.tasks:
+            self._apply_task(task)
+        for task_id in assignment.removed:
             self._drop(task_id)
-        if order.complete:
-            named = {task.id for task in order.tasks}
-            for task_id in {*self._runners, *self._reports.statuses, *self._strays} - named:
+        if assignment.complete:
+            assigned = {task.id for task in assignment.tasks}
+            for task_id in {*self._runners, *self._reports.statuses, *self._never_started} - assigned:
                 self._drop(task_id)
-            self._strays.clear()
+            self._never_started.clear()
         self._leader_session.wake()
 
-    def _apply(self, task: Task) -> None:
+    def _apply_task(self, task: Task) -> None:
         """Start a newly assigned task, or pass the desired state on to the task's runner."""
         runner = self._runners.get(task.id)
         known = self._reports.statuses.get(task.id)
         if runner is not None:
-            runner.want(task.desired_state)
+            runner.set_desired_state(task.desired_state)
         elif known is not None:
             if known.state > task.status.state:
-                self._reports.repeat(task.id)
+                self._reports.resend(task.id)
         elif task.status.state.is_terminal or self._stopping:
             return
         elif task.status.state >= TaskState.STARTING:
             # The task was started here before a restart, and its saved status is gone.
-            self._report(task, _restarted(task.status))
+            self._report(task, _failed_by_restart(task.status))
         elif len(self._runners) >= TASKS_MAX:
-            self._report(task, _status(TaskState.REJECTED, f"too many tasks on {self._node.name} (limit {TASKS_MAX})"))
+            self._report(
+                task, _new_status(TaskState.REJECTED, f"too many tasks on {self._node.name} (limit {TASKS_MAX})")
+            )
         else:
-            self._begin(task)
+            self._start_runner(task)
 
-    def _begin(self, task: Task) -> None:
+    def _start_runner(self, task: Task) -> None:
         assert self._nursery is not None, "orders come only while the agent runs"
         runner = TaskRunner(
             task,
             self._executor,
             lambda: self._addresses,
             self._report,
-            self._remember,
-            self._remark,
+            self._persist_status,
+            self._warn_once,
             lambda: self.connected,
             self._secrets,
             self._port_drain.drain,
@@ -339,7 +343,7 @@ class Agent:
         runner = self._runners.get(task_id)
         if runner is not None:
             self._dropped.add(task_id)
-            runner.want(TaskState.REMOVE)
+            runner.set_desired_state(TaskState.REMOVE)
         elif self._nursery is not None:
             self._reports.forget(task_id)
             self._nursery.start_soon(self._delete, task_id)
@@ -357,28 +361,28 @@ class Agent:
         self._leader_session.wake()
         has_just_passed = status.passed_monitor and not before.passed_monitor
         if status.state is TaskState.READY and status.error:
-            self._narrate("task", f"{self._name(task)} on {self._node.name} {status.error}", object=task.id)
+            self._narrate("task", f"{self._display_name(task)} on {self._node.name} {status.error}", object=task.id)
         if (status.state is TaskState.RUNNING and not has_just_passed) or status.state.is_terminal:
             where = f" (pid {status.pid}{f', port {status.port}' if status.port else ''})"
             detail = f": {status.error}" if status.error else where if status.state is TaskState.RUNNING else ""
-            text = f"{self._name(task)} {status.message} on {self._node.name}{detail}"
+            text = f"{self._display_name(task)} {status.message} on {self._node.name}{detail}"
             data = {"state": status.state.name.lower(), "pid": status.pid, "exit_code": status.exit_code}
             self._narrate("task", text, object=task.id, data=data)
 
-    def _name(self, task: Task) -> str:
+    def _display_name(self, task: Task) -> str:
         """Return the task's display name, which for a global service includes the node's name instead of its ID."""
         return task.name_on(self._node.name)
 
-    def _remark(self, task: Task, note: str) -> None:
+    def _warn_once(self, task: Task, note: str) -> None:
         """Log a warning only once, because it usually concerns a file that many tasks read."""
-        if note not in self._remarks and len(self._remarks) < REMARKS_MAX:
-            self._remarks.add(note)
-            self._narrate("task", f"{self._name(task)} on {self._node.name}: {note}", object=task.id)
+        if note not in self._warnings and len(self._warnings) < WARNINGS_MAX:
+            self._warnings.add(note)
+            self._narrate("task", f"{self._display_name(task)} on {self._node.name}: {note}", object=task.id)
 
-    async def _remember(self, task: Task, status: TaskStatus) -> None:
-        await self._save(task.id, self._name(task), status)
+    async def _persist_status(self, task: Task, status: TaskStatus) -> None:
+        await self._write_status(task.id, self._display_name(task), status)
 
-    async def _save(self, task_id: str, name: str, status: TaskStatus) -> None:
+    async def _write_status(self, task_id: str, name: str, status: TaskStatus) -> None:
         try:
             await run_in_thread(TaskDirectory(self._tasks_directory, task_id).save_status, status)
         except (OSError, ValueError) as error:  # The disk is full. After a restart the task is reported as failed.
@@ -386,16 +390,16 @@ class Agent:
             self._narrate("task", f"the state of {name} could not be saved: {reason}", object=task_id)
 
 
-def _status(state: TaskState, error: str) -> TaskStatus:
+def _new_status(state: TaskState, error: str) -> TaskStatus:
     return TaskStatus(state, time.time(), MESSAGES[state], error)
 
 
-def _restarted(before: TaskStatus) -> TaskStatus:
+def _failed_by_restart(before: TaskStatus) -> TaskStatus:
     now = max(time.time(), before.timestamp)
     return attrs.evolve(
         before, state=TaskState.FAILED, timestamp=now, message=MESSAGES[TaskState.FAILED], error=NODE_WAS_RESTARTED
     )
 
 
-async def _single(lines: OutputLines) -> AsyncIterator[OutputLines]:
+async def _yield_once(lines: OutputLines) -> AsyncIterator[OutputLines]:
     yield lines

@@ -26,39 +26,39 @@ class HealthState(enum.StrEnum):
     UNHEALTHY = enum.auto()
 
 
-class Health:
-    """The health of a task that started at `now`, in monotonic seconds. `why` is the last probe failure."""
+class TaskHealth:
+    """The health of a task that started at `now`, in monotonic seconds. `failure` is the last probe failure."""
 
     def __init__(self, pace: Pace, now: float) -> None:
         self.state = HealthState.STARTING
-        self.look_at = now
-        self.why = ""
+        self.next_probe_at = now
+        self.failure = ""
         self._pace = pace
         self._pause_s = FIRST_PAUSE_S
-        self._patient_until = now + pace.start_period_s + pace.retries * pace.interval_s
+        self._start_deadline = now + pace.start_period_s + pace.retries * pace.interval_s
         self._failures = 0
 
-    def probed(self, began: float, now: float, why: str) -> None:
-        """Record the result of a probe that ran from `began` to `now`. `why` is its failure, or "" if it passed."""
+    def record_probe(self, began: float, now: float, failure: str) -> None:
+        """Record the result of a probe that ran from `began` to `now`. `failure` is its failure, or "" if it passed."""
         if now - began > self._pace.timeout_s + LATE_S:
-            self.forgive(now - began, now)
-        elif not why:
+            self.extend_start_period(now - began, now)
+        elif not failure:
             self.state, self._failures = HealthState.HEALTHY, 0
-            self.look_at = now + self._pace.interval_s
+            self.next_probe_at = now + self._pace.interval_s
         elif self.state is HealthState.STARTING:
-            self.why = why
-            self.look_at = now + min(self._pause_s, self._pace.start_interval_s)
+            self.failure = failure
+            self.next_probe_at = now + min(self._pause_s, self._pace.start_interval_s)
             self._pause_s *= 2
-            if now >= self._patient_until:
+            if now >= self._start_deadline:
                 self.state = HealthState.UNHEALTHY
         else:
-            self.why = why
+            self.failure = failure
             self._failures += 1
-            self.look_at = now + self._pace.interval_s
+            self.next_probe_at = now + self._pace.interval_s
             if self._failures >= self._pace.retries:
                 self.state = HealthState.UNHEALTHY
 
-    def forgive(self, lost_s: float, now: float) -> None:
+    def extend_start_period(self, lost_s: float, now: float) -> None:
         """Extend the start period by `lost_s`, a time during which the task or the node was paused, and probe now."""
-        self._patient_until += lost_s
-        self.look_at = now
+        self._start_deadline += lost_s
+        self.next_probe_at = now

@@ -53,43 +53,43 @@ class LeaderSession:
         description: NodeDescription,
         connect: SessionConnector,
         reports: Reports,
-        obey: Callable[[Assignment], Awaitable[None]],
+        on_assignment: Callable[[Assignment], Awaitable[None]],
         narrate: Narrate,
     ) -> None:
         self._node, self._description = node, description
         self._connect, self._reports = connect, reports
-        self._obey, self._narrate = obey, narrate
+        self._on_assignment, self._narrate = on_assignment, narrate
         self._woken = trio.Event()
         self._settled = trio.Event()
         self._leaving = ""
         self._left = trio.Event()
-        self._heard_at = 0.0
-        self._answers_beats = False
+        self._received_at = 0.0
+        self._echoes_heartbeats = False
         self._current: tuple[AgentSession, str] | None = None
-        self.on_value: Callable[[ValueGiven], None] = lambda given: None
-        self.open = False
+        self.on_value: Callable[[ValueGiven], None] = lambda response: None
+        self.is_open = False
 
     def wake(self) -> None:
         """Wake the task that sends status reports."""
         self._woken.set()
 
-    async def ask_value(self, task_id: str, id: str) -> None:
+    async def request_value(self, task_id: str, id: str) -> None:
         """Request a secret or config from the leader, if connected. The response is passed to `on_value`."""
-        if self.open and self._current is not None:
+        if self.is_open and self._current is not None:
             session, name = self._current
             with suppress(SessionLost):
                 await session.send(ValueWanted(name, task_id, id))
 
     def gap(self) -> None:
         """Restart the timeout for the leader's silence."""
-        self._heard_at = NODE_CLOCK.now()
+        self._received_at = NODE_CLOCK.now()
 
     async def leave(self, reason: str) -> None:
         """Wait until all reports are acknowledged, then end the session for good.
 
         A `reason` that starts with "stopping" tells the leader that the node was stopped gracefully.
         """
-        while not self._reports.settled:
+        while not self._reports.is_settled:
             self._settled = trio.Event()
             await self._settled.wait()
         self._leaving = reason
@@ -98,19 +98,19 @@ class LeaderSession:
 
     async def run(self) -> None:
         """Open one session after another, until cancelled or `leave` is called."""
-        silent = False  # Log the lack of a session once, not at every retry.
+        is_logged = False  # Log the lack of a session once, not at every retry.
         pause_s = RECONNECT_S_MIN
         while not self._leaving:
-            was_open, reason = await self._hold_session()
-            if (was_open or not silent) and not self._leaving:
+            was_open, reason = await self._run_session()
+            if (was_open or not is_logged) and not self._leaving:
                 text = f"{self._node.name} has no session with a leader: {reason}; its tasks keep running"
                 self._narrate("node", text, object=self._node.id)
-            silent = True
+            is_logged = True
             pause_s = RECONNECT_S_MIN if was_open else min(pause_s * 2, RECONNECT_S_MAX)
             await trio.sleep(pause_s * random.uniform(0.5, 1.0))
         self._left.set()
 
-    async def _hold_session(self) -> tuple[bool, str]:
+    async def _run_session(self) -> tuple[bool, str]:
         """Run one session. Return whether registration succeeded, and why the session ended."""
         try:
             async with await self._connect.open() as session:
@@ -118,16 +118,16 @@ class LeaderSession:
                 registered = await self._register(session, name)
                 self._reports.start_session()
                 self._woken.set()
-                self._answers_beats = False
+                self._echoes_heartbeats = False
                 self.gap()
                 self._current = (session, name)
-                self.open = True
+                self.is_open = True
                 text = f"{self._node.name} registered with the leader of term {registered.term}"
                 self._narrate("node", text, object=self._node.id)
                 try:
-                    return True, await self._speak(session, name, registered)
+                    return True, await self._run_loops(session, name, registered)
                 finally:
-                    self.open = False
+                    self.is_open = False
         except SessionLost as error:
             return False, str(error)
 
@@ -144,91 +144,91 @@ class LeaderSession:
             raise SessionLost("the session closed during registration")
         raise SessionLost(f"registration timed out after {REGISTER_LIMIT_S:g} s")
 
-    async def _speak(self, session: AgentSession, name: str, registered: Registered) -> str:
+    async def _run_loops(self, session: AgentSession, name: str, registered: Registered) -> str:
         """Run the heartbeat, report and receive loops until one of them ends, and return its reason."""
         reasons: list[str] = []
 
-        async def until_lost(speak: Callable[[AgentSession, str, Registered], Awaitable[str]]) -> None:
+        async def run_loop(loop: Callable[[AgentSession, str, Registered], Awaitable[str]]) -> None:
             try:
-                reasons.append(await speak(session, name, registered))
+                reasons.append(await loop(session, name, registered))
             except SessionLost as error:
                 reasons.append(str(error))
             nursery.cancel_scope.cancel()
 
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(until_lost, self._beat)
-            nursery.start_soon(until_lost, self._tell)
-            nursery.start_soon(until_lost, self._listen)
+            nursery.start_soon(run_loop, self._send_heartbeats)
+            nursery.start_soon(run_loop, self._send_reports)
+            nursery.start_soon(run_loop, self._receive_messages)
         return reasons[0]
 
-    async def _listen(self, session: AgentSession, name: str, _: Registered) -> str:
+    async def _receive_messages(self, session: AgentSession, name: str, _: Registered) -> str:
         async for message in session:
             if message.session != name:  # a late message from an earlier session
                 continue
-            self._heard_at = NODE_CLOCK.now()
+            self._received_at = NODE_CLOCK.now()
             match message:
                 case Assignment():
-                    await self._obey(message)
+                    await self._on_assignment(message)
                 case ValueGiven():
                     self.on_value(message)
                 case ReportReceived():
                     self._reports.acknowledge(message.serial)
                     self.wake()  # Another report may be sent now.
-                    if self._reports.settled:
+                    if self._reports.is_settled:
                         self._settled.set()
                 case Beat():
-                    self._answers_beats = True
+                    self._echoes_heartbeats = True
                 case SessionEnded():
                     return message.reason
                 case _:
                     continue
         return "the connection closed"
 
-    async def _beat(self, session: AgentSession, name: str, registered: Registered) -> str:
+    async def _send_heartbeats(self, session: AgentSession, name: str, registered: Registered) -> str:
         pause_s = max(registered.heartbeat_s, HEARTBEAT_S_MIN)
         beat = Beat(name)
         while True:
-            asked = NODE_CLOCK.now() + pause_s * NODE_CLOCK.beat_share
+            due = NODE_CLOCK.now() + pause_s * NODE_CLOCK.beat_share
             with NODE_CLOCK.move_on_after(registered.node_timeout_s) as limit:
                 await session.send(beat)
             if limit.cancelled_caught:
                 return f"could not send a heartbeat for {registered.node_timeout_s:g} s"
-            with NODE_CLOCK.move_on_at(asked):
+            with NODE_CLOCK.move_on_at(due):
                 await trio.sleep_forever()
             now = NODE_CLOCK.now()
-            if now > asked + GAP_S:
+            if now > due + GAP_S:
                 self.gap()
-            silence_s = now - self._heard_at
-            if self._answers_beats and silence_s > _patience_s(registered):
+            silence_s = now - self._received_at
+            if self._echoes_heartbeats and silence_s > _silence_timeout_s(registered):
                 return f"the leader has been silent for {silence_s:.1f} s"
 
-    async def _tell(self, session: AgentSession, name: str, _: Registered) -> str:
+    async def _send_reports(self, session: AgentSession, name: str, _: Registered) -> str:
         while True:
-            if self._leaving and self._reports.settled:
+            if self._leaving and self._reports.is_settled:
                 await session.send(SessionEnded(name, self._leaving))
                 return self._leaving
-            report = self._reports.next(NODE_CLOCK.now())
+            report = self._reports.next_report(NODE_CLOCK.now())
             if report is not None:
                 await session.send(StatusReport(name, *report))
                 continue
             with NODE_CLOCK.move_on_at(self._reports.expires_at or float("inf")):
-                await self._wait_for_news()
+                await self._wait_for_status()
             self._reports.expire(NODE_CLOCK.now())
 
-    async def _wait_for_news(self) -> None:
+    async def _wait_for_status(self) -> None:
         """Wait for a status to report, and then briefly for more to batch with it."""
         await self._woken.wait()
-        if not self._reports.waiting:
+        if not self._reports.can_send:
             self._woken = trio.Event()
             return
         with trio.move_on_after(TRANSIENT_S):
-            while not self._reports.urgent and not self._leaving:
+            while not self._reports.is_urgent and not self._leaving:
                 self._woken = trio.Event()
                 await self._woken.wait()
         self._woken = trio.Event()
         await trio.sleep(COALESCE_S)
 
 
-def _patience_s(registered: Registered) -> float:
+def _silence_timeout_s(registered: Registered) -> float:
     """Return how long the leader may be silent: half the node timeout, but at least 1.5 heartbeat intervals."""
     return min(registered.node_timeout_s, max(registered.node_timeout_s / 2, BEATS_MISSED * registered.heartbeat_s))

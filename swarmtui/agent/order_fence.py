@@ -23,43 +23,43 @@ class DamagedState(Exception):
     """agent.json cannot be read or written."""
 
 
-class OrderFence:
+class AssignmentFence:
     """The highest (term, index) of any applied assignment, persisted at `path`."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
         self.term, self.index = _load(path)
         self._written = (self.term, self.index)
-        self._turn = trio.Lock()
+        self._lock = trio.Lock()
         self.changed = trio.Event()
         """Set when the term or index may need to be written."""
         if not path.exists():
             _store(path, self.term, self.index)
 
-    def outdated(self, term: int, index: int) -> bool:
+    def is_stale(self, term: int, index: int) -> bool:
         return (term, index) < (self.term, self.index)
 
-    async def obey(self, term: int, index: int) -> None:
+    async def advance(self, term: int, index: int) -> None:
         """Record an assignment before it is applied. If this raises DamagedState, do not apply the assignment."""
         if term > self.term:
-            await self._put(lambda: (term, index))
+            await self._write_if_newer(lambda: (term, index))
         self.term, self.index = max((self.term, self.index), (term, index))
         self.changed.set()
 
     async def write(self) -> None:
         """Write the term and index to disk if they have changed. Raises DamagedState."""
         self.changed = trio.Event()
-        await self._put(lambda: (self.term, self.index))
+        await self._write_if_newer(lambda: (self.term, self.index))
 
-    async def _put(self, highest: Callable[[], tuple[int, int]]) -> None:
+    async def _write_if_newer(self, highest: Callable[[], tuple[int, int]]) -> None:
         """Write under a lock: concurrent writes would share a temporary file, and the older one could finish last."""
-        async with self._turn:
-            order = highest()
-            if order <= self._written:
+        async with self._lock:
+            position = highest()
+            if position <= self._written:
                 return
             with trio.CancelScope(shield=True):
-                await run_in_thread(_store, self._path, *order)
-            self._written = order
+                await run_in_thread(_store, self._path, *position)
+            self._written = position
 
 
 def _load(path: Path) -> tuple[int, int]:

@@ -9,7 +9,7 @@ from swarmtui.agent.containers.executor import ContainerExecutor
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.processes.executor import ProcessExecutor
 from swarmtui.agent.task.environment import Surroundings
-from swarmtui.agent.task.executor import Executor, Tell, Workload
+from swarmtui.agent.task.executor import Executor, OnProgress, Workload
 from swarmtui.agent.task.ports import Ports
 from swarmtui.objects.records import Task
 
@@ -22,9 +22,9 @@ class TaskExecutor:
         self._ports = Ports(*around.manifest.task_ports)
         self._processes = ProcessExecutor(around, launcher, self._ports)
 
-    async def prepare(self, task: Task, addresses: Mapping[str, str], tell: Tell) -> Workload:
+    async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> Workload:
         executor = self._containers if task.spec.is_container else self._processes
-        return await executor.prepare(task, addresses, tell)
+        return await executor.prepare(task, addresses, on_progress)
 
     async def remove(self, task_id: str) -> None:
         await self._containers.remove(task_id)

@@ -27,8 +27,8 @@ from collections.abc import Awaitable, Callable, Mapping
 import attrs
 import trio
 
-from swarmtui.agent.health import Health, HealthState
-from swarmtui.agent.task.executor import Executor, Exit, TaskAction, TaskFailed, TaskRejected, Tell, Workload
+from swarmtui.agent.health import HealthState, TaskHealth
+from swarmtui.agent.task.executor import Executor, Exit, OnProgress, TaskAction, TaskFailed, TaskRejected, Workload
 from swarmtui.agent.task.volume_claims import VolumeClaims, WritableVolume
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.objects.compose_containers import follows_compose
@@ -39,7 +39,7 @@ from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.util.threads import run_in_thread
 
-TELL_WHY_S = 2.0  # minimum time between reports of why a task is not healthy yet
+HEALTH_REPORT_INTERVAL_S = 2.0  # minimum time between reports of why a task is not healthy yet
 MONITOR_STEP_S = 0.2
 CLAIM_RETRY_S = 0.1
 LOG = logging.getLogger(__name__)
@@ -60,7 +60,7 @@ MESSAGES = {
 class TaskRunner:
     """Runs one task from its assignment to its exit.
 
-    `report` queues a status for the leader, `remember` saves one to disk, and `remark` logs a warning.
+    `report` queues a status for the leader, `persist` saves one to disk, and `warn` logs a warning.
     """
 
     def __init__(
@@ -69,8 +69,8 @@ class TaskRunner:
         executor: Executor,
         addresses: Callable[[], Mapping[str, str]],
         report: Callable[[Task, TaskStatus], None],
-        remember: Callable[[Task, TaskStatus], Awaitable[None]],
-        remark: Callable[[Task, str], None],
+        persist: Callable[[Task, TaskStatus], Awaitable[None]],
+        warn: Callable[[Task, str], None],
         has_leader: Callable[[], bool] = lambda: True,
         secrets: TaskSecrets | None = None,
         drain: Callable[[Task], Awaitable[None]] | None = None,
@@ -81,7 +81,7 @@ class TaskRunner:
         self._desired = task.desired_state
         self._changed = trio.Event()
         self._executor, self._addresses = executor, addresses
-        self._report, self._remember, self._remark = report, remember, remark
+        self._report, self._persist, self._warn = report, persist, warn
         self._has_leader = has_leader
         self._secrets = secrets
         self._drain = drain
@@ -91,7 +91,7 @@ class TaskRunner:
         self._paused = False
         self._unhealthy = ""  # the probe failure for which the task is being stopped
         self._healthy_from = math.inf  # on trio's clock
-        self._last_well = 0.0  # when the health check last passed
+        self._last_passed_at = 0.0  # when the health check last passed
         self._probe_failed = False  # whether the latest probe failed
 
     @property
@@ -99,13 +99,13 @@ class TaskRunner:
         """The engine's address and the container's ID, or two empty strings if there is no container."""
         return self._workload.container if self._workload is not None else ("", "")
 
-    def want(self, desired: TaskState) -> None:
+    def set_desired_state(self, desired: TaskState) -> None:
         """Advance the desired state. An earlier state than the current one is ignored."""
         if desired >= self._desired:
             self._desired = desired
             self._wake()
 
-    async def act(self, action: TaskAction) -> None:
+    async def apply_action(self, action: TaskAction) -> None:
         """Apply a user's action to the task. Raises TaskFailed if it is not running."""
         if self._workload is None or self._nursery is None:
             raise TaskFailed(f"{self.task.name} is not running: it is {self.status.state.word.lower()}")
@@ -113,51 +113,51 @@ class TaskRunner:
         if action is TaskAction.STOP:
             self._nursery.start_soon(self._stop, self._workload)
         else:
-            await self._workload.act(action)
+            await self._workload.apply_action(action)
 
     async def run(self) -> None:
         """Run the task until all its processes have exited. If cancelled, leave killing them to the launcher."""
         try:
-            await self._live()
+            await self._prepare_and_run()
         except TaskRejected as error:
-            await self._end(TaskState.REJECTED, error=str(error))
+            await self._finish(TaskState.REJECTED, error=str(error))
         except TaskFailed as error:
-            await self._end(TaskState.FAILED, NOT_STARTED, error=str(error))
+            await self._finish(TaskState.FAILED, NOT_STARTED, error=str(error))
         except Exception as error:  # A bug must fail only this task, not crash each node that it is assigned to.
             LOG.exception("task %s", self.task.id)
-            await self._abandon()
-            await self._end(TaskState.FAILED, error=f"task: internal error: {leading_error(error)!r}")
+            await self._kill_workload()
+            await self._finish(TaskState.FAILED, error=f"task: internal error: {leading_error(error)!r}")
         finally:
             if self._workload is not None:
                 self._workload.release()
             if self._claims is not None:
                 self._claims.release(self.task)
 
-    async def _abandon(self) -> None:
+    async def _kill_workload(self) -> None:
         with contextlib.suppress(TaskFailed):
             if self._workload is not None:
-                await self._workload.act(TaskAction.KILL)
+                await self._workload.apply_action(TaskAction.KILL)
 
-    async def _live(self) -> None:
+    async def _prepare_and_run(self) -> None:
         """Prepare the task, start it when the leader wants it running, and report how it exits."""
-        if self._unwanted():
-            await self._end(TaskState.SHUTDOWN)
+        if self._should_stop():
+            await self._finish(TaskState.SHUTDOWN)
             return
-        self._enter(TaskState.ACCEPTED)
-        self._enter(TaskState.PREPARING)
-        self._workload = await self._unless_unwanted(self._executor.prepare, self.task, self._addresses())
+        self._set_state(TaskState.ACCEPTED)
+        self._set_state(TaskState.PREPARING)
+        self._workload = await self._prepare(self._executor.prepare, self.task, self._addresses())
         if self._workload is not None:
             for note in self._workload.notes:
-                self._remark(self.task, note)
+                self._warn(self.task, note)
             self.status = attrs.evolve(self.status, image_id=self._workload.image_id)
-            self._enter(TaskState.READY, port=self._workload.port, ports=self._workload.ports)
-            await self._until(lambda: self._desired >= TaskState.RUNNING)
-            await self._claim(self._workload.volumes)
-        if self._workload is None or self._unwanted():
-            await self._end(TaskState.SHUTDOWN)
+            self._set_state(TaskState.READY, port=self._workload.port, ports=self._workload.ports)
+            await self._wait_until(lambda: self._desired >= TaskState.RUNNING)
+            await self._claim_volumes(self._workload.volumes)
+        if self._workload is None or self._should_stop():
+            await self._finish(TaskState.SHUTDOWN)
             return
-        self._enter(TaskState.STARTING)
-        await self._remember(self.task, self.status)
+        self._set_state(TaskState.STARTING)
+        await self._persist(self.task, self.status)
         pid = await self._workload.start()
         # A reused container keeps its ports.
         self.status = attrs.evolve(self.status, port=self._workload.port, ports=self._workload.ports)
@@ -165,30 +165,30 @@ class TaskRunner:
         health = "" if check is None else HealthState.STARTING.value
         self.status = attrs.evolve(self.status, container_id=self._workload.container[1], health=health)
         if check is None:
-            self._enter(TaskState.RUNNING, pid=pid)
+            self._set_state(TaskState.RUNNING, pid=pid)
             self._healthy_from = trio.current_time() + HEALTHY_AFTER_S
         else:
-            self._enter(TaskState.STARTING, "not healthy yet", pid=pid)
-        await self._end_as(await self._wait_for_exit(self._workload, check))
+            self._set_state(TaskState.STARTING, "not healthy yet", pid=pid)
+        await self._finish_with_exit(await self._wait_for_exit(self._workload, check))
 
-    async def _claim(self, volumes: tuple[WritableVolume, ...]) -> None:
+    async def _claim_volumes(self, volumes: tuple[WritableVolume, ...]) -> None:
         """Wait until the task may write to its volumes, or should shut down. Raises TaskRejected."""
-        while self._claims is not None and volumes and not self._unwanted():
+        while self._claims is not None and volumes and not self._should_stop():
             try:
                 conflict = await run_in_thread(self._claims.try_claim, self.task, volumes)
             except OSError as error:
                 raise TaskRejected(f"cannot claim the task's volumes: {error.strerror or error}") from None
             if conflict is None:
                 return
-            if (why := self._masked(str(conflict))) != self.status.error:
-                self._enter(TaskState.READY, "waits for its volume", error=why)
+            if (failure := self._mask(str(conflict))) != self.status.error:
+                self._set_state(TaskState.READY, "waits for its volume", error=failure)
             await trio.sleep(CLAIM_RETRY_S)
 
     async def _wait_for_exit(self, workload: Workload, check: HealthConfig | None) -> Exit:
         """Wait for the task to exit, and stop it if it should shut down or becomes unhealthy."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
-            nursery.start_soon(self._stop_when_unwanted, workload)
+            nursery.start_soon(self._stop_when_requested, workload)
             if check is not None:
                 nursery.start_soon(self._stop_when_unhealthy, workload, pace_of(check))
             if self.task.monitor_s:
@@ -198,8 +198,8 @@ class TaskRunner:
             nursery.cancel_scope.cancel()
         return ended
 
-    async def _stop_when_unwanted(self, workload: Workload) -> None:
-        await self._until(self._unwanted)
+    async def _stop_when_requested(self, workload: Workload) -> None:
+        await self._wait_until(self._should_stop)
         await self._stop(workload)
 
     async def _stop(self, workload: Workload) -> None:
@@ -208,26 +208,26 @@ class TaskRunner:
         await workload.stop()
 
     async def _stop_when_unhealthy(self, workload: Workload, pace: Pace) -> None:
-        health = Health(pace, trio.current_time())
+        health = TaskHealth(pace, trio.current_time())
         while health.state is not HealthState.UNHEALTHY or not self._would_be_replaced():
-            await trio.sleep_until(health.look_at)
+            await trio.sleep_until(health.next_probe_at)
             if self._paused:
                 paused_at = trio.current_time()
-                await self._until(lambda: not self._paused)
-                health.forgive(trio.current_time() - paused_at, trio.current_time())
-            began, why = trio.current_time(), f"the health check timed out after {pace.timeout_s:g} s"
+                await self._wait_until(lambda: not self._paused)
+                health.extend_start_period(trio.current_time() - paused_at, trio.current_time())
+            began, failure = trio.current_time(), f"the health check timed out after {pace.timeout_s:g} s"
             with trio.move_on_after(pace.timeout_s):
-                why = await workload.probe()
-            if self._unwanted():
+                failure = await workload.probe()
+            if self._should_stop():
                 return
             if not self._paused:
                 now = trio.current_time()
-                health.probed(began, now, why)
-                self._probe_failed = bool(why)
-                if not why:
-                    self._last_well, self._healthy_from = now, min(now, self._healthy_from)
-                self._tell_health(health)
-        self._unhealthy = health.why
+                health.record_probe(began, now, failure)
+                self._probe_failed = bool(failure)
+                if not failure:
+                    self._last_passed_at, self._healthy_from = now, min(now, self._healthy_from)
+                self._report_health(health)
+        self._unhealthy = health.failure
         await self._stop(workload)
 
     async def _monitor(self) -> None:
@@ -251,32 +251,37 @@ class TaskRunner:
         self._report(self.task, self.status)
 
     def _is_healthy(self) -> bool:
-        return self.status.state is TaskState.RUNNING and not (self._probe_failed or self._paused or self._unwanted())
+        return self.status.state is TaskState.RUNNING and not (
+            self._probe_failed or self._paused or self._should_stop()
+        )
 
     def _would_be_replaced(self) -> bool:
         if follows_compose(self.task.spec):
             return False
         return self.task.spec.restart_policy.condition is not RestartCondition.NONE and self._has_leader()
 
-    def _tell_health(self, health: Health) -> None:
+    def _report_health(self, health: TaskHealth) -> None:
         """Report a change of health. While the task starts, also report changed probe failures, at a limited rate."""
         state, pid = self.status.state, self.status.pid
         self.status = attrs.evolve(self.status, health=health.state.value)
         if health.state is HealthState.HEALTHY:
             if state is TaskState.STARTING or self.status.error:
-                self._enter(TaskState.RUNNING, "is healthy", pid=pid)
+                self._set_state(TaskState.RUNNING, "is healthy", pid=pid)
         elif health.state is HealthState.UNHEALTHY:
             if not self.status.error:
-                self._enter(state, CHECK_FAILED, pid=pid, error=f"{UNHEALTHY}{health.why}")
-        elif time.time() - self.status.timestamp >= TELL_WHY_S and self._masked(health.why) not in self.status.message:
-            self._enter(state, f"not healthy yet: {health.why}", pid=pid)
+                self._set_state(state, CHECK_FAILED, pid=pid, error=f"{UNHEALTHY}{health.failure}")
+        elif (
+            time.time() - self.status.timestamp >= HEALTH_REPORT_INTERVAL_S
+            and self._mask(health.failure) not in self.status.message
+        ):
+            self._set_state(state, f"not healthy yet: {health.failure}", pid=pid)
 
-    def _told(self, text: str, trouble: str = "") -> None:
+    def _on_progress(self, text: str, trouble: str = "") -> None:
         """Report an executor's progress message. Health checks are suspended while there is outside `trouble`."""
         if self.status.state.is_terminal:
             return
         self._set_paused(bool(trouble))
-        self._enter(self.status.state, text, pid=self.status.pid, error=f"{UNHEALTHY}{trouble}" if trouble else "")
+        self._set_state(self.status.state, text, pid=self.status.pid, error=f"{UNHEALTHY}{trouble}" if trouble else "")
 
     def _set_paused(self, paused: bool) -> None:
         self._paused = paused
@@ -286,16 +291,16 @@ class TaskRunner:
         self._changed.set()
         self._changed = trio.Event()
 
-    def _unwanted(self) -> bool:
+    def _should_stop(self) -> bool:
         return self._desired >= TaskState.SHUTDOWN
 
-    async def _until(self, condition: Callable[[], bool]) -> None:
+    async def _wait_until(self, condition: Callable[[], bool]) -> None:
         while not condition():
             await self._changed.wait()
 
-    async def _unless_unwanted(
+    async def _prepare(
         self,
-        prepare: Callable[[Task, Mapping[str, str], Tell], Awaitable[Workload]],
+        prepare: Callable[[Task, Mapping[str, str], OnProgress], Awaitable[Workload]],
         task: Task,
         addresses: Mapping[str, str],
     ) -> Workload | None:
@@ -303,16 +308,16 @@ class TaskRunner:
         workload: Workload | None = None
         rejected: TaskRejected | None = None
 
-        async def cancel_when_unwanted(scope: trio.CancelScope) -> None:
-            await self._until(self._unwanted)
+        async def cancel_on_shutdown(scope: trio.CancelScope) -> None:
+            await self._wait_until(self._should_stop)
             scope.cancel()
 
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(cancel_when_unwanted, nursery.cancel_scope)
+            nursery.start_soon(cancel_on_shutdown, nursery.cancel_scope)
             try:
                 if self._secrets is not None:
-                    await self._secrets.provide(task)
-                workload = await prepare(task, addresses, self._told)
+                    await self._secrets.install(task)
+                workload = await prepare(task, addresses, self._on_progress)
             except TaskRejected as error:
                 rejected = error
             nursery.cancel_scope.cancel()
@@ -322,45 +327,47 @@ class TaskRunner:
 
     # ---- states ----
 
-    async def _end_as(self, ended: Exit) -> None:
+    async def _finish_with_exit(self, ended: Exit) -> None:
         if ended.lost:
-            await self._end(TaskState.FAILED, error=ended.error)
-        elif self._unwanted():
+            await self._finish(TaskState.FAILED, error=ended.error)
+        elif self._should_stop():
             failed_check = self.status.error if self.status.message == CHECK_FAILED else ""
-            await self._end(
+            await self._finish(
                 TaskState.SHUTDOWN, exit_code=ended.code, error=ended.error if ended.reason else failed_check
             )
         elif self._unhealthy:
-            await self._end(TaskState.FAILED, exit_code=ended.code, error=f"{UNHEALTHY}{self._unhealthy}")
+            await self._finish(TaskState.FAILED, exit_code=ended.code, error=f"{UNHEALTHY}{self._unhealthy}")
         elif ended.code == 0:
-            await self._end(TaskState.COMPLETE, exit_code=0, error=ended.error)
+            await self._finish(TaskState.COMPLETE, exit_code=0, error=ended.error)
         else:
-            await self._end(TaskState.FAILED, exit_code=ended.code, error=ended.error)
+            await self._finish(TaskState.FAILED, exit_code=ended.code, error=ended.error)
 
-    async def _end(self, state: TaskState, message: str = "", *, error: str = "", exit_code: int | None = None) -> None:
+    async def _finish(
+        self, state: TaskState, message: str = "", *, error: str = "", exit_code: int | None = None
+    ) -> None:
         """Enter a terminal state. It is saved before it is reported, so that a restarted node cannot contradict it."""
-        healthy_to = self._last_well if self._unhealthy else trio.current_time()
+        healthy_to = self._last_passed_at if self._unhealthy else trio.current_time()
         ended = attrs.evolve(
             self.status,
             state=state,
             timestamp=time.time(),
             message=message or MESSAGES[state],
-            error=self._masked(error),
+            error=self._mask(error),
             exit_code=exit_code,
             health="",
             healthy_s=max(0.0, healthy_to - self._healthy_from),
         )
         with trio.CancelScope(shield=True):
             if self._secrets is not None:
-                await self._secrets.withdraw(self.task)
-            await self._remember(self.task, ended)
+                await self._secrets.remove(self.task)
+            await self._persist(self.task, ended)
         self.status = ended
         self._report(self.task, ended)
 
-    def _masked(self, text: str) -> str:
-        return self._secrets.masked(self.task, text) if self._secrets is not None else text
+    def _mask(self, text: str) -> str:
+        return self._secrets.mask(self.task, text) if self._secrets is not None else text
 
-    def _enter(
+    def _set_state(
         self,
         state: TaskState,
         message: str = "",
@@ -373,7 +380,7 @@ class TaskRunner:
         """Update the task's status and report it."""
         port = self.status.port if port is None else port
         ports = self.status.ports if ports is None else ports
-        message, error = self._masked(message), self._masked(error)
+        message, error = self._mask(message), self._mask(error)
         self.status = attrs.evolve(
             self.status,
             state=state,

@@ -20,22 +20,22 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRET, task_files
 from swarmtui.util.threads import run_in_thread
 
-ASK_AGAIN_S = 0.5
+RETRY_S = 0.5
 MASK = "***"
 MASKED_LENGTH_MIN = 4  # Shorter strings would match by chance.
 
 
 class TaskSecrets:
-    """The secrets of one node's tasks. `ask` sends a request to the leader, and `take` receives the responses."""
+    """The secrets of one node's tasks. `request` sends a request to the leader, and `on_response` receives the responses."""
 
-    def __init__(self, tasks: Path, ask: Callable[[str, str], Awaitable[None]]) -> None:
-        self._tasks, self._ask = tasks, ask
-        self._turn = trio.Lock()
-        self._deliver, self._answers = trio.open_memory_channel[ValueGiven](1)
+    def __init__(self, tasks: Path, request: Callable[[str, str], Awaitable[None]]) -> None:
+        self._tasks, self._request = tasks, request
+        self._lock = trio.Lock()
+        self._deliver, self._responses = trio.open_memory_channel[ValueGiven](1)
         self._wanted = ""
         self._lines: dict[str, list[str]] = {}  # the lines of each live task's secrets, longest first, for masking
 
-    async def provide(self, task: Task) -> None:
+    async def install(self, task: Task) -> None:
         """Write the task's secrets and configs to its directory, waiting for a leader if needed. Raises
         TaskRejected.
         """
@@ -56,38 +56,38 @@ class TaskSecrets:
                 f"cannot write the task's secrets: {getattr(error, 'strerror', None) or error}"
             ) from None
 
-    async def withdraw(self, task: Task) -> None:
+    async def remove(self, task: Task) -> None:
         if self._lines.pop(task.id, None) is not None:
             await run_in_thread(partial(shutil.rmtree, self._tasks / task.id / SECRETS_NAME, ignore_errors=True))
 
-    def masked(self, task: Task, text: str) -> str:
+    def mask(self, task: Task, text: str) -> str:
         """Mask the task's secrets in `text`. A status may quote the task's output, and it goes into the replicated
         log.
         """
         for line in self._lines.get(task.id, ()) if text else ():
-            text = _without_cut_end(text.replace(line, MASK), line)
+            text = _mask_truncated(text.replace(line, MASK), line)
         return text
 
-    def take(self, answer: ValueGiven) -> None:
-        if answer.id == self._wanted and not self._answers.statistics().current_buffer_used:
-            self._deliver.send_nowait(answer)
+    def on_response(self, response: ValueGiven) -> None:
+        if response.id == self._wanted and not self._responses.statistics().current_buffer_used:
+            self._deliver.send_nowait(response)
 
     async def _fetch(self, task: Task, id: str) -> bytes:
         while True:
-            async with self._turn:
+            async with self._lock:
                 self._wanted = id
-                with trio.move_on_after(ASK_AGAIN_S):
-                    await self._ask(task.id, id)
-                    async for answer in self._answers:
-                        if answer.id != id:
+                with trio.move_on_after(RETRY_S):
+                    await self._request(task.id, id)
+                    async for response in self._responses:
+                        if response.id != id:
                             continue  # a late response to an earlier request
                         self._wanted = ""
-                        if answer.refused:
-                            raise TaskRejected(answer.refused)
-                        return answer.data
+                        if response.refused:
+                            raise TaskRejected(response.refused)
+                        return response.data
 
 
-def _without_cut_end(text: str, line: str) -> str:
+def _mask_truncated(text: str, line: str) -> str:
     """Mask the start of a secret `line` at the end of `text`, where truncation has cut the secret short."""
     start = text.find(line[: 2 * MASKED_LENGTH_MIN])
     return text[:start] + MASK if start >= 0 and line.startswith(text[start:].rstrip("….")) else text

@@ -41,7 +41,7 @@ class MalformedObject(ValueError):
 # ---- the converter ----
 
 
-def _exactly(*kinds: type) -> Callable[[Any, Any], Any]:
+def _strict_hook(*kinds: type) -> Callable[[Any, Any], Any]:
     def structure(value: Any, _: Any) -> Any:
         if type(value) in kinds:
             return value
@@ -104,13 +104,13 @@ _KEY_DEFAULTS = {
 """The fields of a KeyValue that are omitted from its map form when they have these values."""
 
 
-def _fields_of_key(key: KeyValue) -> dict[str, Any]:
+def _key_to_fields(key: KeyValue) -> dict[str, Any]:
     """Encode a single KeyValue as a map, like other objects. The array form is only for bulk data."""
-    said = {name: value for name, default in _KEY_DEFAULTS.items() if (value := getattr(key, name)) != default}
-    return {"id": key.id, **said}
+    fields = {name: value for name, default in _KEY_DEFAULTS.items() if (value := getattr(key, name)) != default}
+    return {"id": key.id, **fields}
 
 
-def _key_of_fields(fields: Any, _: Any) -> KeyValue:
+def _key_from_fields(fields: Any, _: Any) -> KeyValue:
     row = [fields["id"], *(fields.get(name, default) for name, default in _KEY_DEFAULTS.items())]
     return msgspec.convert(row, KeyValue)
 
@@ -118,7 +118,7 @@ def _key_of_fields(fields: Any, _: Any) -> KeyValue:
 _generated: dict[tuple[Any, Any], Any] = {}
 
 
-def _once(generate: Callable[[Any], T], cls: Any) -> T:
+def _generate_once(generate: Callable[[Any], T], cls: Any) -> T:
     if (generate, cls) not in _generated:
         _generated[generate, cls] = generate(cls)
     return cast(T, _generated[generate, cls])
@@ -130,23 +130,23 @@ class _Converter(cattrs.Converter):
     """
 
     def gen_structure_attrs_fromdict(self, cl: Any) -> Any:
-        return _once(super().gen_structure_attrs_fromdict, cl)
+        return _generate_once(super().gen_structure_attrs_fromdict, cl)
 
     def gen_unstructure_attrs_fromdict(self, cl: Any) -> Any:
-        return _once(super().gen_unstructure_attrs_fromdict, cl)
+        return _generate_once(super().gen_unstructure_attrs_fromdict, cl)
 
 
 def _make_converter(detailed_validation: bool) -> cattrs.Converter:
-    made = _Converter(omit_if_default=True, detailed_validation=detailed_validation)
-    made.register_structure_hook(str, _exactly(str))
-    made.register_structure_hook(int, _exactly(int))
-    made.register_structure_hook(bool, _exactly(bool))
-    made.register_structure_hook(float, _float)
-    made.register_structure_hook(bytes, _bytes)
-    made.register_structure_hook(enum.IntEnum, _enum)  # Otherwise the hook for `int` would match.
-    made.register_structure_hook(enum.StrEnum, _enum)
-    made.register_structure_hook(KeyValue, _key_of_fields)
-    return made
+    result = _Converter(omit_if_default=True, detailed_validation=detailed_validation)
+    result.register_structure_hook(str, _strict_hook(str))
+    result.register_structure_hook(int, _strict_hook(int))
+    result.register_structure_hook(bool, _strict_hook(bool))
+    result.register_structure_hook(float, _float)
+    result.register_structure_hook(bytes, _bytes)
+    result.register_structure_hook(enum.IntEnum, _enum)  # Otherwise the hook for `int` would match.
+    result.register_structure_hook(enum.StrEnum, _enum)
+    result.register_structure_hook(KeyValue, _key_from_fields)
+    return result
 
 
 converter = _make_converter(detailed_validation=False)
@@ -160,7 +160,7 @@ converter.register_unstructure_hook_factory(attrs.has, converter.gen_unstructure
 
 _unions: list[Any] = []
 _encoders: dict[type, Callable[[Any], Any]] = {}
-_unmade: list[Callable[[], Any]] = []  # builders of the hooks that are created at first use, or by `prepare`
+_hook_builders: list[Callable[[], Any]] = []  # builders of the hooks that are created at first use, or by `prepare`
 _decoders: dict[Any, Callable[[Any, Any], Any]] = {}
 _pack = msgspec.msgpack.Encoder().encode
 _unpack = msgspec.msgpack.Decoder().decode
@@ -172,90 +172,90 @@ def _spec_hook() -> Callable[[Any, Any], Any]:
 
 
 @lru_cache(SHARED_SPECS_MAX)
-def _spec_of(packed: bytes) -> Any:
+def _decode_spec(packed: bytes) -> Any:
     return _spec_hook()(_unpack(packed), TaskSpec)
 
 
 def _shared_spec(fields: Any, _: Any) -> Any:
     """Decode a TaskSpec through a cache: the spec is half of a task's decoding time and most of its memory."""
     packed = _pack(fields)
-    return _spec_of(packed) if len(packed) <= SHARED_SPEC_BYTES_MAX else _spec_hook()(fields, TaskSpec)
+    return _decode_spec(packed) if len(packed) <= SHARED_SPEC_BYTES_MAX else _spec_hook()(fields, TaskSpec)
 
 
 converter.register_structure_hook(TaskSpec, _shared_spec)
-_unmade.append(_spec_hook)
+_hook_builders.append(_spec_hook)
 
 
 def register_union(union: Any) -> None:
     """Make a union of attrs classes decodable, by tagging each encoded member with its class name."""
     _register_union(converter, union)
     _unions.append(union)
-    _explaining.cache_clear()
+    _detailed_converter.cache_clear()
     _generated.clear()
     _encoders.clear()
     _decoders.clear()
 
 
-def _register_union(some: cattrs.Converter, union: Any) -> None:
+def _register_union(target: cattrs.Converter, union: Any) -> None:
     members = cast(tuple[type, ...], get_args(union))
     for member in members:
-        some.register_unstructure_hook(member, _tagging(some, member))
-    some.register_unstructure_hook(union, _by_class(some))
-    some.register_structure_hook(union, _by_tag(some, {member.__name__: member for member in members}))
+        target.register_unstructure_hook(member, _make_tagging_hook(target, member))
+    target.register_unstructure_hook(union, _make_union_encoder(target))
+    target.register_structure_hook(union, _make_union_decoder(target, {member.__name__: member for member in members}))
 
 
 @cache
-def _explaining() -> cattrs.Converter:
-    made = _make_converter(detailed_validation=True)
+def _detailed_converter() -> cattrs.Converter:
+    result = _make_converter(detailed_validation=True)
     for union in _unions:
-        _register_union(made, union)
-    return made
+        _register_union(result, union)
+    return result
 
 
-def _tagging(some: cattrs.Converter, member: type) -> Callable[[Any], dict[str, Any]]:
+def _make_tagging_hook(target: cattrs.Converter, member: type) -> Callable[[Any], dict[str, Any]]:
     name = member.__name__
 
     @cache  # Build the hook at first use, when all unions are registered.
     def fields() -> Callable[[Any], dict[str, Any]]:
-        return _fields_of_key if member is KeyValue else some.gen_unstructure_attrs_fromdict(member)
+        return _key_to_fields if member is KeyValue else target.gen_unstructure_attrs_fromdict(member)
 
     def unstructure(value: Any) -> dict[str, Any]:
         return {TAG: name, **fields()(value)}
 
-    if some is converter:
-        _unmade.append(fields)
+    if target is converter:
+        _hook_builders.append(fields)
     return unstructure
 
 
-def _by_class(some: cattrs.Converter) -> Callable[[Any], Any]:
+def _make_union_encoder(target: cattrs.Converter) -> Callable[[Any], Any]:
     hooks: dict[type, Callable[[Any], Any]] = {}
 
     def unstructure(value: Any) -> Any:
         cls = value.__class__
         hook = hooks.get(cls)
         if hook is None:
-            hook = hooks[cls] = some.get_unstructure_hook(cls)
+            hook = hooks[cls] = target.get_unstructure_hook(cls)
         return hook(value)
 
     return unstructure
 
 
-def _by_tag(some: cattrs.Converter, members: dict[str, type]) -> Callable[[Any, Any], Any]:
+def _make_union_decoder(target: cattrs.Converter, members: dict[str, type]) -> Callable[[Any, Any], Any]:
     hooks: dict[str, tuple[Callable[[Any, Any], Any], type]] = {}
 
     def make(name: str) -> tuple[Callable[[Any, Any], Any], type]:
         if name not in members:
             raise ValueError(f"{name!r} is not one of {', '.join(sorted(members))}")
-        made = hooks[name] = (some.get_structure_hook(members[name]), members[name])
-        return made
+        result = hooks[name] = (target.get_structure_hook(members[name]), members[name])
+        return result
 
     def structure(value: Any, _: Any) -> Any:
         name = value[TAG]
         hook, cls = hooks.get(name) or make(name)
         return hook(value, cls)
 
-    if some is converter:  # Only the fast converter's hooks are built ahead of time.
-        _unmade.extend(partial(make, name) for name in members)
+    if target is converter:  # Only the fast converter's hooks are built ahead of time.
+        _hook_builders.extend(partial(make, name) for name in members)
     return structure
 
 
@@ -265,7 +265,7 @@ for _union in (AnyRecord, Operation, ServiceMode, DispatchMessage):
 
 def prepare() -> None:
     """Build the hooks of all unions now. Otherwise each delays the first object of its class by milliseconds."""
-    for make in _unmade:
+    for make in _hook_builders:
         make()
 
 
@@ -302,12 +302,12 @@ def encode(value: object) -> bytes:
         raise MalformedObject(f"cannot encode {_name(type(value))}: {error}") from None
 
 
-def encode_request(asked: Transaction | OnePut, session: int, serial: int, lowest: int, since: int) -> bytes:
+def encode_request(transaction: Transaction | OnePut, session: int, serial: int, lowest: int, since: int) -> bytes:
     """Encode a transaction with these session fields filled in. Raises MalformedObject."""
-    if isinstance(asked, Transaction):
-        return encode(attrs.evolve(asked, session=session, serial=serial, lowest=lowest, since=since))
+    if isinstance(transaction, Transaction):
+        return encode(attrs.evolve(transaction, session=session, serial=serial, lowest=lowest, since=since))
     try:
-        return _pack(OnePut(asked.key, asked.value, asked.expected, session, serial, lowest, since))
+        return _pack(OnePut(transaction.key, transaction.value, transaction.expected, session, serial, lowest, since))
     except (OverflowError, UnicodeError) as error:
         raise MalformedObject(f"cannot encode Transaction: {error}") from None
 
@@ -360,15 +360,15 @@ def _name(cls: Any) -> str:
 def _explain(data: Any, cls: Any, fast: Exception) -> str:
     """Describe the first error with its path, as in `float expected, not str (at $.status.timestamp)`."""
     try:
-        _explaining().structure(data, cls)
+        _detailed_converter().structure(data, cls)
     except cattrs.BaseValidationError as group:
-        return cattrs.transform_error(group, format_exception=_fault)[0].replace(" @ ", " (at ") + ")"
+        return cattrs.transform_error(group, format_exception=_format_error)[0].replace(" @ ", " (at ") + ")"
     except Exception as error:
-        return _fault(error, None)
-    return _fault(fast, None)
+        return _format_error(error, None)
+    return _format_error(fast, None)
 
 
-def _fault(error: BaseException, _: type | None) -> str:
+def _format_error(error: BaseException, _: type | None) -> str:
     if isinstance(error, KeyError):
         return f"{error.args[0]!r} is missing"
     return str(error)[:200] or type(error).__name__

@@ -85,10 +85,10 @@ def completed_count(own: Iterable[Task]) -> int:
 
 def task_counts(tasks: Iterable[Task], down: Collection[str] = ()) -> dict[str, int]:
     """Count tasks by lowercase state name, with the additional states `lost` and `stopping`."""
-    return dict(sorted(Counter(_word(task, down) for task in tasks).items()))
+    return dict(sorted(Counter(_state_name(task, down) for task in tasks).items()))
 
 
-def _word(task: Task, down: Collection[str]) -> str:
+def _state_name(task: Task, down: Collection[str]) -> str:
     state = task.status.state
     if not state.is_terminal and task.node_id in down:
         return LOST

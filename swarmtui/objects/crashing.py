@@ -58,8 +58,8 @@ class CrashLoop:
         span = f"{seconds} s" if seconds < 120 else f"{seconds // 60} min"
         if not self.ran:
             return f"not starting: {self.restarts} attempts in {span}: {self.why}"
-        word = "crashing" if self.failed else "exiting repeatedly"
-        return f"{word}: {self.restarts} restarts in {span}{f': {self.why}' if self.why else ''}"
+        label = "crashing" if self.failed else "exiting repeatedly"
+        return f"{label}: {self.restarts} restarts in {span}{f': {self.why}' if self.why else ''}"
 
 
 def end_of(task: Task) -> End | None:
@@ -114,20 +114,20 @@ def _predates_update(task: Task, service: Service) -> bool:
 
 def crash_loop(ends: Iterable[End], now: float) -> CrashLoop | None:
     """Return the crash loop that these exits form, or None. Exits in the future, after a clock change, are ignored."""
-    row = sorted((end for end in ends if end.restarted and end.at - now <= WINDOW_S), key=lambda end: end.at)
-    if len(row) < ENDS_MIN or now - row[-1].at > QUIET_S:
+    recent = sorted((end for end in ends if end.restarted and end.at - now <= WINDOW_S), key=lambda end: end.at)
+    if len(recent) < ENDS_MIN or now - recent[-1].at > QUIET_S:
         return None
-    first = len(row)
-    while first >= ENDS_MIN and sum(end.healthy_s for end in row[first - ENDS_MIN + 1 : first]) <= WINDOW_S:
+    first = len(recent)
+    while first >= ENDS_MIN and sum(end.healthy_s for end in recent[first - ENDS_MIN + 1 : first]) <= WINDOW_S:
         first -= 1
-    if first == len(row):
+    if first == len(recent):
         return None
     begin = first - ENDS_MIN + 1
-    last = row[-1]
-    return CrashLoop(len(row) - begin, row[begin].at, reason_of(last.why), last.failed, last.ran)
+    last = recent[-1]
+    return CrashLoop(len(recent) - begin, recent[begin].at, reason_of(last.why), last.failed, last.ran)
 
 
 def reason_of(why: str) -> str:
     """Shorten a task's error to the program's last output, or else to its exit code."""
-    said = _EXIT.sub("", why, count=1)
-    return said or _EXIT.sub(r"exit \1", why)
+    output = _EXIT.sub("", why, count=1)
+    return output or _EXIT.sub(r"exit \1", why)

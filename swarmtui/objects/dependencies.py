@@ -24,7 +24,7 @@ from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
 
 Condition = DependencyCondition
 
-WORDS: Mapping[Condition, str] = {
+CONDITION_TEXTS: Mapping[Condition, str] = {
     Condition.STARTED: "to start",
     Condition.HEALTHY: "to be healthy",
     Condition.COMPLETED: "to complete",
@@ -79,7 +79,7 @@ def unmet(depends_on: Iterable[Dependency], known: Known) -> tuple[Dependency, .
 
 def waits_for(dependencies: Iterable[Dependency]) -> str:
     """Describe dependencies, as in `waits for db to be healthy and migrate to complete`."""
-    return "waits for " + " and ".join(f"{one.service} {WORDS[one.condition]}" for one in dependencies)
+    return "waits for " + " and ".join(f"{one.service} {CONDITION_TEXTS[one.condition]}" for one in dependencies)
 
 
 def known_from(services: Iterable[Service], tasks: Collection[Task], nodes: Iterable[Node], wall: float) -> Known:
@@ -119,7 +119,7 @@ def _failed(task: Task) -> bool:
     return task.status.state in (TaskState.FAILED, TaskState.REJECTED) and task.status.error != NODE_WAS_RESTARTED
 
 
-def _lives(task: Task, known: Known) -> bool:
+def _is_alive(task: Task, known: Known) -> bool:
     node = known.node(task.node_id)
     is_there = node is not None and node.status.state is not NodeState.DOWN
     return is_there and task.desired_state is TaskState.RUNNING and not task.status.state.is_terminal
@@ -127,12 +127,12 @@ def _lives(task: Task, known: Known) -> bool:
 
 def _has_started(task: Task, known: Known) -> bool:
     if task.status.state in (TaskState.STARTING, TaskState.RUNNING):
-        return _lives(task, known)
+        return _is_alive(task, known)
     return task.status.state is TaskState.COMPLETE or (task.status.state is TaskState.FAILED and _failed(task))
 
 
 def _healthy_in_s(task: Task, known: Known) -> float:
-    if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or not _lives(task, known):
+    if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or not _is_alive(task, known):
         return math.inf
     if check_of(task.spec.container_spec) is not None:
         return 0.0  # A task with a health check becomes RUNNING only once it is healthy.
@@ -156,7 +156,7 @@ def names_of(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:
 
 def cycle_from(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
     """Return a dependency cycle that starts and ends with `name`, or [] if there is none."""
-    way: dict[str, str] = {}  # the predecessor of each visited service
+    predecessors: dict[str, str] = {}  # the predecessor of each visited service
     reached = [name]
     while reached:
         at = reached.pop()
@@ -164,11 +164,11 @@ def cycle_from(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
             if following == name:
                 cycle = [name, at]
                 while at != name:
-                    at = way[at]
+                    at = predecessors[at]
                     cycle.append(at)
                 return cycle[::-1]
-            if following not in way and following in depends_on:
-                way[following] = at
+            if following not in predecessors and following in depends_on:
+                predecessors[following] = at
                 reached.append(following)
     return []
 

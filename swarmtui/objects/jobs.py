@@ -89,14 +89,14 @@ def run_of(service: Service, tasks: Iterable[Task]) -> Run:
     }
     unfinished = [task for task in newest.values() if task.status.state is not TaskState.COMPLETE]
     active = tuple(task for task in unfinished if task.desired_state <= TaskState.RUNNING)
-    failed = [task for task in unfinished if task.desired_state > TaskState.RUNNING and not _was_excused(task)]
+    failed = [task for task in unfinished if task.desired_state > TaskState.RUNNING and not _lost_its_node(task)]
     completed = len(newest) - len(unfinished)
     error = (failed[0].status.error or "its node went down or was drained") if failed else ""
     total = completed + len(failed) + len(active) if replicas is None else replicas
     return Run(total, completed, len(failed), error, active)
 
 
-def _was_excused(task: Task) -> bool:
+def _lost_its_node(task: Task) -> bool:
     """Whether this is a global job's task whose node left before it finished. The run does not wait for that node."""
     has_failed = task.status.state in (TaskState.FAILED, TaskState.REJECTED)
     return not task.slot and not has_failed and task.spec.restart_policy.condition is not RestartCondition.NONE

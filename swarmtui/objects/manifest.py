@@ -52,7 +52,7 @@ class NodeEntry:
         return member_id(self.id, self.promotions)
 
 
-def _order(node: NodeEntry) -> tuple[str, int, str]:
+def _natural_sort_key(node: NodeEntry) -> tuple[str, int, str]:
     """Return a natural sort key, so that n3 comes before n10."""
     text = node.name.rstrip("0123456789")
     return text, int(node.name[len(text) :] or 0), node.name
@@ -121,7 +121,7 @@ class Manifest:
         """Return the manifest with this node replaced, or inserted in name order if it is new."""
         if any(node.id == entry.id for node in self.nodes):
             return attrs.evolve(self, nodes=tuple(entry if node.id == entry.id else node for node in self.nodes))
-        position = sum(_order(node) < _order(entry) for node in self.nodes)
+        position = sum(_natural_sort_key(node) < _natural_sort_key(entry) for node in self.nodes)
         return attrs.evolve(self, nodes=(*self.nodes[:position], entry, *self.nodes[position:]))
 
     def without_node(self, node_id: str) -> Manifest:

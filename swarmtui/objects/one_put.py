@@ -33,14 +33,16 @@ def decode_one_put(data: bytes) -> OnePut | None:
         return None
 
 
-def as_one_put(asked: Transaction) -> OnePut | None:
+def as_one_put(transaction: Transaction) -> OnePut | None:
     """Convert a transaction to the compact form, or return None if it does not fit."""
-    if len(asked.operations) != 1:
+    if len(transaction.operations) != 1:
         return None
-    (put,) = asked.operations
+    (put,) = transaction.operations
     if type(put) is not Put or put.lease:
         return None
-    return OnePut(put.key, put.value, put.expected, asked.session, asked.serial, asked.lowest, asked.since)
+    return OnePut(
+        put.key, put.value, put.expected, transaction.session, transaction.serial, transaction.lowest, transaction.since
+    )
 
 
 def as_transaction(one: OnePut) -> Transaction:

@@ -24,7 +24,7 @@ _UNIT_NS = {
     "h": 3600 * SECOND_NS,
     "d": 24 * 3600 * SECOND_NS,
 }
-_UNIT_OF = {
+_CANONICAL_UNITS = {
     **{unit: unit for unit in _UNIT_NS},
     **dict.fromkeys(("µs", "μs"), "us"),  # the micro sign and the Greek letter mu
     **dict.fromkeys(("msec", "msecs", "millisecond", "milliseconds"), "ms"),
@@ -49,8 +49,8 @@ def parse_duration_ns(text: str | int) -> int:
         return 0
     total, position = Decimal(0), 0
     lower = text if re.search(r"\dM(?!\w)|\d\s+M(?!\w)", text) else text.lower()  # `5M` could mean months.
-    while (match := _DURATION_PART.match(lower, position)) and match[2] in _UNIT_OF:
-        total += Decimal(match[1]) * _UNIT_NS[_UNIT_OF[match[2]]]
+    while (match := _DURATION_PART.match(lower, position)) and match[2] in _CANONICAL_UNITS:
+        total += Decimal(match[1]) * _UNIT_NS[_CANONICAL_UNITS[match[2]]]
         position = match.end()
     if not position or position != len(text):
         raise ValueError(f"invalid duration {text!r}: expected {_DURATION_VALID}")

@@ -148,16 +148,16 @@ def reference_faults(spec: ContainerSpec) -> Iterator[str]:
         what, target = f"{kind} {reference.name}", target_of(kind, reference)
         if not NAME.fullmatch(name := reference.key or reference.name):
             yield f"invalid {kind} name {name!r}"
-        if "\0" in target or _holds(target, SECRETS_DIRECTORY):
+        if "\0" in target or _contains_path(target, SECRETS_DIRECTORY):
             yield f"the target of {what} must name a file, not {reference.target!r}"
         owners = (reference.uid or 0, reference.gid or 0)
         if not 0 <= (reference.mode or 0) <= MODE_MAX or not all(0 <= owner <= OWNER_MAX for owner in owners):
             yield f"{what} must have a mode of at most 0{MODE_MAX:o}, and a uid and gid of at most {OWNER_MAX}"
         for path, other in seen.items():
-            if _holds(path, target) or _holds(target, path):
+            if _contains_path(path, target) or _contains_path(target, path):
                 yield f"{other} and {what} have the same target, {min(path, target)}"
         seen[target] = what
 
 
-def _holds(outer: str, path: str) -> bool:
+def _contains_path(outer: str, path: str) -> bool:
     return f"{path}/".startswith(outer.rstrip("/") + "/")

@@ -30,10 +30,10 @@ _WORD = re.compile(r"[\w.+-]+")
 def save_shell(directory: Path, environment: Mapping[str, str]) -> None:
     """Save the variables in the cluster's `directory`. Raises OSError."""
     text = json.dumps({name: environment.get(name) for name in NAMES})  # ASCII, even if a path is not UTF-8
-    beside = directory / f".{FILE_NAME}.{os.getpid()}"
-    with open(os.open(beside, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="ascii") as file:
+    temporary = directory / f".{FILE_NAME}.{os.getpid()}"
+    with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="ascii") as file:
         file.write(text)
-    os.replace(beside, directory / FILE_NAME)
+    os.replace(temporary, directory / FILE_NAME)
 
 
 def with_saved(directory: Path, environment: Mapping[str, str]) -> dict[str, str]:

@@ -13,14 +13,14 @@ from swarmtui.objects.image_label import with_image_label, without_image_label
 from swarmtui.objects.spec_changes import KEYED_FIELDS, entries_by_key
 from swarmtui.objects.specs import ServiceSpec
 
-_GONE = object()  # marks an entry that one side lacks
+_MISSING = object()  # marks an entry that one side lacks
 
 
 def merged(base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
     """Merge `file` and `by_hand`, which both derive from `base`. Also return the keys where the file overrode."""
-    taken_back: list[str] = []
-    spec = _merge("", _Sides(base, file, by_hand).each(_without_label), taken_back)
-    return attrs.evolve(spec, task_template=with_image_label(spec.task_template)), tuple(taken_back)
+    overridden: list[str] = []
+    spec = _merge("", _Sides(base, file, by_hand).each(_without_label), overridden)
+    return attrs.evolve(spec, task_template=with_image_label(spec.task_template)), tuple(overridden)
 
 
 def differences(file: ServiceSpec, now: ServiceSpec) -> tuple[str, ...]:
@@ -44,7 +44,7 @@ class _Sides:
         return _Sides(part(self.base), part(self.file), part(self.by_hand))
 
 
-def _merge(name: str, sides: _Sides, taken_back: list[str]) -> Any:
+def _merge(name: str, sides: _Sides, overridden: list[str]) -> Any:
     base, file, by_hand = sides.base, sides.file, sides.by_hand
     if file in (base, by_hand):
         return by_hand
@@ -53,23 +53,25 @@ def _merge(name: str, sides: _Sides, taken_back: list[str]) -> Any:
     kinds = {type(base), type(file), type(by_hand)}
     if len(kinds) == 1 and attrs.has(type(file)):
         fields = [field.name for field in attrs.fields(type(file))]
-        chosen = {field: _merge(_within(name, field), sides.each(attrgetter(field)), taken_back) for field in fields}
+        chosen = {
+            field: _merge(_qualified_name(name, field), sides.each(attrgetter(field)), overridden) for field in fields
+        }
         return attrs.evolve(file, **chosen)
     if name in KEYED_FIELDS or all(issubclass(kind, Mapping) for kind in kinds):
-        return _merge_entries(name, sides.each(partial(entries_by_key, name)), taken_back)
-    taken_back.append(_word(name))
+        return _merge_entries(name, sides.each(partial(entries_by_key, name)), overridden)
+    overridden.append(_file_key(name))
     return file
 
 
-def _merge_entries(name: str, parts: _Sides, taken_back: list[str]) -> Any:
+def _merge_entries(name: str, parts: _Sides, overridden: list[str]) -> Any:
     """Merge a keyed list or a mapping entry by entry. Either side may have added, changed or removed entries."""
     left = {}
     for key in dict.fromkeys((*parts.by_hand, *parts.file)):
-        base, file, by_hand = (part.get(key, _GONE) for part in (parts.base, parts.file, parts.by_hand))
+        base, file, by_hand = (part.get(key, _MISSING) for part in (parts.base, parts.file, parts.by_hand))
         if file not in (base, by_hand) and by_hand != base:
-            taken_back.append(f"{_word(name)} {key}")
+            overridden.append(f"{_file_key(name)} {key}")
         value = by_hand if file == base else file
-        if value is not _GONE:
+        if value is not _MISSING:
             left[key] = value
     return tuple(left.values()) if name in KEYED_FIELDS else left
 
@@ -79,24 +81,26 @@ def _differences(name: str, file: Any, now: Any) -> Iterator[str]:
         return
     if type(file) is type(now) and attrs.has(type(file)):
         for field in attrs.fields(type(file)):
-            yield from _differences(_within(name, field.name), getattr(file, field.name), getattr(now, field.name))
+            yield from _differences(
+                _qualified_name(name, field.name), getattr(file, field.name), getattr(now, field.name)
+            )
     elif name in KEYED_FIELDS or isinstance(file, Mapping):
         parts, others = entries_by_key(name, file), entries_by_key(name, now)
-        keys = (key for key in (*parts, *others) if parts.get(key, _GONE) != others.get(key, _GONE))
-        yield from (f"{_word(name)} {key}" for key in keys)
+        keys = (key for key in (*parts, *others) if parts.get(key, _MISSING) != others.get(key, _MISSING))
+        yield from (f"{_file_key(name)} {key}" for key in keys)
     else:
-        yield _word(name)
+        yield _file_key(name)
 
 
 _TABLES = ("restart_policy", "update_config", "rollback_config", "healthcheck", "limits", "reservations")
 
 
-def _within(table: str, name: str) -> str:
+def _qualified_name(table: str, name: str) -> str:
     """Prefix a field's name with its table where the name alone is ambiguous, as in `update_config.delay_ns`."""
     return f"{table}.{name}" if table in _TABLES else name
 
 
-_WORDS = {
+_FILE_KEYS = {
     "args": "command",
     "env": "environment",
     "dir": "working_dir",
@@ -106,6 +110,6 @@ _WORDS = {
 }
 
 
-def _word(name: str) -> str:
+def _file_key(name: str) -> str:
     """Return the cluster file's key for a field name."""
-    return _WORDS.get(name, name.removesuffix("_ns"))
+    return _FILE_KEYS.get(name, name.removesuffix("_ns"))

@@ -22,21 +22,21 @@ Places = Mapping[str, str]
 
 def read_synced(directory: Path, service: str, image_id: str) -> Places:
     try:
-        return dict(json.loads(_list_of(directory, service).read_bytes())[_digest(image_id)])
+        return dict(json.loads(_list_path(directory, service).read_bytes())[_digest(image_id)])
     except (OSError, ValueError, KeyError, TypeError):
         return {}
 
 
 def write_synced(directory: Path, service: str, image_id: str, places: Places) -> None:
     """Save the service's list of synced files. Raises OSError."""
-    file = _list_of(directory, service)
+    file = _list_path(directory, service)
     file.parent.mkdir(exist_ok=True)
-    beside = file.with_suffix(".tmp")
-    beside.write_text(json.dumps({_digest(image_id): places}), encoding="utf-8")
-    beside.replace(file)
+    temporary = file.with_suffix(".tmp")
+    temporary.write_text(json.dumps({_digest(image_id): places}), encoding="utf-8")
+    temporary.replace(file)
 
 
-def _list_of(directory: Path, service: str) -> Path:
+def _list_path(directory: Path, service: str) -> Path:
     return directory / SYNCED_NAME / f"{service}.json"
 
 

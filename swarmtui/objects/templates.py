@@ -71,10 +71,10 @@ def fill_template(
     """
     if "{{" not in text:
         return text
-    return _ANY.sub(lambda match: _filled(match[0], field, label, volume), text)
+    return _ANY.sub(lambda match: _expand_one(match[0], field, label, volume), text)
 
 
-def _filled(
+def _expand_one(
     template: str, field: Callable[[str], str], label: Callable[[str], str], volume: Callable[[str], str]
 ) -> str:
     if template == _BRACES:

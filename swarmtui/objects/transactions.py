@@ -43,7 +43,7 @@ class Bundle:
     @classmethod
     def read(cls, array: bytes) -> Bundle:
         """Wrap a received array, validating its header. Raises MalformedObject."""
-        return cls(_count(array), array)
+        return cls(_read_count(array), array)
 
     @property
     def elements(self) -> memoryview:
@@ -52,14 +52,14 @@ class Bundle:
 
     def puts(self) -> list[OnePut] | None:
         """Decode the transactions if all are in the `OnePut` form, or else return None."""
-        return _puts(self.array)
+        return _decode_puts(self.array)
 
     def parts(self) -> list[bytes]:
         """Split the array into encoded transactions. Raises MalformedObject."""
-        return _parts(self.array)
+        return _split_array(self.array)
 
 
-def _count(array: Buffer) -> int:
+def _read_count(array: Buffer) -> int:
     """Validate the array's header and return its number of transactions. Raises MalformedObject."""
     if len(array) < _ARRAY_HEAD.size:
         raise MalformedObject(f"a transaction array needs at least {_ARRAY_HEAD.size} bytes, not {len(array)}")
@@ -77,14 +77,14 @@ _unpack_puts = msgspec.msgpack.Decoder(list[OnePut]).decode
 _unpack_parts = msgspec.msgpack.Decoder(list[msgspec.Raw]).decode
 
 
-def _puts(array: Buffer) -> list[OnePut] | None:
+def _decode_puts(array: Buffer) -> list[OnePut] | None:
     try:
         return _unpack_puts(array)
     except (msgspec.DecodeError, UnicodeError, RecursionError):
         return None
 
 
-def _parts(array: Buffer) -> list[bytes]:
+def _split_array(array: Buffer) -> list[bytes]:
     try:
         return [bytes(part) for part in _unpack_parts(array)]
     except (msgspec.DecodeError, RecursionError) as error:
@@ -110,10 +110,10 @@ def encode_entry(count: int, pieces: Iterable[Buffer], time: float) -> bytes:
 def decode_puts(data: bytes) -> tuple[float, list[OnePut]] | None:
     """Decode an entry into the leader's time and its transactions if all are `OnePut`s, or else return None."""
     try:
-        time, array = _open(data)
+        time, array = _split_entry(data)
     except MalformedObject:
         return None
-    puts = _puts(array)
+    puts = _decode_puts(array)
     return None if puts is None else (time, puts)
 
 
@@ -121,11 +121,11 @@ def decode_transactions(data: bytes) -> tuple[float, list[bytes]]:
     """Split an entry into the leader's time and its encoded transactions. Raises MalformedObject."""
     if data[:1] == _OLD_FORMAT:
         return _decode_old(data)
-    time, array = _open(data)
-    return time, _parts(array)
+    time, array = _split_entry(data)
+    return time, _split_array(array)
 
 
-def _open(data: bytes) -> tuple[float, memoryview]:
+def _split_entry(data: bytes) -> tuple[float, memoryview]:
     """Validate an entry's header, and return the leader's time and the array. Raises MalformedObject."""
     if len(data) < _ENTRY_HEAD.size:
         raise MalformedObject(f"a transaction entry needs at least {_ENTRY_HEAD.size} bytes, not {len(data)}")
@@ -133,7 +133,7 @@ def _open(data: bytes) -> tuple[float, memoryview]:
     if version != TRANSACTIONS_FORMAT:
         raise MalformedObject(f"unsupported transaction format {version}; this version reads {TRANSACTIONS_FORMAT}")
     array = memoryview(data)[_ENTRY_HEAD.size :]
-    _count(array)
+    _read_count(array)
     return time, array
 
 

@@ -9,7 +9,7 @@ import attrs
 import trio
 
 from swarmtui.agent.session import SessionLost
-from swarmtui.agent.task.executor import Exit, TaskAction, TaskRejected, Tell, silent
+from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskRejected, silent
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.dispatch import Assignment, DispatchMessage, Register, Registered, ReportReceived, StatusReport
 from swarmtui.objects.health import check_of
@@ -79,7 +79,7 @@ class FakeWorkload:
             self.end(Exit(143))
         await self._ended.wait()
 
-    async def act(self, action: TaskAction) -> None:
+    async def apply_action(self, action: TaskAction) -> None:
         self.acts.append(action.value)
         if action is TaskAction.KILL:
             self.end(Exit(137))
@@ -101,7 +101,7 @@ class FakeExecutor:
         self.gate: trio.Event | None = None
         self.addresses: Mapping[str, str] = {}
 
-    async def prepare(self, task: Task, addresses: Mapping[str, str], tell: Tell = silent) -> FakeWorkload:
+    async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress = silent) -> FakeWorkload:
         if self.gate is not None:
             await self.gate.wait()
         if self.prepare_error is not None:

@@ -13,7 +13,7 @@ import trio
 import trio.testing
 
 from swarmtui.agent.agent import Agent
-from swarmtui.agent.order_fence import DamagedState, OrderFence
+from swarmtui.agent.order_fence import AssignmentFence, DamagedState
 from swarmtui.agent.reports import REPORTS_IN_FLIGHT_MAX, RESEND_S
 from swarmtui.agent.task.executor import Exit, TaskFailed
 from swarmtui.objects.dispatch import Assignment, Beat, ReportReceived, SessionEnded, StatusReport
@@ -217,7 +217,7 @@ async def test_the_order_fence_survives_a_restart(tmp_path: Path) -> None:
         await w.session.order(make_task("t1"), term=5, index=100, complete=True)
         await w.session.until_state("t1", TaskState.RUNNING)
     async with world(tmp_path) as w:
-        assert w.agent.obeyed == (5, 100)
+        assert w.agent.last_applied == (5, 100)
         await w.session.order(make_task("t2"), term=4, index=500)
         await w.session.order(make_task("t3"), term=6, index=3)
         await w.session.until_state("t3", TaskState.RUNNING)
@@ -454,7 +454,7 @@ async def test_people_can_kill_stop_pause_and_resume_a_task(tmp_path: Path) -> N
 def test_a_damaged_state_file_is_named(tmp_path: Path) -> None:
     (tmp_path / "agent.json").write_text("{")
     with pytest.raises(DamagedState, match=r"agent\.json cannot be read"):
-        OrderFence(tmp_path / "agent.json")
+        AssignmentFence(tmp_path / "agent.json")
 
 
 async def test_a_new_term_is_on_disk_before_its_first_order_is_obeyed(tmp_path: Path) -> None:
@@ -462,7 +462,7 @@ async def test_a_new_term_is_on_disk_before_its_first_order_is_obeyed(tmp_path: 
         w.executor.gate = trio.Event()
         await w.session.order(make_task("t1"), term=3, index=7)
         await w.session.until_state("t1", TaskState.PREPARING)
-        assert OrderFence(tmp_path / "agent.json").term == 3
+        assert AssignmentFence(tmp_path / "agent.json").term == 3
 
 
 async def test_an_order_of_a_new_term_that_cannot_be_written_is_not_obeyed(
@@ -493,4 +493,4 @@ async def test_the_index_of_the_last_order_is_written_behind(tmp_path: Path, mon
         for index in (7, 8, 9):
             await w.session.order(make_task(f"t{index}"), term=3, index=index)
         await w.session.until_state("t9", TaskState.RUNNING)
-        await until(lambda: OrderFence(tmp_path / "agent.json").index == 9, "the index to be on disk")
+        await until(lambda: AssignmentFence(tmp_path / "agent.json").index == 9, "the index to be on disk")

@@ -27,12 +27,14 @@ async def test_every_stop_waits_for_the_drain(autojump_clock, reason: str) -> No
         nursery.start_soon(watched.runner.run)
         await trio.sleep(1)
         if reason == "stop":
-            await watched.runner.act(TaskAction.STOP)
+            await watched.runner.apply_action(TaskAction.STOP)
         elif reason == "unhealthy":
             watched.executor.sick = SICK
         else:
-            watched.runner.want(TaskState[reason.upper()])
-    assert [act for act in watched.executor.workloads["t1"].acts if act in ("drained", "stop")] == ["drained", "stop"]
+            watched.runner.set_desired_state(TaskState[reason.upper()])
+    assert [
+        apply_action for apply_action in watched.executor.workloads["t1"].acts if apply_action in ("drained", "stop")
+    ] == ["drained", "stop"]
 
 
 async def test_a_kill_ends_the_drain(autojump_clock) -> None:
@@ -43,9 +45,9 @@ async def test_a_kill_ends_the_drain(autojump_clock) -> None:
     async with trio.open_nursery() as nursery:
         nursery.start_soon(watched.runner.run)
         await trio.sleep(1)
-        watched.runner.want(TaskState.SHUTDOWN)
+        watched.runner.set_desired_state(TaskState.SHUTDOWN)
         await trio.sleep(0.5)
-        await watched.runner.act(TaskAction.KILL)
+        await watched.runner.apply_action(TaskAction.KILL)
     assert (watched.state, trio.current_time()) == (TaskState.SHUTDOWN, 1.5)
 
 

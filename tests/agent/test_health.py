@@ -13,9 +13,9 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.agent.health import Health, HealthState
+from swarmtui.agent.health import HealthState, TaskHealth
 from swarmtui.agent.processes.listeners import TaskListeners
-from swarmtui.agent.processes.probes import ProcessPorts, probe_from_outside
+from swarmtui.agent.processes.probes import ProcessPorts, make_builtin_probe
 from swarmtui.agent.task.executor import Exit, TaskAction
 from swarmtui.agent.task_runner import TaskRunner
 from swarmtui.objects.health import Pace, check_of, pace_of
@@ -30,8 +30,8 @@ PACE = Pace(interval_s=10, timeout_s=5, retries=3, start_period_s=0, start_inter
 SICK = "nothing listens"
 
 
-def feed(health: Health, now: float, why: str, took_s: float = 0.0) -> HealthState:
-    health.probed(now - took_s, now, why)
+def feed(health: TaskHealth, now: float, failure: str, took_s: float = 0.0) -> HealthState:
+    health.record_probe(now - took_s, now, failure)
     return health.state
 
 
@@ -39,33 +39,33 @@ def feed(health: Health, now: float, why: str, took_s: float = 0.0) -> HealthSta
 
 
 def test_a_starting_task_is_looked_at_quickly_and_then_less_often() -> None:
-    health, looks = Health(PACE, 0.0), []
+    health, looks = TaskHealth(PACE, 0.0), []
     while len(looks) < 6:
-        looks.append(round(health.look_at, 1))
-        feed(health, health.look_at, SICK)
+        looks.append(round(health.next_probe_at, 1))
+        feed(health, health.next_probe_at, SICK)
     assert looks == [0.0, 0.1, 0.3, 0.7, 1.5, 2.5]
 
 
 def test_it_has_as_long_to_become_healthy_as_docker_gives_it() -> None:
-    health = Health(attrs.evolve(PACE, start_period_s=60), 0.0)
+    health = TaskHealth(attrs.evolve(PACE, start_period_s=60), 0.0)
     assert feed(health, 89.0, SICK) is HealthState.STARTING  # 60 s plus three intervals
     assert feed(health, 90.0, SICK) is HealthState.UNHEALTHY
-    assert health.why == SICK
+    assert health.failure == SICK
 
 
 def test_a_healthy_task_may_fail_but_not_so_often_in_a_row() -> None:
-    health = Health(PACE, 0.0)
+    health = TaskHealth(PACE, 0.0)
     assert feed(health, 1.0, "") is HealthState.HEALTHY
-    assert [feed(health, now, why) for now, why in ((11, SICK), (21, SICK), (31, ""), (41, SICK), (51, SICK))] == [
-        HealthState.HEALTHY
-    ] * 5
-    assert health.look_at == 61
+    assert [
+        feed(health, now, failure) for now, failure in ((11, SICK), (21, SICK), (31, ""), (41, SICK), (51, SICK))
+    ] == [HealthState.HEALTHY] * 5
+    assert health.next_probe_at == 61
     assert feed(health, 61, SICK) is HealthState.UNHEALTHY
 
 
 def test_a_probe_that_nobody_watched_says_nothing() -> None:
     """The machine was suspended, or the node was paused."""
-    health = Health(attrs.evolve(PACE, retries=1), 0.0)
+    health = TaskHealth(attrs.evolve(PACE, retries=1), 0.0)
     assert feed(health, 3600.0, SICK, took_s=3600.0) is HealthState.STARTING
     assert feed(health, 3601.0, "") is HealthState.HEALTHY
     assert feed(health, 7200.0, SICK, took_s=3500.0) is HealthState.HEALTHY
@@ -94,12 +94,12 @@ class Watched:
             self.executor,
             dict,
             lambda _, status: self.reports.append(status),
-            self._remember,
+            self._persist,
             print,
             drain=drain,
         )
 
-    async def _remember(self, task: Task, status: TaskStatus) -> None:
+    async def _persist(self, task: Task, status: TaskStatus) -> None:
         await trio.lowlevel.checkpoint()
 
     @property
@@ -121,7 +121,7 @@ async def test_a_task_is_starting_until_it_is_healthy(autojump_clock: trio.testi
         watched.executor.sick = ""
         await trio.sleep(2)
         assert (watched.state, watched.reports[-1].message) == (TaskState.RUNNING, "is healthy")
-        watched.runner.want(TaskState.SHUTDOWN)
+        watched.runner.set_desired_state(TaskState.SHUTDOWN)
     assert watched.state is TaskState.SHUTDOWN
 
 
@@ -141,7 +141,7 @@ async def test_how_long_a_task_had_been_healthy_is_known_when_it_ends(autojump_c
     watched = Watched()
     plain = attrs.evolve(watched.task, spec=TaskSpec())
     watched.runner = TaskRunner(
-        plain, watched.executor, dict, lambda _, status: watched.reports.append(status), watched._remember, print
+        plain, watched.executor, dict, lambda _, status: watched.reports.append(status), watched._persist, print
     )
     async with trio.open_nursery() as nursery:
         nursery.start_soon(watched.runner.run)
@@ -167,7 +167,7 @@ async def test_a_task_that_no_other_would_replace_goes_on_and_says_that_it_is_un
         await trio.sleep(2)
         assert (watched.state, watched.reports[-1].error) == (TaskState.RUNNING, "")
         assert len([status for status in watched.reports if status.state is TaskState.RUNNING]) == 3
-        watched.runner.want(TaskState.SHUTDOWN)
+        watched.runner.set_desired_state(TaskState.SHUTDOWN)
 
 
 @pytest.mark.parametrize(("sick", "error"), [(SICK, "unhealthy: nothing listens"), ("", "")])
@@ -183,7 +183,7 @@ async def test_a_stopped_task_keeps_its_health_check_error(
         await trio.sleep(0.5)
         watched.executor.sick = sick
         await trio.sleep(10)
-        watched.runner.want(TaskState.SHUTDOWN)
+        watched.runner.set_desired_state(TaskState.SHUTDOWN)
     assert (watched.state, watched.reports[-1].error) == (TaskState.SHUTDOWN, error)
 
 
@@ -196,7 +196,7 @@ async def test_without_a_leader_an_unhealthy_task_goes_on(autojump_clock: trio.t
         watched.executor,
         dict,
         lambda _, status: watched.reports.append(status),
-        watched._remember,
+        watched._persist,
         print,
         lambda: bool(leaders),
     )
@@ -215,16 +215,16 @@ async def test_a_paused_task_is_not_judged(autojump_clock: trio.testing.MockCloc
     async with trio.open_nursery() as nursery:
         nursery.start_soon(watched.runner.run)
         await trio.sleep(0.5)
-        await watched.runner.act(TaskAction.PAUSE)
+        await watched.runner.apply_action(TaskAction.PAUSE)
         watched.executor.sick, before = SICK, watched.probes
         await trio.sleep(3600)
         assert (watched.state, watched.probes) == (TaskState.RUNNING, before)
-        await watched.runner.act(TaskAction.RESUME)
+        await watched.runner.apply_action(TaskAction.RESUME)
         watched.executor.sick = ""
         await trio.sleep(3)
         assert watched.state is TaskState.RUNNING
         assert watched.probes > before
-        watched.runner.want(TaskState.SHUTDOWN)
+        watched.runner.set_desired_state(TaskState.SHUTDOWN)
 
 
 # ---- the probes ----
@@ -248,7 +248,7 @@ async def server(answer: bytes) -> AsyncIterator[int]:
 
 def probe(test: tuple[str, ...], port: int = 0, directory: Path = Path()) -> Callable[[], Awaitable[str]]:
     """Return a probe that treats this process as the task."""
-    return probe_from_outside(test, ProcessPorts(port, (), TaskListeners(os.getpid(), "c/n/t1")).connect, directory)
+    return make_builtin_probe(test, ProcessPorts(port, (), TaskListeners(os.getpid(), "c/n/t1")).connect, directory)
 
 
 @pytest.mark.parametrize(
@@ -282,7 +282,7 @@ async def test_a_line_of_output_says_that_it_is_ready(tmp_path: Path) -> None:
         assert await workload.probe() == "it has not printed 'ready' yet"
         (tmp_path / "go").write_text("on\n")
         await until_well(workload.probe)
-        await workload.act(TaskAction.KILL)
+        await workload.apply_action(TaskAction.KILL)
         await workload.wait()
 
 
@@ -304,7 +304,7 @@ async def test_a_command_has_the_tasks_environment_and_leaves_nothing(tmp_path: 
                 nursery.cancel_scope.cancel()
         assert herd.pids() == []
         for each in (workload, other):  # The tasks themselves are still running.
-            await each.act(TaskAction.KILL)
+            await each.apply_action(TaskAction.KILL)
             assert (await each.wait()).code == 137
 
 

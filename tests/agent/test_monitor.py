@@ -49,9 +49,9 @@ async def test_time_with_failing_probes_does_not_count(
 
 
 async def test_time_while_paused_does_not_count(watched: Watched, autojump_clock: trio.testing.MockClock) -> None:
-    await watched.runner.act(TaskAction.PAUSE)
+    await watched.runner.apply_action(TaskAction.PAUSE)
     assert not await has_passed_after(watched, 10)
-    await watched.runner.act(TaskAction.RESUME)
+    await watched.runner.apply_action(TaskAction.RESUME)
     assert await has_passed_after(watched, 4)
 
 

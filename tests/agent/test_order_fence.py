@@ -6,14 +6,14 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.agent.order_fence import OrderFence
+from swarmtui.agent.order_fence import AssignmentFence
 
 
 async def test_orders_of_new_terms_while_the_last_one_is_being_written(tmp_path: Path) -> None:
-    order_fence = OrderFence(tmp_path / "agent.json")
+    fence = AssignmentFence(tmp_path / "agent.json")
     async with trio.open_nursery() as nursery:
         for term in range(1, 30):
-            nursery.start_soon(order_fence.obey, term, term)
-            nursery.start_soon(order_fence.write)
-    again = OrderFence(tmp_path / "agent.json")
-    assert (again.term, again.index) == (order_fence.term, order_fence.index)
+            nursery.start_soon(fence.advance, term, term)
+            nursery.start_soon(fence.write)
+    again = AssignmentFence(tmp_path / "agent.json")
+    assert (again.term, again.index) == (fence.term, fence.index)

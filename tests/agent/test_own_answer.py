@@ -54,7 +54,7 @@ async def running(
         try:
             yield workload
         finally:
-            await workload.act(TaskAction.KILL)
+            await workload.apply_action(TaskAction.KILL)
             await workload.wait()
 
 
@@ -122,8 +122,8 @@ async def test_an_engine_may_listen_for_a_task_that_runs_its_client(tmp_path: Pa
 
 async def test_a_containers_check_goes_only_to_ports_that_lead_into_it(tmp_path: Path) -> None:
     async def check(address: str, published: PortConfig, *bound: PortConfig) -> str:
-        made = Made(make_task("t1", ports=(published,)), "web", {}, tmp_path, bound, HealthConfig(("HTTP", address)))
-        return await make_container_probe(made, None, str)()
+        plan = Made(make_task("t1", ports=(published,)), "web", {}, tmp_path, bound, HealthConfig(("HTTP", address)))
+        return await make_container_probe(plan, None, str)()
 
     async with server(OK) as other, server(b"HTTP/1.1 503 Busy\r\n\r\n") as own:
         bound, address = PortConfig(own, 80, publish_mode=PublishMode.HOST), f"http://localhost:{other}/"

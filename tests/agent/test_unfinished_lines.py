@@ -17,7 +17,7 @@ from swarmtui.wire.task_calls import OutputLine
 
 def stored(directory: Path) -> list[OutputLine]:
     reader = OutputReader(directory / OUTPUT_NAME)
-    lines = [line for chunk in iter(lambda: reader.more()[0], []) for line in chunk]
+    lines = [line for chunk in iter(lambda: reader.read_chunk()[0], []) for line in chunk]
     reader.close()
     return lines
 

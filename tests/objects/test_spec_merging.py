@@ -37,7 +37,7 @@ def web(
 
 
 @pytest.mark.parametrize(
-    ("file", "by_hand", "both", "taken_back"),
+    ("file", "by_hand", "both", "overridden"),
     [
         ({"replicas": 2}, {"env": ("A=1", "COLOR=red")}, {"replicas": 2, "env": ("A=1", "COLOR=red")}, ()),
         ({"env": ("A=1", "B=2")}, {"env": ("A=1", "C=3")}, {"env": ("A=1", "C=3", "B=2")}, ()),
@@ -53,8 +53,8 @@ def web(
         ({"health": HealthConfig(("TCP",))}, {"args": ("b",)}, {"health": HealthConfig(("TCP",)), "args": ("b",)}, ()),
     ],
 )
-def test_who_changed_what(file: dict, by_hand: dict, both: dict, taken_back: tuple[str, ...]) -> None:  # type: ignore[type-arg]
-    assert merged(web(), web(**file), web(**by_hand)) == (web(**both), taken_back)
+def test_who_changed_what(file: dict, by_hand: dict, both: dict, overridden: tuple[str, ...]) -> None:  # type: ignore[type-arg]
+    assert merged(web(), web(**file), web(**by_hand)) == (web(**both), overridden)
 
 
 of_file = st.builds(
@@ -74,9 +74,9 @@ def test_merging_loses_nothing_that_only_one_side_changed(
     assert merged(base, base, by_hand) == (by_hand, ())
     assert merged(base, file, base) == (file, ())
     assert merged(base, by_hand, by_hand) == (by_hand, ())
-    both, taken_back = merged(base, file, by_hand)
+    both, overridden = merged(base, file, by_hand)
     assert set(differences(file, both)) <= set(differences(base, by_hand))
-    assert set(taken_back) <= set(differences(base, by_hand))
+    assert set(overridden) <= set(differences(base, by_hand))
 
 
 def test_differences_are_named_as_in_the_file() -> None:

@@ -23,7 +23,7 @@ from swarmtui.storage.files import replace_file
 REMOVAL = "swarmtui.engine.removal"
 
 
-async def provide_removal(engine: Engine, around: Surroundings, run: str, launcher: LauncherLink) -> None:
+async def register_removal(engine: Engine, around: Surroundings, run: str, launcher: LauncherLink) -> None:
     """Have the launcher remove the containers of this `run` of the node when the node dies.
 
     Call this before creating each container, because the launcher may have been restarted. If it raises LauncherLost or

@@ -13,7 +13,7 @@ from typing import Any
 import attrs
 
 from swarmtui.agent.containers.volumes import engine_mount
-from swarmtui.agent.task.environment import Surroundings, fill_for_task
+from swarmtui.agent.task.environment import Surroundings, expand_templates
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
 from swarmtui.agent.task.volume_claims import WritableVolume
@@ -43,7 +43,7 @@ class Made:
     check: HealthConfig | None
     image_id: str = ""
     volumes: tuple[WritableVolume, ...] = ()
-    output: Path = attrs.Factory(lambda made: made.directory, takes_self=True)  # the output directory
+    output: Path = attrs.Factory(lambda plan: plan.directory, takes_self=True)  # the output directory
 
     @property
     def port(self) -> int:
@@ -62,7 +62,7 @@ def make_config(
     spec = task.spec.container_spec
 
     def fill(text: str) -> str:
-        return fill_for_task(text, task, around.node, 0, lambda name: own_name(name, around.manifest))
+        return expand_templates(text, task, around.node, 0, lambda name: own_name(name, around.manifest))
 
     bindings: dict[str, list[dict[str, str]]] = {}
     for port in (*ports, *(port for port in task.ports if port.publish_mode is PublishMode.HOST)):

@@ -14,13 +14,13 @@ import attrs
 import trio
 
 from swarmtui.agent.containers.create import Made, add_secrets, make_config, set_image
-from swarmtui.agent.containers.lifecycle import ContainerWorkload, patiently
+from swarmtui.agent.containers.lifecycle import ContainerWorkload, retry_while_engine_down
 from swarmtui.agent.containers.reuse import StoppedContainers
 from swarmtui.agent.containers.volumes import add_slot_volumes, writable_volumes
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.directory import TaskDirectory
-from swarmtui.agent.task.environment import Surroundings, fill_for_task
-from swarmtui.agent.task.executor import TaskRejected, Tell
+from swarmtui.agent.task.environment import Surroundings, expand_templates
+from swarmtui.agent.task.executor import OnProgress, TaskRejected
 from swarmtui.agent.task.ports import Ports
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineRefused
@@ -45,7 +45,7 @@ class ContainerExecutor:
         self._engine: Engine | None = None
         self._stopped = StoppedContainers(around)
 
-    async def prepare(self, task: Task, addresses: Mapping[str, str], tell: Tell) -> ContainerWorkload:
+    async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> ContainerWorkload:
         engine = self._find_engine()
         check = self._expand_check(task)
         directory = TaskDirectory(self._tasks, task.id)
@@ -53,8 +53,8 @@ class ContainerExecutor:
             output = await run_in_thread(directory.make_with_output)
         except OSError as error:
             raise TaskRejected(f"cannot create the task's directory: {error.strerror or error}") from None
-        reference, image_id, image = await patiently(
-            engine, tell, functools.partial(self._image_of, engine, task, tell)
+        reference, image_id, image = await retry_while_engine_down(
+            engine, on_progress, functools.partial(self._resolve_image, engine, task, on_progress)
         )
         taken: list[int] = []
         try:
@@ -66,33 +66,49 @@ class ContainerExecutor:
         except BaseException:
             self._release(taken)
             raise
-        made = Made(
+        plan = Made(
             task,
             container_name(task, self._around.manifest),
             config,
             directory.path,
             ports,
-            laid_over(check, _check_of_image(image)),
+            laid_over(check, _image_health_check(image)),
             image_id,
             writable_volumes(task.spec.container_spec, config),
             output,
         )
         return ContainerWorkload(
-            made, engine, self._launcher, self._around, tell, functools.partial(self._release, taken), self._stopped
+            plan,
+            engine,
+            self._launcher,
+            self._around,
+            on_progress,
+            functools.partial(self._release, taken),
+            self._stopped,
         )
 
-    async def _image_of(self, engine: Engine, task: Task, tell: Tell) -> tuple[str, str, dict[str, Any]]:
+    async def _resolve_image(
+        self, engine: Engine, task: Task, on_progress: OnProgress
+    ) -> tuple[str, str, dict[str, Any]]:
         """Pull the image if needed. Return the reference to create the container from, the image's ID and its details.
 
         The reference is the image's name, unless that no longer points to the task's pinned image and the engine still
         has the pinned one. Raises TaskRejected and EngineAway.
         """
         spec = task.spec.container_spec
-        if task.image_id and await _id_of(engine, spec.image) != task.image_id and await _id_of(engine, task.image_id):
+        if (
+            task.image_id
+            and await _find_image_id(engine, spec.image) != task.image_id
+            and await _find_image_id(engine, task.image_id)
+        ):
             spec = attrs.evolve(spec, image=task.image_id)
-        image = await have_images(engine, spec, self._around.environment, tell)
+        image = await have_images(engine, spec, self._around.environment, on_progress)
         # The containerd store gives each platform variant its own ID, but cannot look up an image by that ID.
-        return spec.image, await _id_of(engine, spec.image) if spec.platform else str(image.get("Id", "")), image
+        return (
+            spec.image,
+            await _find_image_id(engine, spec.image) if spec.platform else str(image.get("Id", "")),
+            image,
+        )
 
     def _expand_check(self, task: Task) -> HealthConfig | None:
         """Return the health check with its templates expanded. `Task.Port` expands to 0, meaning the first port."""
@@ -100,7 +116,7 @@ class ContainerExecutor:
         if check is None or check.test[:1] == (Kind.OUTPUT,):
             return check
         return attrs.evolve(
-            check, test=tuple(fill_for_task(word, task, self._around.node, 0, str) for word in check.test)
+            check, test=tuple(expand_templates(word, task, self._around.node, 0, str) for word in check.test)
         )
 
     def _find_engine(self) -> Engine:
@@ -133,7 +149,7 @@ class ContainerExecutor:
 
 
 async def have_images(
-    engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], tell: Tell
+    engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], on_progress: OnProgress
 ) -> dict[str, Any]:
     """Pull the container's image and its mounted images if they are missing, and return the former's details.
 
@@ -141,11 +157,13 @@ async def have_images(
     """
     for mount in spec.mounts:
         if mount.type is MountType.IMAGE:
-            await _have_image(engine, ContainerSpec(mount.source, pull_policy=spec.pull_policy), environment, tell)
-    return await _have_image(engine, spec, environment, tell)
+            await _ensure_image(
+                engine, ContainerSpec(mount.source, pull_policy=spec.pull_policy), environment, on_progress
+            )
+    return await _ensure_image(engine, spec, environment, on_progress)
 
 
-async def _id_of(engine: Engine, name: str) -> str:
+async def _find_image_id(engine: Engine, name: str) -> str:
     """Return the image's ID, or "" if the engine has no such image."""
     try:
         return str((await engine.image(name) or {}).get("Id", ""))
@@ -153,8 +171,8 @@ async def _id_of(engine: Engine, name: str) -> str:
         return ""
 
 
-async def _have_image(
-    engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], tell: Tell
+async def _ensure_image(
+    engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], on_progress: OnProgress
 ) -> dict[str, Any]:
     name = spec.image
     try:
@@ -168,13 +186,13 @@ async def _have_image(
     login = await run_in_thread(login_for, name, environment)
     try:
         progress = PullProgress(name)
-        tell(progress.text)
-        told_at = trio.current_time()
-        async for said in engine.pull(name, login.header, spec.platform):
-            progress.add(said)
-            if trio.current_time() - told_at >= PullProgress.REPORT_INTERVAL_S:
-                told_at = trio.current_time()
-                tell(progress.text)
+        on_progress(progress.text)
+        reported_at = trio.current_time()
+        async for message in engine.pull(name, login.header, spec.platform):
+            progress.add(message)
+            if trio.current_time() - reported_at >= PullProgress.REPORT_INTERVAL_S:
+                reported_at = trio.current_time()
+                on_progress(progress.text)
         image = await engine.image(name, spec.platform)
     except EngineRefused as error:
         cause = f"{login.problem}; {error}" if login.problem else error
@@ -184,11 +202,13 @@ async def _have_image(
     return image
 
 
-def _check_of_image(image: dict[str, Any]) -> HealthConfig | None:
+def _image_health_check(image: dict[str, Any]) -> HealthConfig | None:
     """Return the HEALTHCHECK of the image's Dockerfile, if any."""
-    said = (image.get("Config") or {}).get("Healthcheck") or {}
-    test = tuple(map(str, said.get("Test") or ()))
+    settings = (image.get("Config") or {}).get("Healthcheck") or {}
+    test = tuple(map(str, settings.get("Test") or ()))
     if test[:1] not in ((Kind.COMMAND,), (Kind.SHELL,)):
         return None
-    numbers = [int(said.get(key) or 0) for key in ("Interval", "Timeout", "Retries", "StartPeriod", "StartInterval")]
+    numbers = [
+        int(settings.get(key) or 0) for key in ("Interval", "Timeout", "Retries", "StartPeriod", "StartInterval")
+    ]
     return HealthConfig(test, *numbers)

@@ -43,7 +43,7 @@ async def with_state_hidden(engine: Engine, body: Json, mounts: Sequence[Json], 
     """
     binds = [bind for mount in mounts if (bind := await _as_bind(engine, mount))]
     tmpfs = body["HostConfig"]["Tmpfs"]
-    targets = [_path(target) for target in (*tmpfs, *(mount["Target"] for mount in mounts))]
+    targets = [_container_path(target) for target in (*tmpfs, *(mount["Target"] for mount in mounts))]
     hidden = await run_in_thread(_directories_by_target, binds, targets, state_directory) if binds else {}
     if not hidden:
         return body
@@ -70,7 +70,7 @@ async def _as_bind(engine: Engine, mount: Json) -> _Bind | None:
     elif mount["Type"] != "bind" or (source == "/" and not IS_LINUX):  # On macOS, "/" is the root of the engine's VM.
         return None
     is_recursive = mount["Type"] == "bind" and not options.get("NonRecursive")
-    return _Bind(Path(source), _path(mount["Target"]), is_recursive) if source else None
+    return _Bind(Path(source), _container_path(mount["Target"]), is_recursive) if source else None
 
 
 async def _bound_directory(engine: Engine, mount: Json) -> str:
@@ -83,7 +83,7 @@ async def _bound_directory(engine: Engine, mount: Json) -> str:
     return device and os.path.join(device, options.get("Subpath", ""))
 
 
-def _path(target: str) -> PurePosixPath:
+def _container_path(target: str) -> PurePosixPath:
     return PurePosixPath(os.path.normpath("/" + target.lstrip("/")))
 
 
@@ -92,23 +92,23 @@ def _directories_by_target(binds: Sequence[_Bind], targets: Sequence[PurePosixPa
     for bind in binds:
         source = Path(os.path.realpath(bind.source))
         inner = [target for target in targets if bind.target in target.parents]
-        for found in (own, *(parent / own.name for parent in own.parents), *_search(source, own.name)):
+        for found in (own, *(parent / own.name for parent in own.parents), *_find_state_directories(source, own.name)):
             directory = Path(os.path.realpath(found))
-            if source in directory.parents and _is_shown(directory, bind):
+            if source in directory.parents and _is_exposed(directory, bind):
                 target = bind.target / directory.relative_to(source)
                 if not any(target.is_relative_to(other) for other in inner):
                     hidden[str(target)] = str(directory)
     return hidden
 
 
-def _is_shown(directory: Path, bind: _Bind) -> bool:
+def _is_exposed(directory: Path, bind: _Bind) -> bool:
     try:
         return directory.is_dir() and (bind.is_recursive or directory.stat().st_dev == bind.source.stat().st_dev)
     except OSError:
         return False
 
 
-def _search(source: Path, name: str) -> Iterator[Path]:
+def _find_state_directories(source: Path, name: str) -> Iterator[Path]:
     """Yield other projects' state directories below `source`, breadth first.
 
     The home directory is not searched, because macOS prompts for permission to list parts of it.

@@ -19,19 +19,19 @@ from typing import Any, TypeVar
 import attrs
 import trio
 
-from swarmtui.agent.containers.cleanup import note_engine, provide_removal
+from swarmtui.agent.containers.cleanup import note_engine, register_removal
 from swarmtui.agent.containers.create import Made
 from swarmtui.agent.containers.hooks import run_hooks
 from swarmtui.agent.containers.naming import take_name
 from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.probe import make_container_probe
-from swarmtui.agent.containers.reuse import Reused, StoppedContainers
+from swarmtui.agent.containers.reuse import ReusedContainer, StoppedContainers
 from swarmtui.agent.containers.volumes import check_volumes, kill_abandoned_users
 from swarmtui.agent.launcher.cgroups import out_of_memory
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import Surroundings
-from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, Tell
+from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
@@ -54,26 +54,26 @@ KILLED_CODES = (137, 143, 255)  # SIGKILL, SIGTERM, and an engine's code after i
 CANNOT_RUN = 125  # the exit code of `docker run` in this case
 
 
-async def patiently(engine: Engine, tell: Tell, work: Callable[[], Awaitable[T]]) -> T:
+async def retry_while_engine_down(engine: Engine, on_progress: OnProgress, work: Callable[[], Awaitable[T]]) -> T:
     """Return the result of `work`, retrying while the engine is unreachable."""
-    told = False
+    is_reported = False
     while True:
         try:
             result = await work()
         except EngineAway as error:
-            if not told:
-                tell("waits for the container engine", unreachable_text(engine.address, error))
-                told = True
+            if not is_reported:
+                on_progress("waits for the container engine", unreachable_text(engine.address, error))
+                is_reported = True
             await trio.sleep(ENGINE_RETRY_S)
         else:
-            if told:
-                tell("reconnected to the container engine")
+            if is_reported:
+                on_progress("reconnected to the container engine")
             return result
 
 
-def signal_number(written: str) -> str:
+def signal_number(name_or_number: str) -> str:
     """Convert a stop signal (SIGQUIT, quit, 3 or SIGRTMIN+3) to the number that appears in the engine's events."""
-    name = written.upper().removeprefix("SIG")
+    name = name_or_number.upper().removeprefix("SIG")
     if name[:5] in _REAL_TIME_SIGNALS:
         return str(_REAL_TIME_SIGNALS[name[:5]] + int(name[5:] or 0))
     return str(signals.Signals.__members__.get(f"SIG{name}", name))
@@ -91,18 +91,18 @@ class ContainerWorkload:
 
     def __init__(
         self,
-        made: Made,
+        plan: Made,
         engine: Engine,
         launcher: LauncherLink,
         around: Surroundings,
-        tell: Tell,
+        on_progress: OnProgress,
         release: Callable[[], None],
         stopped: StoppedContainers,
     ) -> None:
-        self._made, self._engine, self._launcher, self._around = made, engine, launcher, around
-        self._tell, self._release = tell, release
+        self._plan, self._engine, self._launcher, self._around = plan, engine, launcher, around
+        self._on_progress, self._release = on_progress, release
         self._stopped = stopped
-        self._reused: Reused | None = None
+        self._reused: ReusedContainer | None = None
         self._id = ""
         self._recording: Child | None = None
         self._pipes: dict[
@@ -112,23 +112,23 @@ class ContainerWorkload:
         self._networking = Networking()
         self._failure = ""  # why this class stopped the container on its own
         self._ended = trio.Event()
-        self._life = trio.CancelScope()
+        self._wait_scope = trio.CancelScope()
         self._lost = False  # whether the launcher was killed
-        self._ordered = False  # whether a stop or kill was requested
+        self._stop_requested = False  # whether a stop or kill was requested
         self._interrupted = False  # whether the engine stopped the container because it was shutting down
-        self._probe = make_container_probe(made, engine, lambda: self._id)
+        self._probe = make_container_probe(plan, engine, lambda: self._id)
 
     @property
     def port(self) -> int:
-        return self._made.port
+        return self._plan.port
 
     @property
     def ports(self) -> tuple[PortConfig, ...]:
-        return self._made.ports
+        return self._plan.ports
 
     @property
     def check(self) -> HealthConfig | None:
-        return self._made.check
+        return self._plan.check
 
     @property
     def container(self) -> tuple[str, str]:
@@ -136,11 +136,11 @@ class ContainerWorkload:
 
     @property
     def volumes(self) -> tuple[WritableVolume, ...]:
-        return self._made.volumes
+        return self._plan.volumes
 
     @property
     def image_id(self) -> str:
-        return self._made.image_id
+        return self._plan.image_id
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -150,31 +150,31 @@ class ContainerWorkload:
 
     async def start(self) -> int:
         try:
-            note_engine(self._engine, self._around, self._made.config)
-            await provide_removal(self._engine, self._around, self._made.config["Labels"][RUN], self._launcher)
+            note_engine(self._engine, self._around, self._plan.config)
+            await register_removal(self._engine, self._around, self._plan.config["Labels"][RUN], self._launcher)
         except (OSError, LauncherLost, LauncherRefused) as error:
             raise TaskFailed(f"cannot create the container: {error}") from None
         try:
-            self._recording = await self._record()
-            await patiently(self._engine, self._tell, self._take_slot)
-            await patiently(self._engine, self._tell, self._bring_up)
+            self._recording = await self._start_recording()
+            await retry_while_engine_down(self._engine, self._on_progress, self._take_over_slot)
+            await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
         except (EngineRefused, LauncherLost, LauncherRefused, OSError) as error:
             with trio.CancelScope(shield=True):
-                await self._stop_listening()
+                await self._close_output_stream()
                 await self._finish_output()
                 await self._remove(may_keep=self._reused is not None)
             raise TaskFailed(str(error)) from None
         return 0
 
-    async def _take_slot(self) -> None:
-        self._made, self._reused = await self._stopped.take(self._engine, self._made)
-        self._probe = make_container_probe(self._made, self._engine, lambda: self._id)  # The ports may have changed.
+    async def _take_over_slot(self) -> None:
+        self._plan, self._reused = await self._stopped.take_over_slot(self._engine, self._plan)
+        self._probe = make_container_probe(self._plan, self._engine, lambda: self._id)  # The ports may have changed.
 
-    async def _record(self) -> Child:
+    async def _start_recording(self) -> Child:
         """Create the output pipes and pass their read ends to the launcher."""
         ends = [*os.pipe(), *os.pipe()]
         try:
-            child = await self._launcher.record(self._made.task.id, str(self._made.output), (ends[0], ends[2]))
+            child = await self._launcher.record(self._plan.task.id, str(self._plan.output), (ends[0], ends[2]))
         except BaseException:
             for descriptor in ends:
                 os.close(descriptor)
@@ -184,21 +184,21 @@ class ContainerWorkload:
         self._pipes = {1: trio.lowlevel.FdStream(ends[1]), 2: trio.lowlevel.FdStream(ends[3])}
         return child
 
-    async def _bring_up(self) -> None:
+    async def _create_and_start(self) -> None:
         """Create the container, attach to its output and start it, skipping the steps that are already done."""
-        await self._stop_listening()
-        state = await self._state()
+        await self._close_output_stream()
+        state = await self._inspect_state()
         if self._id and await self._has_finished(state):
             return
         if state is None:
             self._id = await self._create()
-        self._output = await self._engine.output(self._id, is_terminal=self._made.config["Tty"])
+        self._output = await self._engine.output(self._id, is_terminal=self._plan.config["Tty"])
         if state is None or not state.get("Running"):
-            await take_name(self._engine, self._id, self._made.config["Labels"])
+            await take_name(self._engine, self._id, self._plan.config["Labels"])
             await self._networking.connect(self._engine, self._id)
             await self._copy_synced()
             await self._engine.start(self._id)
-            await run_hooks(self._engine, self._id, "post_start", self._made.task.spec.container_spec.post_start)
+            await run_hooks(self._engine, self._id, "post_start", self._plan.task.spec.container_spec.post_start)
         self._interrupted = False
 
     async def _has_finished(self, state: dict[str, Any] | None) -> bool:
@@ -211,7 +211,7 @@ class ContainerWorkload:
             return True
         if state.get("Running"):
             return False
-        if self._ordered:
+        if self._stop_requested:
             return True
         if self._reused is not None and state.get("StartedAt") == self._reused.started_at:
             return False
@@ -221,20 +221,20 @@ class ContainerWorkload:
 
     async def _got_stop_signal(self, state: dict[str, Any]) -> bool:
         sent = await self._engine.signals(self._id, state.get("StartedAt", ""))
-        return signal_number(self._made.config["StopSignal"]) in sent
+        return signal_number(self._plan.config["StopSignal"]) in sent
 
     async def _copy_synced(self) -> None:
-        task = self._made.task
-        listed = read_synced(self._around.state_directory, task.service_name, self._made.image_id)
+        task = self._plan.task
+        listed = read_synced(self._around.state_directory, task.service_name, self._plan.image_id)
         if places := outside_binds(listed, task.spec.container_spec.mounts):
             try:
-                with tempfile.TemporaryFile(dir=self._made.directory) as archive:
+                with tempfile.TemporaryFile(dir=self._plan.directory) as archive:
                     await run_in_thread(pack, places, archive)
                     await self._engine.unpack(self._id, archive)
             except (OSError, EngineRefused) as error:
                 raise OSError(f"cannot copy the files synced by watch (`down` discards them): {error}") from None
 
-    async def _state(self) -> dict[str, Any] | None:
+    async def _inspect_state(self) -> dict[str, Any] | None:
         """Return the container's `State` from the engine, or None if the container does not exist."""
         if not self._id:
             return None
@@ -246,55 +246,55 @@ class ContainerWorkload:
             raise
 
     async def _create(self) -> str:
-        await check_volumes(self._engine, self._made.task, self._made.config, self._around)
-        await kill_abandoned_users(self._engine, self._made.task, self._made.config, self._around)
-        self._networking = await prepare_networking(self._engine, self._around, self._made)
+        await check_volumes(self._engine, self._plan.task, self._plan.config, self._around)
+        await kill_abandoned_users(self._engine, self._plan.task, self._plan.config, self._around)
+        self._networking = await prepare_networking(self._engine, self._around, self._plan)
         if self._reused is not None:
             return self._reused.id
-        config, spec = self._networking.added_to(self._made.config), self._made.task.spec
+        config, spec = self._networking.add_to(self._plan.config), self._plan.task.spec
         try:
-            return await create_container(self._engine, self._made.name, config, spec, self._around)
+            return await create_container(self._engine, self._plan.name, config, spec, self._around)
         except EngineRefused as error:
-            earlier = await self._engine.containers({TASK: self._made.task.id}) if error.status == 409 else []
+            earlier = await self._engine.containers({TASK: self._plan.task.id}) if error.status == 409 else []
             if not earlier:
                 raise
             await self._engine.remove(earlier[0])  # An earlier request succeeded, but its response was lost.
-            return await create_container(self._engine, self._made.name, config, spec, self._around)
+            return await create_container(self._engine, self._plan.name, config, spec, self._around)
 
     # ---- running ----
 
     async def wait(self) -> Exit:
-        ended = Exit(137, reason=f"{self._made.name} may still be running: the engine did not stop it; see: docker ps")
+        ended = Exit(137, reason=f"{self._plan.name} may still be running: the engine did not stop it; see: docker ps")
         try:
-            with self._life:
-                ended = await self._live()
+            with self._wait_scope:
+                ended = await self._wait_for_final_exit()
         finally:
             with trio.CancelScope(shield=True):
-                await self._stop_listening()
+                await self._close_output_stream()
         with trio.CancelScope(shield=True):
             last_line = await self._finish_output()
             await self._remove(may_keep=not self._lost)
         self._ended.set()
         return attrs.evolve(ended, last_line=last_line)
 
-    async def _live(self) -> Exit:
+    async def _wait_for_final_exit(self) -> Exit:
         """Wait until the container exits for good, following it across restarts and engine outages."""
         while True:
             try:
                 outcome = await self._wait_for_exit()
                 if isinstance(outcome, Exit):
                     return outcome
-                await self._listen_since(outcome.finished_at)
+                await self._read_log_since(outcome.finished_at)
             except EngineAway:
                 try:
-                    await patiently(self._engine, self._tell, self._bring_up)
+                    await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
                 except (EngineRefused, OSError) as error:
                     return Exit(CANNOT_RUN, reason=f"after reconnecting to the engine: {error}")
 
-    async def _listen_since(self, time: str) -> None:
+    async def _read_log_since(self, time: str) -> None:
         """Read the output from the engine's log, since attaching would miss the first lines. Raises EngineAway."""
-        await self._stop_listening()
-        is_terminal = self._made.config["Tty"]
+        await self._close_output_stream()
+        is_terminal = self._plan.config["Tty"]
         try:
             self._output = await self._engine.logs(self._id, time, is_terminal=is_terminal)
         except EngineRefused:
@@ -303,23 +303,23 @@ class ContainerWorkload:
 
     async def _wait_for_exit(self) -> Exit | _Restarted:
         """Wait until the container has exited and all its output is copied. Raises EngineAway."""
-        all_kept = trio.Event()
+        copied = trio.Event()
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._keep_output, all_kept)
+            nursery.start_soon(self._copy_output, copied)
             nursery.start_soon(self._kill_if_lost)
             nursery.start_soon(self._follow_network)
-            outcome = await self._outcome()
+            outcome = await self._wait_for_outcome()
             if not isinstance(outcome, EngineAway):
-                await all_kept.wait()
+                await copied.wait()
             nursery.cancel_scope.cancel()
         if isinstance(outcome, EngineAway):
             raise outcome
         return outcome
 
-    async def _outcome(self) -> Exit | _Restarted | EngineAway:
+    async def _wait_for_outcome(self) -> Exit | _Restarted | EngineAway:
         try:
             code = await self._engine.wait(self._id)
-            state = await self._state() or {}
+            state = await self._inspect_state() or {}
             if restarted := await self._wait_for_restart(state):
                 return restarted
         except EngineAway as error:
@@ -330,7 +330,7 @@ class ContainerWorkload:
             return Exit(code, lost=True)
         if self._failure:
             return Exit(code or CANNOT_RUN, reason=self._failure)
-        limit = self._made.task.spec.resources.limits.memory_bytes
+        limit = self._plan.task.spec.resources.limits.memory_bytes
         return Exit(code, cause=out_of_memory(limit) if state.get("OOMKilled") else "")
 
     async def _wait_for_restart(self, state: dict[str, Any]) -> _Restarted | None:
@@ -339,13 +339,13 @@ class ContainerWorkload:
         `docker restart` starts it again shortly. An engine that is shutting down stops its containers first and still
         responds for a while; EngineAway is raised once it is gone.
         """
-        if state and not state.get("Running") and not self._ordered:
+        if state and not state.get("Running") and not self._stop_requested:
             sent = await self._engine.signals(self._id, state.get("StartedAt", ""))
-            self._interrupted = signal_number(self._made.config["StopSignal"]) in sent
+            self._interrupted = signal_number(self._plan.config["StopSignal"]) in sent
             limit_s = SHUTDOWN_LIMIT_S if self._interrupted else RESTART_LIMIT_S if sent else 0.0
             deadline, started_at = trio.current_time() + limit_s, state.get("StartedAt")
-            while sent and (state := await self._state() or {}).get("StartedAt") == started_at:
-                if self._ordered or trio.current_time() >= deadline:
+            while sent and (state := await self._inspect_state() or {}).get("StartedAt") == started_at:
+                if self._stop_requested or trio.current_time() >= deadline:
                     return None
                 await trio.sleep(RESTART_POLL_S)
             is_restarted = bool(sent and state)
@@ -354,15 +354,15 @@ class ContainerWorkload:
         self._interrupted = False
         return _Restarted(state.get("FinishedAt", "")) if is_restarted else None
 
-    async def _keep_output(self, all_kept: trio.Event) -> None:
+    async def _copy_output(self, copied: trio.Event) -> None:
         if self._output is None:  # The container exited while the engine was unreachable.
-            all_kept.set()
+            copied.set()
             return
         with contextlib.suppress(EngineAway, trio.BrokenResourceError):
             async for stream, data in self._output:
                 if stream in self._pipes:
                     await self._pipes[stream].send_all(data)
-        all_kept.set()
+        copied.set()
 
     async def _follow_network(self) -> None:
         """Keep /etc/hosts up to date, or stop the container when the one whose network it shares is replaced."""
@@ -370,7 +370,9 @@ class ContainerWorkload:
             await hosts.follow()
         elif peer := self._networking.peer:
             await peer.wait_until_replaced(self._engine)
-            if not self._ordered:  # Stop a container that has lost its network, and let the restart policy decide.
+            if (
+                not self._stop_requested
+            ):  # Stop a container that has lost its network, and let the restart policy decide.
                 self._failure = f"lost its network because {peer.service} was restarted"
                 await self.stop()
 
@@ -379,9 +381,9 @@ class ContainerWorkload:
         assert self._recording is not None
         self._lost = (await self._recording.ended()).lost
         if self._lost:
-            await self._order(TaskAction.KILL)
+            await self._try_action(TaskAction.KILL)
 
-    async def _stop_listening(self) -> None:
+    async def _close_output_stream(self) -> None:
         if self._output is not None:
             await self._output.aclose()
             self._output = None
@@ -396,42 +398,42 @@ class ContainerWorkload:
         """Remove the container or keep it for reuse. If that fails, the node's next start removes it."""
         with trio.move_on_after(REMOVE_LIMIT_S), contextlib.suppress(EngineAway, EngineRefused):
             if container := self._reused.id if self._reused else self._id:
-                await self._stopped.keep_or_remove(self._engine, self._made, container, may_keep=may_keep)
+                await self._stopped.keep_or_remove(self._engine, self._plan, container, may_keep=may_keep)
 
     # ---- stopping and signals ----
 
     async def stop(self) -> None:
-        spec = self._made.task.spec.container_spec
+        spec = self._plan.task.spec.container_spec
         with trio.move_on_after(spec.stop_grace_period_ns / SECOND_NS):
             try:
-                self._ordered = True  # The hook itself may make the container exit.
+                self._stop_requested = True  # The hook itself may make the container exit.
                 await run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
             except (EngineAway, EngineRefused) as error:
-                self._tell(f"stopping anyway: {error}")
+                self._on_progress(f"stopping anyway: {error}")
         for action, limit_s in (
             (TaskAction.STOP, spec.stop_grace_period_ns / SECOND_NS),
             (TaskAction.KILL, KILL_LIMIT_S),
         ):
             with trio.move_on_after(limit_s):
-                await self._order(action)
+                await self._try_action(action)
                 await self._ended.wait()
                 return
-        self._life.cancel()
+        self._wait_scope.cancel()
         await self._ended.wait()
 
-    async def _order(self, action: TaskAction) -> None:
+    async def _try_action(self, action: TaskAction) -> None:
         """Apply an action, ignoring failure: `wait` handles a container that has exited or an unreachable engine."""
         with contextlib.suppress(TaskFailed):
-            await self.act(action)
+            await self.apply_action(action)
 
-    async def act(self, action: TaskAction) -> None:
-        self._ordered = self._ordered or action in (TaskAction.STOP, TaskAction.KILL)
+    async def apply_action(self, action: TaskAction) -> None:
+        self._stop_requested = self._stop_requested or action in (TaskAction.STOP, TaskAction.KILL)
         try:
             match action:
                 case TaskAction.KILL:
                     await self._engine.signal(self._id, "SIGKILL")
                 case TaskAction.STOP:
-                    await self._engine.signal(self._id, self._made.config["StopSignal"])
+                    await self._engine.signal(self._id, self._plan.config["StopSignal"])
                 case TaskAction.PAUSE:
                     await self._engine.pause(self._id)
                 case TaskAction.RESUME:

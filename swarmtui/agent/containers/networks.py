@@ -54,7 +54,7 @@ class Networking:
     hosts: HostsFile | None = None
     peer: Peer | None = None
 
-    def added_to(self, config: Mapping[str, Any]) -> dict[str, Any]:
+    def add_to(self, config: Mapping[str, Any]) -> dict[str, Any]:
         """Return `config` with the first network added. Engines before Docker 25 accept only one network at
         creation.
         """
@@ -80,75 +80,75 @@ class Networking:
 
 
 async def prepare_networking(
-    engine: Engine, around: Surroundings, made: Made, *, as_service: bool = True, cluster_runs: bool = True
+    engine: Engine, around: Surroundings, plan: Made, *, as_service: bool = True, cluster_runs: bool = True
 ) -> Networking:
     """Create the missing networks and return the container's settings. Raises EngineRefused, EngineAway and OSError.
 
     With `as_service`, the container gets its service's aliases and fixed addresses.
     """
-    spec = made.task.spec.container_spec
+    spec = plan.task.spec.container_spec
     if service := shared_service(spec.network_mode):
-        peer = await _wait_for_peer(engine, prefix_of(made.stack) + service, around.manifest.id)
+        peer = await _wait_for_peer(engine, prefix_of(plan.stack) + service, around.manifest.id)
         return Networking(CONTAINER_MODE + peer.id, peer=peer)
     if spec.network_mode:
         return Networking(spec.network_mode)
     if not cluster_runs:
-        return await _without_cluster(engine, made)
+        return await _external_networking(engine, plan)
     endpoints, bridge = {}, ""
     async with cluster_lock(around):
         for one in spec.attachments:
-            network = await ensure_network(engine, one.network, around.manifest, made.stack)
-            identity = _identity(one, made, around) if as_service else {}
-            endpoints[network["Name"]] = _endpoint(one, made) | identity
+            network = await ensure_network(engine, one.network, around.manifest, plan.stack)
+            identity = _service_identity(one, plan, around) if as_service else {}
+            endpoints[network["Name"]] = _endpoint(one, plan) | identity
             # Keep other projects' containers from reaching our processes, unless the whole project uses their network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge(network)
         if bridge:
-            _announce(bridge, around.state_directory, made.stack)
-    hosts = await _hosts_file(bridge, around, made) if bridge else None
+            _register_bridge(bridge, around.state_directory, plan.stack)
+    hosts = await _hosts_file(bridge, around, plan) if bridge else None
     return Networking(next(iter(endpoints)), endpoints, hosts)
 
 
-async def _without_cluster(engine: Engine, made: Made) -> Networking:
+async def _external_networking(engine: Engine, plan: Made) -> Networking:
     """Return settings that join only external networks, because no cluster is running to remove new ones later."""
-    attachments = made.task.spec.container_spec.attachments
+    attachments = plan.task.spec.container_spec.attachments
     endpoints = {
-        network["Name"]: _endpoint(one, made)
+        network["Name"]: _endpoint(one, plan)
         for one in attachments
-        if (network := await find_network(engine, one.network, None, made.stack))
+        if (network := await find_network(engine, one.network, None, plan.stack))
     }
     fallback = "none" if all(one.network.internal for one in attachments) else "default"
     return Networking(next(iter(endpoints), fallback), endpoints)
 
 
-def _endpoint(one: NetworkAttachment, made: Made) -> dict[str, Any]:
-    links = list(made.task.spec.container_spec.links)  # resolved per lookup, so they follow a replaced container
+def _endpoint(one: NetworkAttachment, plan: Made) -> dict[str, Any]:
+    links = list(plan.task.spec.container_spec.links)  # resolved per lookup, so they follow a replaced container
     return without_empty({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
 
 
-def _identity(one: NetworkAttachment, made: Made, around: Surroundings) -> dict[str, Any]:
-    task = made.task
-    names = [*names_within(made.stack, task.service_name), *made.config["Labels"].get(ALIASES_LABEL, "").split()]
-    if task.slot and not made.stack:
+def _service_identity(one: NetworkAttachment, plan: Made, around: Surroundings) -> dict[str, Any]:
+    task = plan.task
+    names = [*names_within(plan.stack, task.service_name), *plan.config["Labels"].get(ALIASES_LABEL, "").split()]
+    if task.slot and not plan.stack:
         names.append(compose_container_name(task.service_name, task.slot, around.manifest))
     addresses = {"IPv4Address": one.ipv4_address, "IPv6Address": one.ipv6_address, "LinkLocalIPs": one.link_local_ips}
     aliases = list(dict.fromkeys((*names, *one.aliases)))
     return without_empty({"Aliases": aliases, "IPAMConfig": without_empty(addresses), "MacAddress": one.mac_address})
 
 
-def _announce(bridge: str, directory: Path, stack: str) -> None:
+def _register_bridge(bridge: str, directory: Path, stack: str) -> None:
     """Add the bridge to the file from which the host process learns where to forward connections to process tasks."""
     known = [str(one) for one in read_bridges(directory, stack)]
     if bridge not in known:
         replace_file(file_of(directory, BRIDGE_NAME, stack), " ".join((*known, bridge)).encode(), durable=False)
 
 
-async def _hosts_file(bridge: str, around: Surroundings, made: Made) -> HostsFile:
+async def _hosts_file(bridge: str, around: Surroundings, plan: Made) -> HostsFile:
     gateway = bridge.partition("/")[0]
-    await wait_until_forwarded(around.state_directory, gateway, made.stack)
-    links = made.task.spec.container_spec.links
-    hosts = HostsFile(made.directory / "hosts", around.state_directory, gateway, made.stack, links)
-    hosts.make(made.config["HostConfig"].get("ExtraHosts") or ())
+    await wait_until_forwarded(around.state_directory, gateway, plan.stack)
+    links = plan.task.spec.container_spec.links
+    hosts = HostsFile(plan.directory / "hosts", around.state_directory, gateway, plan.stack, links)
+    hosts.make(plan.config["HostConfig"].get("ExtraHosts") or ())
     return hosts
 
 

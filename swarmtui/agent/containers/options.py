@@ -44,7 +44,7 @@ async def create_container(
     body["Env"] = with_proxies(body["Env"], engine.address, around.environment)
     for field, service in shared_namespaces(spec.engine_options).items():
         body = with_options(
-            body, {field: f"container:{await _container_of(engine, service, body['Labels'], _RUNNING)}"}
+            body, {field: f"container:{await _wait_for_container(engine, service, body['Labels'], _RUNNING)}"}
         )
     if VOLUMES_FROM in spec.engine_options:
         body, inherited = await _with_volumes_from(engine, body, spec)
@@ -82,8 +82,8 @@ async def _with_mounts(
         if mount is not None and _needs_binds(mount, entry["Source"]):
             if "VolumeOptions" in entry:
                 await engine.create_volume(entry["Source"], entry["VolumeOptions"])
-            words = ("ro" if mount.read_only else "rw", *mount.flags, *entry.get("BindOptions", {}).values())
-            binds.append(f"{entry['Source']}:{mount.target}:{','.join(words)}")
+            flags = ("ro" if mount.read_only else "rw", *mount.flags, *entry.get("BindOptions", {}).values())
+            binds.append(f"{entry['Source']}:{mount.target}:{','.join(flags)}")
         else:
             entries.append(entry)
     tmpfs = dict(config["HostConfig"]["Tmpfs"])
@@ -117,7 +117,7 @@ async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
                 )
 
 
-async def _container_of(engine: Engine, service: str, labels: Mapping[str, str], states: tuple[str, ...]) -> str:
+async def _wait_for_container(engine: Engine, service: str, labels: Mapping[str, str], states: tuple[str, ...]) -> str:
     """Return the ID of the service's newest task container in one of `states`.
 
     This polls, because a dependency counts as started shortly before its container exists.
@@ -136,9 +136,13 @@ async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) ->
     """Return `body` with `volumes_from` resolved, and the inherited mounts as entries of `HostConfig.Mounts`."""
     owners, inherited = [], dict[str, Json]()
     for is_service, name, access in volume_owners(spec.engine_options):
-        container = await _container_of(engine, name, body["Labels"], (*_RUNNING, "exited")) if is_service else name
+        container = (
+            await _wait_for_container(engine, name, body["Labels"], (*_RUNNING, "exited")) if is_service else name
+        )
         owners.append(container + access)
-        inherited |= {mount["Destination"]: _as_entry(mount) for mount in (await engine.inspect(container))["Mounts"]}
+        inherited |= {
+            mount["Destination"]: _mount_entry(mount) for mount in (await engine.inspect(container))["Mounts"]
+        }
     for mount in spec.mounts:
         inherited.pop(posixpath.normpath(mount.target), None)
     # Drop the slot's own volume for a VOLUME of the image, because it would hide the inherited one.
@@ -146,7 +150,7 @@ async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) ->
     return with_options(body, {VOLUMES_FROM: owners, "HostConfig.Mounts": mounts}), list(inherited.values())
 
 
-def _as_entry(inspected: Json) -> Json:
+def _mount_entry(inspected: Json) -> Json:
     return {
         "Type": inspected["Type"],
         "Source": inspected.get("Name") or inspected.get("Source", ""),

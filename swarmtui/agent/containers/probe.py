@@ -8,7 +8,7 @@ from functools import partial
 import trio
 
 from swarmtui.agent.containers.create import Made
-from swarmtui.agent.processes.probes import Probe, probe_from_outside
+from swarmtui.agent.processes.probes import Probe, make_builtin_probe
 from swarmtui.agent.task.port_probes import NotConnected, NothingListens
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.objects.health import Kind
@@ -18,26 +18,26 @@ from swarmtui.util import loopback
 SHELL = "/bin/sh"
 
 
-def make_container_probe(made: Made, engine: Engine, container: Callable[[], str]) -> Probe:
+def make_container_probe(plan: Made, engine: Engine, container: Callable[[], str]) -> Probe:
     """Return the function that runs the container's health check. `container` returns the container's ID."""
-    match made.check.test if made.check is not None else ():
+    match plan.check.test if plan.check is not None else ():
         case ():
-            return _nothing
+            return _always_pass
         case (Kind.SHELL, line):
-            return _Program(engine, container, (SHELL, "-c", line)).look
+            return _CommandProbe(engine, container, (SHELL, "-c", line)).run
         case (Kind.COMMAND, *argv):
-            return _Program(engine, container, tuple(argv)).look
+            return _CommandProbe(engine, container, tuple(argv)).run
         case test:
-            return probe_from_outside(test, partial(_connect, made), made.output, loopback.HANG_UP_S)
+            return make_builtin_probe(test, partial(_connect, plan), plan.output, loopback.HANG_UP_S)
 
 
-async def _connect(made: Made, named: int) -> tuple[trio.SocketStream, int]:
+async def _connect(plan: Made, named: int) -> tuple[trio.SocketStream, int]:
     """Connect through a host port that is bound for this container, so that no other program can answer.
 
     `named` is the port in the health check: a container port, or else a published one.
     """
-    published = [one for one in made.task.ports if one.protocol == "tcp"]
-    bound = [*made.ports, *(one for one in published if one.publish_mode is PublishMode.HOST)]
+    published = [one for one in plan.task.ports if one.protocol == "tcp"]
+    bound = [*plan.ports, *(one for one in published if one.publish_mode is PublishMode.HOST)]
     targets = [named, *(one.target_port for one in published if one.published_port == named)]
     binding = next((one for target in targets for one in bound if target in (0, one.target_port)), None)
     if binding is None:
@@ -48,11 +48,11 @@ async def _connect(made: Made, named: int) -> tuple[trio.SocketStream, int]:
     raise NothingListens(binding.published_port)
 
 
-async def _nothing() -> str:
+async def _always_pass() -> str:
     return ""
 
 
-class _Program:
+class _CommandProbe:
     """A health check that runs a command in the container.
 
     An engine cannot kill such a command, so no new one is started while the previous one hangs.
@@ -60,16 +60,16 @@ class _Program:
 
     def __init__(self, engine: Engine, container: Callable[[], str], argv: tuple[str, ...]) -> None:
         self._engine, self._container, self._argv = engine, container, argv
-        self._hangs = ""
+        self._exec_id = ""
 
-    async def look(self) -> str:
+    async def run(self) -> str:
         try:
-            if self._hangs and await self._engine.exec_exit_code(self._hangs) is None:
+            if self._exec_id and await self._engine.exec_exit_code(self._exec_id) is None:
                 return "the previous health check is still running"
-            self._hangs = await self._engine.create_exec(self._container(), self._argv)
-            last_line = await self._engine.run_exec(self._hangs)
-            code = await self._engine.exec_exit_code(self._hangs)
+            self._exec_id = await self._engine.create_exec(self._container(), self._argv)
+            last_line = await self._engine.run_exec(self._exec_id)
+            code = await self._engine.exec_exit_code(self._exec_id)
         except (EngineAway, EngineRefused) as error:
             return str(error)
-        self._hangs = ""
+        self._exec_id = ""
         return "" if code == 0 else last_line or f"the health check exited with code {code}"

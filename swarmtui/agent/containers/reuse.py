@@ -31,16 +31,16 @@ _SHARED_NAMESPACES = ("NetworkMode", "PidMode", "IpcMode")
 
 
 @attrs.frozen
-class Reused:
+class ReusedContainer:
     id: str
     started_at: str  # its previous start; while this is unchanged, the exit code belongs to the previous task
 
 
 @attrs.define
-class _Started:
+class _StartedTask:
     """A task that was started on this node."""
 
-    made: Made
+    plan: Made
     settings: object
     stopped: str = ""  # the container's ID, set once it has stopped
 
@@ -51,38 +51,38 @@ class StoppedContainers:
     def __init__(self, around: Surroundings) -> None:
         self._around = around
         self._links = around.directory / LINKS_NAME
-        self._started: dict[str, _Started] = {}  # keyed by task ID
+        self._started: dict[str, _StartedTask] = {}  # keyed by task ID
         shutil.rmtree(self._links, ignore_errors=True)
 
-    async def take(self, engine: Engine, made: Made) -> tuple[Made, Reused | None]:
+    async def take_over_slot(self, engine: Engine, plan: Made) -> tuple[Made, ReusedContainer | None]:
         """Return the plan to start, and the container to reuse, if any. Remove the slot's other stopped containers.
 
         Raises EngineAway, EngineRefused and OSError.
         """
-        if not keeps_container(made.task):
-            return made, None
-        settings, containers = self._settings(made), await self._in_slot(engine, made.task)
+        if not keeps_container(plan.task):
+            return plan, None
+        settings, containers = self._settings(plan), await self._list_slot_containers(engine, plan.task)
         kept = {one.stopped: one for one in self._started.values()}
         last = kept.get(containers[0]["Id"]) if containers else None
-        reused = await _reusable(engine, last) if last and last.settings == settings else None
+        reused = await _inspect_for_reuse(engine, last) if last and last.settings == settings else None
         for container in containers[1:] if reused else containers:
             # A kept container that `docker start` revived belongs to no task.
             if container["State"] == "exited" or container["Id"] in kept:
                 await engine.remove(container["Id"])
-        if last and reused and self._started.pop(last.made.task.id, None):  # `discard` may have run meanwhile.
-            made = attrs.evolve(_linked(made, last.made.directory), ports=last.made.ports)
+        if last and reused and self._started.pop(last.plan.task.id, None):  # `discard` may have run meanwhile.
+            plan = attrs.evolve(_mount_through_link(plan, last.plan.directory), ports=last.plan.ports)
         else:
-            made, reused = _linked(made, self._links / made.task.id), None
-        self._started[made.task.id] = _Started(made, settings)
-        return made, reused
+            plan, reused = _mount_through_link(plan, self._links / plan.task.id), None
+        self._started[plan.task.id] = _StartedTask(plan, settings)
+        return plan, reused
 
-    async def keep_or_remove(self, engine: Engine, made: Made, container: str, *, may_keep: bool) -> None:
+    async def keep_or_remove(self, engine: Engine, plan: Made, container: str, *, may_keep: bool) -> None:
         """Keep or remove the container of a finished task. Raises EngineAway and EngineRefused.
 
         The container is not kept while another one runs in its slot, as in a start-first update.
         """
-        started = self._started.get(made.task.id)
-        in_slot = await self._in_slot(engine, made.task) if started else []
+        started = self._started.get(plan.task.id)
+        in_slot = await self._list_slot_containers(engine, plan.task) if started else []
         running = [one for one in in_slot if one["State"] in ("running", "paused") and one["Id"] != container]
         if started and may_keep and not running:
             started.stopped = container
@@ -95,30 +95,30 @@ class StoppedContainers:
         """Remove the task's link and kept container. If the engine is unreachable, `down` removes the container."""
         if started := self._started.pop(task_id, None):
             with contextlib.suppress(EngineAway, EngineRefused, OSError):
-                started.made.directory.unlink(missing_ok=True)
+                started.plan.directory.unlink(missing_ok=True)
                 if started.stopped:
                     await engine.remove(started.stopped)
 
-    async def _in_slot(self, engine: Engine, task: Task) -> list[Json]:
+    async def _list_slot_containers(self, engine: Engine, task: Task) -> list[Json]:
         """List the slot's containers on all nodes, newest first."""
         return await engine.list_containers({CLUSTER: self._around.manifest.id, SLOT: slot_key(task)})
 
-    def _settings(self, made: Made) -> object:
+    def _settings(self, plan: Made) -> object:
         """Return the settings that must be unchanged for a container to be reused."""
-        task = made.task
-        templated = [made.config.get(key) for key in ("Env", "Entrypoint", "Cmd", "WorkingDir")]
+        task = plan.task
+        templated = [plan.config.get(key) for key in ("Env", "Entrypoint", "Cmd", "WorkingDir")]
         token = recreate_token(self._around.state_directory, task.service_name)
         return (
             without_values(task.spec.container_spec),
             task.spec.resources,
             task.ports,
-            made.image_id,
+            plan.image_id,
             templated,
             token,
         )
 
 
-async def _reusable(engine: Engine, last: _Started) -> Reused | None:
+async def _inspect_for_reuse(engine: Engine, last: _StartedTask) -> ReusedContainer | None:
     """Return the stopped container, or None if one of its ports is taken or something that it refers to is gone.
 
     A container that `docker start` has already started is adopted as it is.
@@ -135,25 +135,25 @@ async def _reusable(engine: Engine, last: _Started) -> Reused | None:
         has_networks = all([await engine.network(id) for id in ids])
     except EngineRefused:
         return None
-    has_ports = found["State"]["Running"] or all(is_free(port.published_port) for port in last.made.ports)
+    has_ports = found["State"]["Running"] or all(is_free(port.published_port) for port in last.plan.ports)
     can_start = has_ports and has_networks and hidden_directories_exist(found)
-    return Reused(last.stopped, found["State"]["StartedAt"]) if can_start else None
+    return ReusedContainer(last.stopped, found["State"]["StartedAt"]) if can_start else None
 
 
-def _linked(made: Made, link: Path) -> Made:
+def _mount_through_link(plan: Made, link: Path) -> Made:
     """Point `link` at the task's directory, and return a plan that mounts that directory's files through the link."""
     link.parent.mkdir(exist_ok=True)
     link.unlink(missing_ok=True)
-    link.symlink_to(made.directory)
+    link.symlink_to(plan.directory)
     mounts = [
-        {**mount, "Source": str(link / source.relative_to(made.directory))}
-        if (source := Path(mount["Source"])).is_relative_to(made.directory)
+        {**mount, "Source": str(link / source.relative_to(plan.directory))}
+        if (source := Path(mount["Source"])).is_relative_to(plan.directory)
         else mount
-        for mount in made.config["HostConfig"]["Mounts"]
+        for mount in plan.config["HostConfig"]["Mounts"]
     ]
     config = {
-        **made.config,
-        "Labels": {**made.config["Labels"], SLOT: slot_key(made.task)},
-        "HostConfig": {**made.config["HostConfig"], "Mounts": mounts},
+        **plan.config,
+        "Labels": {**plan.config["Labels"], SLOT: slot_key(plan.task)},
+        "HostConfig": {**plan.config["HostConfig"], "Mounts": mounts},
     }
-    return attrs.evolve(made, directory=link, config=config)
+    return attrs.evolve(plan, directory=link, config=config)

@@ -61,14 +61,14 @@ def engine_mount(mount: Mount, around: Surroundings) -> Json:
         "ReadOnly": mount.read_only,
     }
     if is_own_volume(mount):
-        entry |= _owned(own_name(mount.source, around.manifest), around)
+        entry |= _cluster_volume_fields(own_name(mount.source, around.manifest), around)
     if mount.driver or mount.driver_opts:
         driver = {"Name": mount.driver or "local", "Options": dict(mount.driver_opts)}
         entry.setdefault("VolumeOptions", {})["DriverConfig"] = driver
     return entry
 
 
-def _owned(name: str, around: Surroundings) -> Json:
+def _cluster_volume_fields(name: str, around: Surroundings) -> Json:
     return {"Source": name, "VolumeOptions": {"Labels": {CLUSTER: around.manifest.id}}}
 
 
@@ -88,22 +88,24 @@ def _make_directory(path: str) -> None:
 def add_slot_volumes(config: Json, task: Task, around: Surroundings, image: Mapping[str, Any]) -> None:
     """Replace the container's anonymous volumes with the slot's volumes. Raises TaskRejected."""
     mounts = config["HostConfig"]["Mounts"]
-    taken = {_clean(target) for target in (*config["HostConfig"]["Tmpfs"], *(one["Target"] for one in mounts))}
-    of_image = {_clean(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
+    taken = {
+        _normalize_target(target) for target in (*config["HostConfig"]["Tmpfs"], *(one["Target"] for one in mounts))
+    }
+    of_image = {_normalize_target(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
     mounts += [{"Type": "volume", "Source": "", "Target": target} for target in sorted(of_image - taken)]
     anonymous = [mount for mount in mounts if not mount["Source"]]
     token = volumes_token(around.state_directory, task.service_name)
     for mount in anonymous:
-        key = slot_volume_key(slot_name(task), _clean(mount["Target"]))
+        key = slot_volume_key(slot_name(task), _normalize_target(mount["Target"]))
         name = own_name(f"{key}.{task.service_id[:8]}", around.manifest) + (f".{token[:8]}" if token else "")
         try:
             adopted = "" if token else claim_volume(around.state_directory, key, name)
         except OSError as error:
             raise TaskRejected(f"cannot look up its volume at {mount['Target']}: {error}") from None
-        mount.update({"Source": adopted} if adopted else _owned(name, around))
+        mount.update({"Source": adopted} if adopted else _cluster_volume_fields(name, around))
 
 
-def _clean(target: str) -> str:
+def _normalize_target(target: str) -> str:
     return posixpath.normpath("/" + target.lstrip("/"))
 
 
@@ -114,7 +116,7 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
         WritableVolume(
             entry["Source"],
             names.get(target, target),
-            target not in names or has_path_per_slot(spec, rf"(?<![\w/]){re.escape(_clean(target))}"),
+            target not in names or has_path_per_slot(spec, rf"(?<![\w/]){re.escape(_normalize_target(target))}"),
         )
         for entry in config["HostConfig"]["Mounts"]
         if entry["Type"] == MountType.VOLUME and not entry.get("ReadOnly") and (target := entry["Target"])
@@ -149,17 +151,17 @@ def missing_volume_text(name: str) -> str:
 def has_other_driver(volume: Json, entry: Json) -> bool:
     """Whether the existing volume has another driver or other driver options than the mount `entry` requests."""
     wanted = entry.get("VolumeOptions", {}).get("DriverConfig")
-    return bool(wanted) and (wanted["Name"], wanted["Options"]) != (_driver_of(volume), volume.get("Options") or {})
+    return bool(wanted) and (wanted["Name"], wanted["Options"]) != (_driver_name(volume), volume.get("Options") or {})
 
 
-def _driver_of(volume: Json) -> str:
+def _driver_name(volume: Json) -> str:
     return str(volume.get("Driver", "")).removesuffix(":latest")
 
 
 def can_recreate(volume: Json, cluster_id: str) -> bool:
     """Whether the volume belongs to this cluster and is bound to a directory, so that removing it deletes no files."""
     is_own = (volume.get("Labels") or {}).get(CLUSTER) == cluster_id
-    return is_own and bool(bound_device(_driver_of(volume), volume.get("Options") or {}))
+    return is_own and bool(bound_device(_driver_name(volume), volume.get("Options") or {}))
 
 
 async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], around: Surroundings) -> None:

@@ -19,31 +19,31 @@ import socket
 import struct
 import time
 
-from swarmtui.agent.launcher import frames as launcher_frames
-from swarmtui.agent.launcher.tasks import Running
+from swarmtui.agent.launcher import frames
+from swarmtui.agent.launcher.tasks import RunningTask
 
 ATTACHMENTS_MAX = 100
 UNREAD_BYTES_MAX = 1024 * 1024  # output buffered per client; more is dropped
 AHEAD_BYTES_MAX = UNREAD_BYTES_MAX // 4  # buffered output at which a slow client holds up the task
-PATIENCE_S = 1.0
-UNHEARD_BYTES_MAX = 1024 * 1024  # input buffered per task
+SLOW_CLIENT_S = 1.0
+INPUT_BYTES_MAX = 1024 * 1024  # input buffered per task
 RECEIVE_BYTES = 64 * 1024
 END_OF_INPUT = b"\x04"  # Ctrl-D, a terminal's end-of-file
 
 
-class TooMany(Exception):
+class TooManyClients(Exception):
     """The limit on attached clients is reached."""
 
 
 class Attachment:
     """One client. `stream` is the listening socket at `path` until the client connects, and then the connection."""
 
-    def __init__(self, running: Running, stream: socket.socket, path: str) -> None:
+    def __init__(self, running: RunningTask, stream: socket.socket, path: str) -> None:
         self.running, self.stream, self.path = running, stream, path
-        self.frames = launcher_frames.FrameReader()
+        self.frames = frames.FrameReader()
         self.unsent = b""
         self.read_at = time.monotonic()
-        self.is_over = False  # whether the task has exited; the connection closes once `unsent` is empty
+        self.has_exited = False  # whether the task has exited; the connection closes once `unsent` is empty
 
     def remove_socket(self) -> None:
         if self.path:
@@ -64,16 +64,16 @@ class Attachments:
     def __init__(self, poll: select.poll) -> None:
         self._poll = poll
         self._attachments: dict[int, Attachment] = {}  # keyed by descriptor
-        self._inputs: dict[int, Running] = {}  # tasks with pending input, keyed by descriptor
+        self._inputs: dict[int, RunningTask] = {}  # tasks with pending input, keyed by descriptor
 
-    def admit(self, running: Running) -> str:
-        """Open a socket for one client and return its path. Raises OSError and TooMany."""
+    def open_socket(self, running: RunningTask) -> str:
+        """Open a socket for one client and return its path. Raises OSError and TooManyClients."""
         if len(self._attachments) >= ATTACHMENTS_MAX:
-            late = next((attachment for attachment in self._attachments.values() if attachment.path), None)
-            if late is not None:
-                self._leave(late)
+            unused = next((attachment for attachment in self._attachments.values() if attachment.path), None)
+            if unused is not None:
+                self._disconnect(unused)
         if len(self._attachments) >= ATTACHMENTS_MAX:
-            raise TooMany(f"too many clients attached to tasks on this node (limit {ATTACHMENTS_MAX})")
+            raise TooManyClients(f"too many clients attached to tasks on this node (limit {ATTACHMENTS_MAX})")
         directory = f"{os.environ.get('TMPDIR') or '/tmp'}/swarmtui-{os.getpid()}-{os.urandom(8).hex()}"
         os.mkdir(directory, 0o700)
         path = f"{directory}/attach"
@@ -86,128 +86,128 @@ class Attachments:
             listener.close()
             os.rmdir(directory)
             raise
-        self._take_in(Attachment(running, listener, path))
+        self._register(Attachment(running, listener, path))
         return path
 
     def serve(self, ready: set[int]) -> None:
         """Accept, send and receive on those of the `ready` descriptors that belong to clients or task inputs."""
         for descriptor in ready & self._inputs.keys():
-            self._write_to(self._inputs[descriptor], b"")
+            self._write_input(self._inputs[descriptor], b"")
         for descriptor in ready & self._attachments.keys():
             attachment = self._attachments[descriptor]
             try:
                 if attachment.path:
-                    self._let_in(attachment)
+                    self._accept(attachment)
                 else:
-                    self._send(attachment)
-                    if attachment.is_over and not attachment.unsent:
-                        self._leave(attachment)
+                    self._flush(attachment)
+                    if attachment.has_exited and not attachment.unsent:
+                        self._disconnect(attachment)
                     else:
-                        self._hear(attachment)
+                        self._receive(attachment)
             except BlockingIOError:
                 continue
-            except (OSError, launcher_frames.BadFrame):
-                self._leave(attachment)
+            except (OSError, frames.BadFrame):
+                self._disconnect(attachment)
 
-    def show(self, running: Running, data: bytes) -> None:
+    def send_output(self, running: RunningTask, data: bytes) -> None:
         """Send new output of a task to its clients."""
-        for attachment in self._of(running):
+        for attachment in self._attached_to(running):
             if len(attachment.unsent) < UNREAD_BYTES_MAX:
-                self._tell(attachment, {"shown": data.decode("latin-1")})
+                self._send_frame(attachment, {"shown": data.decode("latin-1")})
 
-    def hold_up(self, task: str, now: float) -> bool:
+    def should_throttle(self, task: str, now: float) -> bool:
         """Whether to stop reading the task's output for now, so that a slow client can catch up."""
         return any(
             attachment.running.task == task
             and len(attachment.unsent) > AHEAD_BYTES_MAX
-            and now - attachment.read_at < PATIENCE_S
+            and now - attachment.read_at < SLOW_CLIENT_S
             for attachment in self._attachments.values()
         )
 
-    def end(self, running: Running) -> None:
+    def send_exit(self, running: RunningTask) -> None:
         """Send the exit status to the task's clients and close its input."""
-        for attachment in self._of(running):
-            attachment.is_over = True
-            self._tell(attachment, {"exit": running.status})
+        for attachment in self._attached_to(running):
+            attachment.has_exited = True
+            self._send_frame(attachment, {"exit": running.status})
             if not attachment.unsent:
-                self._leave(attachment)
+                self._disconnect(attachment)
         self._close_input(running)
 
-    def _of(self, running: Running) -> list[Attachment]:
+    def _attached_to(self, running: RunningTask) -> list[Attachment]:
         return [attachment for attachment in self._attachments.values() if attachment.running is running]
 
     # ---- connecting ----
 
-    def _take_in(self, attachment: Attachment) -> None:
+    def _register(self, attachment: Attachment) -> None:
         self._attachments[attachment.stream.fileno()] = attachment
         self._poll.register(attachment.stream, select.POLLIN)
 
-    def _let_in(self, attachment: Attachment) -> None:
+    def _accept(self, attachment: Attachment) -> None:
         connection, _ = attachment.stream.accept()
-        self._leave(attachment)
+        self._disconnect(attachment)
         connection.setblocking(False)
-        inside = Attachment(attachment.running, connection, "")
-        self._take_in(inside)
-        if begun := attachment.running.recorder.unfinished:  # such as a prompt
-            self._tell(inside, {"shown": begun.decode("latin-1")})
+        connected = Attachment(attachment.running, connection, "")
+        self._register(connected)
+        if unfinished_line := attachment.running.recorder.unfinished:  # such as a prompt
+            self._send_frame(connected, {"shown": unfinished_line.decode("latin-1")})
 
-    def _leave(self, attachment: Attachment) -> None:
+    def _disconnect(self, attachment: Attachment) -> None:
         del self._attachments[attachment.stream.fileno()]
         self._poll.unregister(attachment.stream)
         attachment.close()
 
     # ---- input and output ----
 
-    def _tell(self, attachment: Attachment, frame: launcher_frames.Frame) -> None:
+    def _send_frame(self, attachment: Attachment, frame: frames.Frame) -> None:
         if attachment.path:
             return
-        attachment.unsent += launcher_frames.pack(frame)
+        attachment.unsent += frames.pack(frame)
         with contextlib.suppress(OSError):  # A client that has gone is dropped at the next read.
-            self._send(attachment)
+            self._flush(attachment)
 
-    def _send(self, attachment: Attachment) -> None:
+    def _flush(self, attachment: Attachment) -> None:
         with contextlib.suppress(BlockingIOError):
             while attachment.unsent:
                 attachment.unsent = attachment.unsent[attachment.stream.send(attachment.unsent) :]
                 attachment.read_at = time.monotonic()
         self._poll.modify(attachment.stream, select.POLLIN | (select.POLLOUT if attachment.unsent else 0))
 
-    def _hear(self, attachment: Attachment) -> None:
+    def _receive(self, attachment: Attachment) -> None:
         data = attachment.stream.recv(RECEIVE_BYTES)
         if not data:
             raise ConnectionResetError
         for frame in attachment.frames.feed(data):
             if frame is None:
-                raise launcher_frames.BadFrame("not a JSON object")
+                raise frames.BadFrame("not a JSON object")
             if isinstance(text := frame.get("type"), str):
-                self._write_to(attachment.running, text.encode("latin-1", "replace"))
+                self._write_input(attachment.running, text.encode("latin-1", "replace"))
             elif "eof" in frame:
                 self._end_input(attachment.running)
             elif isinstance(size := frame.get("size"), list) and len(size) == 2:
                 set_size(attachment.running.input, size[0], size[1])
 
-    def _write_to(self, running: Running, data: bytes) -> None:
+    def _write_input(self, running: RunningTask, data: bytes) -> None:
         """Write to the task's standard input, buffering what does not fit."""
         if running.input < 0:
             return
-        running.unheard = (running.unheard + data)[:UNHEARD_BYTES_MAX]
+        running.pending_input = (running.pending_input + data)[:INPUT_BYTES_MAX]
         with contextlib.suppress(BlockingIOError, BrokenPipeError):
-            while running.unheard:
-                running.unheard = running.unheard[os.write(running.input, running.unheard) :]
-        if running.unheard and running.input not in self._inputs:
+            while running.pending_input:
+                running.pending_input = running.pending_input[os.write(running.input, running.pending_input) :]
+        if running.pending_input and running.input not in self._inputs:
             self._inputs[running.input] = running
             self._poll.register(running.input, select.POLLOUT)
-        elif not running.unheard and running.input in self._inputs:
+        elif not running.pending_input and running.input in self._inputs:
             del self._inputs[running.input]
             self._poll.unregister(running.input)
-        if running.input_ends and not running.unheard:
+        if running.input_ends and not running.pending_input:
             self._close_input(running)
 
-    def _end_input(self, running: Running) -> None:
+    def _end_input(self, running: RunningTask) -> None:
         running.input_ends = not running.has_terminal
-        self._write_to(running, END_OF_INPUT if running.has_terminal else b"")
+        self._write_input(running, END_OF_INPUT if running.has_terminal else b"")
 
-    def _close_input(self, running: Running) -> None:
+    def _close_input(self, running: RunningTask) -> None:
         if self._inputs.pop(running.input, None):
             self._poll.unregister(running.input)
         if running.input >= 0:

@@ -51,7 +51,7 @@ class LauncherRefused(Exception):
 
 
 @attrs.frozen
-class Ended:
+class ProcessExit:
     """How a task ended. `status` is the exit code of its main process, or minus the signal that killed it.
 
     `reason` says why the launcher killed the task, or which processes it could not kill. `lost` means that the launcher
@@ -65,7 +65,7 @@ class Ended:
 
 
 @attrs.frozen
-class Surroundings:
+class ProcessContext:
     """A running task's environment (as NAME=value) and working directory, as the bytes that were passed to the
     kernel.
     """
@@ -83,16 +83,16 @@ class Child:
     def __init__(self) -> None:
         self.pid = 0
         self._ended = trio.Event()
-        self._how: Ended | None = None
+        self._exit: ProcessExit | None = None
 
-    async def ended(self) -> Ended:
+    async def ended(self) -> ProcessExit:
         """Wait until the task and all its descendants have exited."""
         await self._ended.wait()
-        assert self._how is not None
-        return self._how
+        assert self._exit is not None
+        return self._exit
 
-    def end(self, how: Ended) -> None:
-        self._how = how
+    def end(self, result: ProcessExit) -> None:
+        self._exit = result
         self._ended.set()
 
 
@@ -147,7 +147,7 @@ class LauncherLink:
         self._connection: socket.socket | None = connection
         self._stream: trio.SocketStream | None = None
         self._numbers = itertools.count(1)
-        self._answers: dict[int, _Answer] = {}
+        self._pending: dict[int, _PendingRequest] = {}
         self._children: dict[str, Child] = {}
         self._send_lock = trio.Lock()
         self._ready = trio.Event()
@@ -179,7 +179,7 @@ class LauncherLink:
                 await self._receive()
                 if trio.current_time() - began > RESTART_PAUSE_MAX_S:
                     pause_s = RESTART_PAUSE_S
-                await self._clean_up(on_lost)
+                await self._clean_up_after_death(on_lost)
                 while self._connection is None:
                     await trio.sleep(pause_s)
                     pause_s = min(pause_s * 2, RESTART_PAUSE_MAX_S)
@@ -190,7 +190,7 @@ class LauncherLink:
         finally:
             self.close()
             with trio.move_on_after(CLOSE_LIMIT_S, shield=True):
-                await self._gone()
+                await self._wait_for_exit()
 
     def _open(self) -> None:
         if self._connection is None:
@@ -198,7 +198,7 @@ class LauncherLink:
         self._stream = trio.SocketStream(trio.socket.from_stdlib_socket(self._connection))
         self._ready.set()
 
-    async def _gone(self) -> None:
+    async def _wait_for_exit(self) -> None:
         """Wait until the launcher has exited. This polls, because the system may be out of threads."""
         while self._process.poll() is None:  # noqa: ASYNC110  (the kernel sets no event)
             await trio.sleep(GONE_PAUSE_S)
@@ -223,28 +223,28 @@ class LauncherLink:
         if isinstance(task, str):
             child = self._children.pop(task, None)
             if child is not None:
-                child.end(Ended(int(frame["status"]), str(frame["last"]), reason=str(frame["reason"])))
+                child.end(ProcessExit(int(frame["status"]), str(frame["last"]), reason=str(frame["reason"])))
             return
-        answer = self._answers.pop(frame.get("n") or 0, None)
-        if answer is not None:
-            answer.frame = frame
-            answer.event.set()
+        pending = self._pending.pop(frame.get("n") or 0, None)
+        if pending is not None:
+            pending.frame = frame
+            pending.event.set()
 
-    async def _clean_up(self, on_lost: Callable[[], Awaitable[None]]) -> None:
+    async def _clean_up_after_death(self, on_lost: Callable[[], Awaitable[None]]) -> None:
         self._ready = trio.Event()
         if self._stream is not None:
             await self._stream.aclose()
         self._stream = self._connection = None
-        await self._gone()
+        await self._wait_for_exit()
         with trio.move_on_after(ADOPTED_LIMIT_S):
             while not await run_in_thread(_kill_adopted):  # noqa: ASYNC110  (nor do strangers)
                 await trio.sleep(ADOPTED_PAUSE_S)
         await on_lost()
-        for answer in self._answers.values():
-            answer.event.set()
-        self._answers.clear()
+        for pending in self._pending.values():
+            pending.event.set()
+        self._pending.clear()
         for child in self._children.values():
-            child.end(Ended(-9, lost=True))
+            child.end(ProcessExit(-9, lost=True))
         self._children.clear()
 
     def close(self) -> None:
@@ -263,14 +263,14 @@ class LauncherLink:
         env: dict[str, str],
         cwd: str,
         output: str,
-        entry: str = "",
+        stdin_kind: str = "",
         limits: Limits | None = None,
         *,
         owner: int = 0,
     ) -> Child:
         """Start a task's program. Raises LauncherRefused and LauncherLost.
 
-        `entry` is the kind of standard input (see `streams`), and `owner` is the UID that should own the streams.
+        `stdin_kind` is described in `streams`, and `owner` is the UID that should own the streams.
         """
         child = Child()
         try:
@@ -281,7 +281,7 @@ class LauncherLink:
                 "env": {to_text(key): to_text(value) for key, value in env.items()},
                 "cwd": to_text(cwd),
                 "output": to_text(output),
-                "input": entry,
+                "input": stdin_kind,
                 "limits": limits,
                 "owner": owner,
             }
@@ -320,19 +320,19 @@ class LauncherLink:
         """Set the command that the launcher runs when this node dies; [] clears it. A restarted launcher has none."""
         await self._request({"do": "finally", "argv": argv})
 
-    async def signal(self, task_id: str, number: int, patience_s: float = 0.0) -> None:
+    async def signal(self, task_id: str, number: int, grace_s: float = 0.0) -> None:
         """Signal the task's main process.
 
         If it dies of the signal, as a shell waiting for its command does, its orphans get the signal too and are killed
-        after `patience_s`.
+        after `grace_s`.
         """
-        await self._request({"do": "signal", "task": task_id, "signal": number, "patience": float(patience_s)})
+        await self._request({"do": "signal", "task": task_id, "signal": number, "patience": float(grace_s)})
 
-    async def enter(self, task_id: str, attach: bool) -> Surroundings:
+    async def enter(self, task_id: str, attach: bool) -> ProcessContext:
         """Return the task's environment and working directory. With `attach`, also open a socket for one client."""
         frame = await self._request({"do": "enter", "task": task_id, "attach": attach})
         variables = tuple(to_bytes(f"{name}={value}") for name, value in frame["env"].items())
-        return Surroundings(
+        return ProcessContext(
             variables, to_bytes(frame["cwd"]), frame.get("socket", ""), frame["terminal"], frame["reads"]
         )
 
@@ -359,7 +359,7 @@ class LauncherLink:
             data = pack({**frame, "n": number})
         except BadFrame as error:
             raise LauncherRefused(str(error)) from None
-        answer = self._answers[number] = _Answer()
+        pending = self._pending[number] = _PendingRequest()
         try:
             with trio.fail_after(REQUEST_LIMIT_S):
                 async with self._send_lock:
@@ -368,20 +368,20 @@ class LauncherLink:
                             rights = (socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", descriptors))
                             data = data[await self._stream.socket.sendmsg([data], [rights]) :]
                         await self._stream.send_all(data)
-                await answer.event.wait()
+                await pending.event.wait()
         except (trio.BrokenResourceError, trio.ClosedResourceError, trio.TooSlowError) as error:
             raise LauncherLost(f"the launcher is not responding: {str(error) or 'timed out'}") from None
         finally:
-            self._answers.pop(number, None)
-        if answer.frame is None:
+            self._pending.pop(number, None)
+        if pending.frame is None:
             raise LauncherLost("the launcher was killed")
-        if "error" in answer.frame:
-            reply = answer.frame
+        if "error" in pending.frame:
+            reply = pending.frame
             raise LauncherRefused(str(reply["error"]), str(reply.get("step", "")), int(reply.get("errno", 0)))
-        return answer.frame
+        return pending.frame
 
 
 @attrs.define(eq=False)
-class _Answer:
+class _PendingRequest:
     event: trio.Event = attrs.field(factory=trio.Event)
     frame: Frame | None = None

@@ -12,14 +12,14 @@ import signal
 import sys
 from collections.abc import Callable, Iterator
 
-from swarmtui.agent.launcher import usage as launcher_usage
+from swarmtui.agent.launcher import usage
 from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parents, out_of_memory
 from swarmtui.agent.launcher.trees import send
 from swarmtui.platforms.process_table import Process, Table
 
-LOOK_S = 0.1
-LOOK_SHARE_MAX = 0.05  # the share of one core that polling may use; the interval grows to stay below it
-LOOKS_OVER_MAX = 2  # consecutive polls; between vfork and exec, the parent's memory is counted twice
+POLL_INTERVAL_S = 0.1
+POLL_CPU_SHARE_MAX = 0.05  # the share of one core that polling may use; the interval grows to stay below it
+POLLS_OVER_LIMIT_MAX = 2  # consecutive polls; between vfork and exec, the parent's memory is counted twice
 
 
 class CpuBudget:
@@ -36,21 +36,21 @@ class CpuBudget:
         """
         passed_s = now - self._at
         spent_s = min(max(used_s - self._used_s, 0.0), passed_s * self._machine_cpus)
-        self._left_s = min(self._left_s + passed_s * self._cpus - spent_s, LOOK_S * self._cpus)
+        self._left_s = min(self._left_s + passed_s * self._cpus - spent_s, POLL_INTERVAL_S * self._cpus)
         self._at, self._used_s = now, used_s
         return self._left_s < 0
 
 
 class Limiter:
-    """Enforces one task's limits. Spawn the task within `starting`, and call `excess` and `throttle` at each poll."""
+    """Enforces one task's limits. Spawn the task within `starting`, and call `exceeded_limit` and `throttle` at each poll."""
 
     def __init__(self, mark: str, limits: Limits, now: float) -> None:
         self._mark, self._limits = mark, limits
         parents = find_parents()
         self._cgroup = Cgroup(mark, parents)
-        self.watched = limits.keys() - parents.keys()
+        self.polled = limits.keys() - parents.keys()
         self._budget = CpuBudget(limits.get(CPU, 0) / 1e9, now, os.cpu_count() or 1)
-        self._looks_over = 0
+        self._polls_over_limit = 0
         self._is_throttled = False
 
     @contextlib.contextmanager
@@ -64,13 +64,13 @@ class Limiter:
         self._after_exec()
 
     def _before_exec(self, pid: int) -> None:
-        for resource in self._limits.keys() - self.watched:
+        for resource in self._limits.keys() - self.polled:
             try:
                 self._cgroup.enter(resource, pid)
                 if resource != CPU:
                     self._cgroup.limit(resource, self._limits[resource])
             except OSError as error:
-                self._watch_instead(resource, error)
+                self._poll_instead(resource, error)
 
     def _after_exec(self) -> None:
         """Set the CPU limit only now: the launcher blocks until exec, which takes seconds under a tiny limit."""
@@ -78,39 +78,43 @@ class Limiter:
             try:
                 self._cgroup.limit(CPU, self._limits[CPU])
             except OSError as error:
-                self._watch_instead(CPU, error)
+                self._poll_instead(CPU, error)
 
     def _has_cgroup(self, resource: str) -> bool:
-        return resource in self._limits and resource not in self.watched
+        return resource in self._limits and resource not in self.polled
 
-    def _watch_instead(self, resource: str, error: OSError) -> None:
-        self.watched.add(resource)
+    def _poll_instead(self, resource: str, error: OSError) -> None:
+        self.polled.add(resource)
         with contextlib.suppress(OSError):
             print(
                 f"launcher: no {resource} cgroup for {self._mark}, polling its usage instead: {error}", file=sys.stderr
             )
 
-    def killed_by_kernel(self) -> str:
+    def oom_kill_reason(self) -> str:
         """Return an out-of-memory message if the kernel killed one of the task's processes, or else ""."""
         killed = self._has_cgroup(MEMORY) and self._cgroup.ran_out_of_memory()
         return out_of_memory(self._limits[MEMORY]) if killed else ""
 
-    def excess(self, processes: list[Process]) -> str:
+    def exceeded_limit(self, processes: list[Process]) -> str:
         """Return a message about the limit that the task has exceeded, or "" if it is within its limits."""
-        if PIDS in self.watched and sum(process.threads for process in processes) > self._limits[PIDS]:
+        if PIDS in self.polled and sum(process.threads for process in processes) > self._limits[PIDS]:
             return f"too many processes and threads (limit {self._limits[PIDS]})"
-        is_over = MEMORY in self.watched and launcher_usage.exceeds_memory(processes, self._limits[MEMORY])
-        self._looks_over = self._looks_over + 1 if is_over else 0
-        return out_of_memory(self._limits[MEMORY]) if self._looks_over >= LOOKS_OVER_MAX else self.killed_by_kernel()
+        is_over = MEMORY in self.polled and usage.exceeds_memory(processes, self._limits[MEMORY])
+        self._polls_over_limit = self._polls_over_limit + 1 if is_over else 0
+        return (
+            out_of_memory(self._limits[MEMORY])
+            if self._polls_over_limit >= POLLS_OVER_LIMIT_MAX
+            else self.oom_kill_reason()
+        )
 
     def throttle(self, processes: list[Process], table: Table, now: float) -> None:
-        if CPU in self.watched and self._budget.is_exceeded(launcher_usage.cpu_s(processes, table), now):
+        if CPU in self.polled and self._budget.is_exceeded(usage.cpu_s(processes, table), now):
             self._is_throttled = True
             send(processes, signal.SIGSTOP)  # Repeat at each poll, because processes may be new or resumed.
         else:
-            self.let_run(processes)
+            self.unthrottle(processes)
 
-    def let_run(self, processes: list[Process]) -> None:
+    def unthrottle(self, processes: list[Process]) -> None:
         if self._is_throttled:
             self._is_throttled = False
             send(processes, signal.SIGCONT)

@@ -18,16 +18,15 @@ import sys
 import time
 from functools import partial
 
-from swarmtui.agent.launcher import frames as launcher_frames
-from swarmtui.agent.launcher import spawn as launcher_spawn
-from swarmtui.agent.launcher import trees as launcher_trees
-from swarmtui.agent.launcher.attach import Attachments, TooMany
+from swarmtui.agent.launcher import frames, trees
+from swarmtui.agent.launcher.attach import Attachments, TooManyClients
 from swarmtui.agent.launcher.frames import Frame, to_bytes
 from swarmtui.agent.launcher.limits import Limiter
 from swarmtui.agent.launcher.output import Recorder
+from swarmtui.agent.launcher.spawn import SpawnFailed, spawn
 from swarmtui.agent.launcher.streams import Streams
 from swarmtui.agent.launcher.task_labels import label_for
-from swarmtui.agent.launcher.tasks import Running, Tasks
+from swarmtui.agent.launcher.tasks import RunningTask, Tasks
 from swarmtui.platforms.parenthood import become_subreaper, signal_on_parent_exit
 from swarmtui.platforms.processes import read_process
 from swarmtui.util.descriptors import nonblocking_pipe, raise_limit
@@ -35,7 +34,7 @@ from swarmtui.util.descriptors import nonblocking_pipe, raise_limit
 TASKS_MAX = 2000
 THROTTLE_PAUSE_S = 0.05
 RECEIVE_BYTES = 256 * 1024
-GIVEN_MAX = 2  # descriptors passed with one request
+FDS_PER_REQUEST_MAX = 2  # descriptors passed with one request
 
 
 TYPE_CHECKING = False
@@ -60,42 +59,42 @@ class Recording:
 class Launcher:
     def __init__(self, node: socket.socket) -> None:
         self._node = node
-        self._frames = launcher_frames.FrameReader()
-        self._tasks = Tasks(self._tell_end)
-        self._pipes: dict[int, Running | Recording] = {}
-        self._given: list[int] = []  # descriptors received for requests that are not handled yet
-        self._last_program: list[str] = []
+        self._frames = frames.FrameReader()
+        self._tasks = Tasks(self._on_task_exit)
+        self._pipes: dict[int, RunningTask | Recording] = {}
+        self._received_fds: list[int] = []  # descriptors received for requests that are not handled yet
+        self._cleanup_argv: list[str] = []
         self._poll = select.poll()
         self._polled: set[int] = set()
-        self._woken, wake = nonblocking_pipe()
+        self._wakeup_fd, wake = nonblocking_pipe()
         signal.signal(signal.SIGCHLD, lambda *_: None)
         signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
         self._attachments = Attachments(self._poll)
         self._watch(node.fileno())
-        self._watch(self._woken)
+        self._watch(self._wakeup_fd)
 
     def run(self) -> None:
         """Serve requests until the node is gone, then kill all tasks."""
         try:
-            while self._turn():
+            while self._run_once():
                 continue
         finally:
-            beyond = self._tasks.kill_all()
-            if beyond:
-                print(f"launcher: {beyond}", file=sys.stderr, flush=True)
-            if self._last_program:
-                self._start_last_program(self._last_program)
+            survivors = self._tasks.kill_all()
+            if survivors:
+                print(f"launcher: {survivors}", file=sys.stderr, flush=True)
+            if self._cleanup_argv:
+                self._start_cleanup(self._cleanup_argv)
 
-    def _turn(self) -> bool:
+    def _run_once(self) -> bool:
         """Run one iteration of the event loop. Return False once the node is gone."""
         now = time.monotonic()
-        throttled = self._choose_pipes(now)
-        ready = {descriptor for descriptor, _ in self._poll.poll(self._patience_ms(now, throttled))}
+        throttled = self._update_polled_pipes(now)
+        ready = {descriptor for descriptor, _ in self._poll.poll(self._poll_timeout_ms(now, throttled))}
         if self._node.fileno() in ready and not self._serve_node():
             return False
-        if self._woken in ready:
+        if self._wakeup_fd in ready:
             with contextlib.suppress(BlockingIOError):
-                os.read(self._woken, 4096)
+                os.read(self._wakeup_fd, 4096)
             self._tasks.reap()
         for descriptor in ready & self._pipes.keys():
             running = self._pipes[descriptor]
@@ -104,31 +103,31 @@ class Launcher:
             if running.recorder.failure and not running.output_lost:
                 running.output_lost = True  # Report only once: writes to a nearly full disk fail intermittently.
                 with contextlib.suppress(OSError):
-                    self._tell({"lost": running.task, "reason": running.recorder.failure})
+                    self._send({"lost": running.task, "reason": running.recorder.failure})
             if isinstance(running, Recording) and not running.recorder.streams:
-                self._tell_exit(running.task, running.recorder, 0, 0, "")
+                self._send_exit(running.task, running.recorder, 0, 0, "")
         for descriptor, running in self._pipes.items():
             if running.recorder.flush_at and descriptor in self._polled:  # A throttled pipe may hold the line's rest.
                 running.recorder.flush(now)
         self._attachments.serve(ready)
-        self._tasks.look()
+        self._tasks.run_checks()
         return True
 
-    def _patience_ms(self, now: float, throttled: bool) -> float | None:
+    def _poll_timeout_ms(self, now: float, throttled: bool) -> float | None:
         """Return the time until the next check or flush is due, or None if there is none."""
-        look_at = self._tasks.next_look()
-        waits = [] if look_at is None else [look_at - now]
+        check_at = self._tasks.next_check_at()
+        waits = [] if check_at is None else [check_at - now]
         for descriptor in self._polled & self._pipes.keys():
             waits += [due - now for due in self._pipes[descriptor].recorder.flush_at.values()]
         if throttled:
             waits.append(THROTTLE_PAUSE_S)
         return max(0.0, min(waits)) * 1000 + 1 if waits else None
 
-    def _choose_pipes(self, now: float) -> bool:
+    def _update_polled_pipes(self, now: float) -> bool:
         """Poll only the pipes of tasks that are not throttled. Return True if any task is throttled."""
         throttled = False
         for descriptor, running in self._pipes.items():
-            if running.recorder.throttled(now) or self._attachments.hold_up(running.task, now):
+            if running.recorder.throttled(now) or self._attachments.should_throttle(running.task, now):
                 throttled = True
                 self._unwatch(descriptor)
             else:
@@ -154,25 +153,25 @@ class Launcher:
     def _serve_node(self) -> bool:
         """Handle the node's pending requests. Return False if the node is gone or has violated the protocol."""
         try:
-            data, given, _, _ = socket.recv_fds(self._node, RECEIVE_BYTES, GIVEN_MAX)
-            for descriptor in given:
+            data, received, _, _ = socket.recv_fds(self._node, RECEIVE_BYTES, FDS_PER_REQUEST_MAX)
+            for descriptor in received:
                 os.set_inheritable(descriptor, False)  # macOS has no MSG_CMSG_CLOEXEC.
-            self._given += given
+            self._received_fds += received
             if not data:
                 return False
             for frame in self._frames.feed(data):
-                self._tell(self._answer(frame))
+                self._send(self._handle_request(frame))
         except ConnectionError:  # The node died with a response unread.
             return False
-        except (OSError, launcher_frames.BadFrame) as error:
+        except (OSError, frames.BadFrame) as error:
             print(f"launcher: the connection to the node ended: {error}", file=sys.stderr, flush=True)
             return False
         return True
 
-    def _tell(self, frame: Frame) -> None:
-        self._node.sendall(launcher_frames.pack(frame))
+    def _send(self, frame: Frame) -> None:
+        self._node.sendall(frames.pack(frame))
 
-    def _answer(self, frame: Frame | None) -> Frame:
+    def _handle_request(self, frame: Frame | None) -> Frame:
         if frame is None:
             return {"n": None, "error": "not a JSON object"}
         number = frame.get("n")
@@ -181,27 +180,31 @@ class Launcher:
                 case "spawn":
                     return {"n": number, "pid": self._spawn(frame)}
                 case "signal":
-                    self._tasks.stop(self._find(frame), _want(frame, "signal", int), _want(frame, "patience", float))
+                    self._tasks.stop(
+                        self._find_task(frame),
+                        _require_field(frame, "signal", int),
+                        _require_field(frame, "patience", float),
+                    )
                 case "kill":
-                    self._tasks.kill(self._find(frame, ending=True))
+                    self._tasks.kill(self._find_task(frame, ending=True))
                 case "freeze":
-                    self._tasks.freeze(self._find(frame))
+                    self._tasks.freeze(self._find_task(frame))
                 case "thaw":
-                    self._tasks.thaw(self._find(frame))
+                    self._tasks.thaw(self._find_task(frame))
                 case "record":
-                    self._record(_want(frame, "task", str), _want(frame, "output", str))
+                    self._record(_require_field(frame, "task", str), _require_field(frame, "output", str))
                 case "finally":
-                    self._last_program = _want(frame, "argv", list)
+                    self._cleanup_argv = _require_field(frame, "argv", list)
                 case "enter":
-                    running = self._find(frame)
-                    attach = {"socket": self._attachments.admit(running)} if frame.get("attach") else {}
+                    running = self._find_task(frame)
+                    attach = {"socket": self._attachments.open_socket(running)} if frame.get("attach") else {}
                     reads = {"terminal": running.has_terminal, "reads": running.input >= 0}
-                    return {"n": number, **running.surroundings, **attach, **reads}
+                    return {"n": number, **running.context, **attach, **reads}
                 case other:
                     raise BadRequest(f"unknown request {other!r}")
-        except launcher_spawn.SpawnFailed as error:
+        except SpawnFailed as error:
             return {"n": number, "error": str(error), "step": error.step, "errno": error.number}
-        except (BadRequest, TooMany) as error:
+        except (BadRequest, TooManyClients) as error:
             return {"n": number, "error": str(error)}
         except OSError as error:
             return {"n": number, "error": error.strerror or str(error), "errno": error.errno or 0}
@@ -209,9 +212,9 @@ class Launcher:
             return {"n": number, "error": str(error)}
         return {"n": number}
 
-    def _find(self, frame: Frame, *, ending: bool = False) -> Running:
+    def _find_task(self, frame: Frame, *, ending: bool = False) -> RunningTask:
         """Return the task that the request names. With `ending`, also accept one whose main process has exited."""
-        task = _want(frame, "task", str)
+        task = _require_field(frame, "task", str)
         running = self._tasks.by_name.get(task)
         if running is None or (running.status is not None and not ending):
             raise BadRequest(f"task {task} is not running")
@@ -219,29 +222,33 @@ class Launcher:
 
     def _spawn(self, frame: Frame) -> int:
         """Validate a spawn request, start the task's process and begin recording its output. Return the PID."""
-        task, output, cwd = _want(frame, "task", str), _want(frame, "output", str), _want(frame, "cwd", str)
-        argv, env = _want(frame, "argv", list), _want(frame, "env", dict)
+        task, output, cwd = (
+            _require_field(frame, "task", str),
+            _require_field(frame, "output", str),
+            _require_field(frame, "cwd", str),
+        )
+        argv, env = _require_field(frame, "argv", list), _require_field(frame, "env", dict)
         texts = [*argv, *env, *env.values()]
-        mark = env.get(launcher_trees.MARK, "")
+        mark = env.get(trees.MARK, "")
         if task in self._tasks.by_name:
             raise BadRequest(f"task {task} is already running")
         if len(self._tasks.by_name) >= TASKS_MAX:
             raise BadRequest(f"too many tasks on this node (limit {TASKS_MAX})")
         if not argv or not all(isinstance(text, str) for text in texts):
             raise BadRequest("argv and env must contain strings, and argv must not be empty")
-        words = [to_bytes(text) for text in argv]
+        arguments = [to_bytes(text) for text in argv]
         variables = {to_bytes(key): to_bytes(value) for key, value in env.items()}
-        limits = _want(frame, "limits", dict) if frame.get("limits") else {}
+        limits = _require_field(frame, "limits", dict) if frame.get("limits") else {}
         if not all(isinstance(amount, int) for amount in limits.values()):
             raise BadRequest("limits must be integers")
-        owner = _want(frame, "owner", int) if frame.get("owner") else 0
+        owner = _require_field(frame, "owner", int) if frame.get("owner") else 0
         limiter = Limiter(mark, limits, time.monotonic()) if limits else None
         with (
             Streams(frame.get("input"), owner) as streams,
             limiter.starting() if limiter else contextlib.nullcontext() as enter,
         ):
-            pid = launcher_spawn.spawn(
-                words,
+            pid = spawn(
+                arguments,
                 variables,
                 to_bytes(cwd),
                 streams.theirs,
@@ -249,12 +256,12 @@ class Launcher:
                 has_terminal=streams.is_terminal,
                 before_exec=enter,
             )
-            names, entry = streams.keep()
+            names, stdin = streams.keep()
         row = read_process(pid)
-        root = launcher_trees.Root(pid, mark, row.start if row else 0)
+        root = trees.Root(pid, mark, row.start if row else 0)
         recorder = Recorder(os.fsdecode(to_bytes(output)), names, is_terminal=streams.is_terminal)
-        running = Running(task, root, recorder, {"env": env, "cwd": cwd}, entry, limiter)
-        recorder.show = partial(self._attachments.show, running)
+        running = RunningTask(task, root, recorder, {"env": env, "cwd": cwd}, stdin, limiter)
+        recorder.on_output = partial(self._attachments.send_output, running)
         self._tasks.add(running)
         for descriptor in names:
             self._pipes[descriptor] = running
@@ -262,15 +269,15 @@ class Launcher:
 
     def _record(self, task: str, output: str) -> None:
         """Record output from the next two received descriptors, which arrive in the same order as their requests."""
-        out_read, err_read = self._given[:GIVEN_MAX]
-        del self._given[:GIVEN_MAX]
+        out_read, err_read = self._received_fds[:FDS_PER_REQUEST_MAX]
+        del self._received_fds[:FDS_PER_REQUEST_MAX]
         streams = {out_read: "stdout", err_read: "stderr"}
         recording = Recording(task, Recorder(os.fsdecode(to_bytes(output)), streams))
         for descriptor in (out_read, err_read):
             os.set_blocking(descriptor, False)
             self._pipes[descriptor] = recording
 
-    def _start_last_program(self, argv: list[str]) -> None:
+    def _start_cleanup(self, argv: list[str]) -> None:
         """Start the cleanup command without waiting for it, because the launcher may be killed next."""
         null = (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0)
         try:
@@ -278,20 +285,20 @@ class Launcher:
         except OSError as error:
             print(f"launcher: {argv[0]}: {error.strerror}", file=sys.stderr, flush=True)
 
-    def _tell_end(self, running: Running, left: int) -> None:
+    def _on_task_exit(self, running: RunningTask, left: int) -> None:
         for descriptor in list(running.recorder.streams):
             self._forget_pipe(descriptor)
-        self._tell_exit(running.task, running.recorder, running.status, left, running.reason)
-        self._attachments.end(running)
+        self._send_exit(running.task, running.recorder, running.status, left, running.reason)
+        self._attachments.send_exit(running)
 
-    def _tell_exit(self, task: str, recorder: Recorder, status: int | None, left: int, reason: str) -> None:
+    def _send_exit(self, task: str, recorder: Recorder, status: int | None, left: int, reason: str) -> None:
         recorder.finish()
         how = {"status": status, "last": recorder.last_error_line, "left": left}
         with contextlib.suppress(OSError):  # The node has just died, which the next iteration detects.
-            self._tell({"exit": task, **how, "reason": reason})
+            self._send({"exit": task, **how, "reason": reason})
 
 
-def _want(frame: Frame, key: str, kind: type[T]) -> T:
+def _require_field(frame: Frame, key: str, kind: type[T]) -> T:
     value = frame.get(key)
     if not isinstance(value, kind):
         raise BadRequest(f"{key} is missing or not of type {kind.__name__}")

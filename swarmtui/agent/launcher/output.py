@@ -47,7 +47,7 @@ class Recorder:
     ) -> None:
         self.streams = streams  # the names of the open streams, keyed by descriptor
         self.is_terminal = is_terminal  # A terminal merges both streams and ends lines with CR LF.
-        self.show: Callable[[bytes], None] | None = None  # called with all data that is read
+        self.on_output: Callable[[bytes], None] | None = None  # called with all data that is read
         self.failure = ""  # why the last write failed, if it did
         self._path = os.path.join(directory, OUTPUT_NAME)
         self._file_bytes_max = file_bytes_max
@@ -88,15 +88,15 @@ class Recorder:
         if not data:
             self._close(descriptor)
             return False
-        if self.show is not None:
-            self.show(data)
+        if self.on_output is not None:
+            self.on_output(data)
         *whole, rest = (self._partial[name] + data).split(b"\n")
         if self.is_terminal:
             whole = [line.removesuffix(b"\r") for line in whole]
-        lines = [piece for line in whole for piece in _pieces(line)]
-        *begun, (self._partial[name], _) = _pieces(rest)
-        if lines or begun:
-            self._write(name, lines + begun)
+        lines = [piece for line in whole for piece in _split_long_line(line)]
+        *full_pieces, (self._partial[name], _) = _split_long_line(rest)
+        if lines or full_pieces:
+            self._write(name, lines + full_pieces)
         if self._partial[name]:
             self.flush_at.setdefault(name, time.monotonic() + FLUSH_AFTER_S)
         return True
@@ -105,7 +105,7 @@ class Recorder:
         """Store text that has waited too long for its newline."""
         for name in [name for name, due in self.flush_at.items() if due <= now]:
             del self.flush_at[name]
-            if piece := _complete_part(self._partial[name][self._flushed[name] :]):
+            if piece := _strip_incomplete_end(self._partial[name][self._flushed[name] :]):
                 self._flushed[name] += len(piece)
                 self._store(name, [(piece, True)])
 
@@ -132,25 +132,25 @@ class Recorder:
     def _write(self, name: str, lines: list[tuple[bytes, bool]]) -> None:
         """Store lines, omitting the part that `flush` already stored, and remember the last lines of stderr."""
         if name == "stderr" or self.is_terminal:
-            spoken = (words for line, _ in reversed(lines) if (words := one_line(_text_of(line)[0]).rstrip()))
+            non_blank = (text for line, _ in reversed(lines) if (text := one_line(_decode_line(line)[0]).rstrip()))
             self._error_lines += reversed(
-                [words[:LAST_LINE_CHARACTERS_MAX] for words in islice(spoken, ERROR_LINES_KEPT)]
+                [text[:LAST_LINE_CHARACTERS_MAX] for text in islice(non_blank, ERROR_LINES_KEPT)]
             )
             del self._error_lines[:-ERROR_LINES_KEPT]
-        (first, goes_on), flushed = lines[0], self._flushed[name]
+        (first, is_partial), flushed = lines[0], self._flushed[name]
         self._flushed[name] = max(0, flushed - len(first))
         self.flush_at.pop(name, None)
-        self._store(name, [(first[flushed:], goes_on), *lines[1:]])
+        self._store(name, [(first[flushed:], is_partial), *lines[1:]])
 
     def _store(self, name: str, lines: list[tuple[bytes, bool]]) -> None:
         head = f'{{"time":{time.time():.3f},"stream":"{name}","text":'
-        texts = [(*_text_of(line), partial) for line, partial in lines]
+        texts = [(*_decode_line(line), partial) for line, partial in lines]
         data = "".join(
             [f"{head}{quote(text)}{raw}{PARTIAL if partial else ''}}}\n" for text, raw, partial in texts]
         ).encode()
         self._allowance -= len(data)
         try:
-            self._rotate_for(len(data))
+            self._open_or_rotate(len(data))
             self._append(data)
             self.failure = ""
         except OSError as error:  # If the disk is full or gone, the output is lost but the task keeps running.
@@ -166,7 +166,7 @@ class Recorder:
             self._torn = data[written - 1 : written] != b"\n"
             data = data[written:]
 
-    def _rotate_for(self, more: int) -> None:
+    def _open_or_rotate(self, more: int) -> None:
         """Open the file, rotating it first if `more` bytes would exceed its size limit."""
         if self._file >= 0 and self._size + more > self._file_bytes_max:
             os.close(self._file)
@@ -181,7 +181,7 @@ class Recorder:
             self._torn = False
 
 
-def _text_of(line: bytes) -> tuple[str, str]:
+def _decode_line(line: bytes) -> tuple[str, str]:
     """Decode a line. Return its text and, if decoding loses bytes, a JSON field with the raw line."""
     kept = line.rstrip(b"\r")
     try:
@@ -193,13 +193,13 @@ def _text_of(line: bytes) -> tuple[str, str]:
     return text, f',"raw":"{binascii.b2a_base64(line, newline=False).decode()}"'
 
 
-def _complete_part(data: bytes) -> bytes:
+def _strip_incomplete_end(data: bytes) -> bytes:
     """Strip a trailing incomplete UTF-8 character, and carriage returns that may belong to the line ending."""
     _, length = codecs.utf_8_decode(data, "replace", False)
     return data[:length].rstrip(b"\r")
 
 
-def _pieces(line: bytes) -> list[tuple[bytes, bool]]:
+def _split_long_line(line: bytes) -> list[tuple[bytes, bool]]:
     """Split a line at character boundaries into pieces of at most LINE_BYTES_MAX. Return (piece, is_partial) pairs."""
     pieces = []
     while len(line) > LINE_BYTES_MAX:

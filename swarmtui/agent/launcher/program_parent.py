@@ -32,34 +32,34 @@ if __name__ == "__main__":  # Find the package, and keep sibling files from shad
     sys.path.append(os.path.abspath(os.path.join(__file__, "../../../..")))
     sys.path.extend(filter(None, [sys.argv.pop(1)]))
 
-from swarmtui.agent.launcher import spawn as launcher_spawn
-from swarmtui.agent.launcher import trees as launcher_trees
+from swarmtui.agent.launcher import trees
+from swarmtui.agent.launcher.spawn import die_with_parent
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS, become_subreaper, signal_on_parent_exit
 from swarmtui.platforms.process_table import Process, below
 from swarmtui.platforms.processes import scan
 from swarmtui.util.descriptors import nonblocking_pipe
 
-SIGNALS_HEARD = (signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP, signal.SIGTSTP)
-REST_GRACE_S = 1.5  # grace period for the remaining processes, if the program was signalled
-LOOK_S = 0.02  # between scans for remaining processes
+HANDLED_SIGNALS = (signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP, signal.SIGTSTP)
+LEFTOVER_GRACE_S = 1.5  # grace period for the remaining processes, if the program was signalled
+POLL_INTERVAL_S = 0.02  # between scans for remaining processes
 RECEIVE_BYTES = 4096
-EMPTY_LOOKS_MAX = 3  # empty scans after which a changing process table is trusted
+EMPTY_SCANS_MAX = 3  # empty scans after which a changing process table is trusted
 
 
 class Supervisor:
     def __init__(self, control: socket.socket, own_group: bool, path: str, argv: list[str]) -> None:
         self._control = control
         self._ends_at = float("inf")
-        self._asked = False  # whether the program was sent a signal other than SIGCONT
+        self._was_signalled = False  # whether the program was sent a signal other than SIGCONT
         self._received = b""
-        woken, wake = nonblocking_pipe()
-        self._woken = woken
+        wakeup_fd, wake = nonblocking_pipe()
+        self._wakeup_fd = wakeup_fd
         self._poll = select.poll()  # select() rejects descriptors above 1023, which the parent may pass.
-        for descriptor in (control.fileno(), woken):
+        for descriptor in (control.fileno(), wakeup_fd):
             self._poll.register(descriptor, select.POLLIN)
-        given_mask = signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD, *SIGNALS_HEARD})
+        given_mask = signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD, *HANDLED_SIGNALS})
         signal.signal(signal.SIGCHLD, lambda *_: None)  # The parent may have set SIGCHLD to be ignored.
-        for number in SIGNALS_HEARD:
+        for number in HANDLED_SIGNALS:
             if signal.getsignal(number) is not signal.SIG_IGN:  # Keep the effect of `nohup`.
                 signal.signal(number, self._on_signal)  # The program would inherit SIG_IGN.
         signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
@@ -67,65 +67,65 @@ class Supervisor:
             argv,
             executable=path,
             process_group=0 if own_group else None,
-            preexec_fn=_begin_with(given_mask, os.getpid()),
+            preexec_fn=_make_preexec(given_mask, os.getpid()),
         )
 
     def run(self) -> int:
         """Wait for the program to exit, kill what it leaves behind, and return its exit code."""
         code = self._run()
         if code is None:
-            launcher_trees.kill_all(os.getpid())
+            trees.kill_all(os.getpid())
             return -signal.SIGKILL
         return code
 
     def _run(self) -> int | None:
         """Return the program's exit code, or None if everything must be killed now."""
         while (code := self._reap()) is None:
-            if not self._listen(None):
+            if not self._wait_for_event(None):
                 return None
-        give_up = time.monotonic() + (REST_GRACE_S if self._asked else 0.0)
+        give_up = time.monotonic() + (LEFTOVER_GRACE_S if self._was_signalled else 0.0)
         empty = 0
-        while empty < EMPTY_LOOKS_MAX:
-            left, certain = self._rest()
-            empty = EMPTY_LOOKS_MAX if certain and not left else 0 if left else empty + 1
+        while empty < EMPTY_SCANS_MAX:
+            left, certain = self._scan_session()
+            empty = EMPTY_SCANS_MAX if certain and not left else 0 if left else empty + 1
             if left and time.monotonic() >= give_up:
-                launcher_trees.kill(left, os.getpgrp())
-            if left and not self._listen(LOOK_S):
+                trees.kill(left, os.getpgrp())
+            if left and not self._wait_for_event(POLL_INTERVAL_S):
                 return None
             self._reap()
         return code
 
     def _on_signal(self, *_: object) -> None:
         """Note a signal from the terminal, which the program has received too."""
-        self._asked = True
+        self._was_signalled = True
 
-    def _listen(self, patience_s: float | None) -> bool:
+    def _wait_for_event(self, timeout_s: float | None) -> bool:
         """Wait for a command or a child's exit. Return False at end-of-file or when the deadline has passed."""
         left_s = self._ends_at - time.monotonic()
-        waits = [each for each in (patience_s, left_s) if each is not None and each != float("inf")]
+        waits = [each for each in (timeout_s, left_s) if each is not None and each != float("inf")]
         control = self._control.fileno()
-        patience_ms = max(0.0, min(waits)) * 1000 + 1 if waits else None
-        ready = {descriptor for descriptor, _ in self._poll.poll(patience_ms)}
-        if self._woken in ready:
+        timeout_ms = max(0.0, min(waits)) * 1000 + 1 if waits else None
+        ready = {descriptor for descriptor, _ in self._poll.poll(timeout_ms)}
+        if self._wakeup_fd in ready:
             with contextlib.suppress(BlockingIOError):
-                os.read(self._woken, RECEIVE_BYTES)
+                os.read(self._wakeup_fd, RECEIVE_BYTES)
         if control in ready:
             data = self._control.recv(RECEIVE_BYTES)
             if not data:
                 return False
             *lines, self._received = (self._received + data).split(b"\n")
             for line in lines:
-                self._obey(*line.decode().split())
+                self._execute(*line.decode().split())
         return time.monotonic() < self._ends_at
 
-    def _obey(self, order: str, value: str) -> None:
-        if order == "left":
+    def _execute(self, command: str, value: str) -> None:
+        if command == "left":
             self._ends_at = time.monotonic() + float(value)
-        elif order == "signal":
-            self._asked = self._asked or int(value) != signal.SIGCONT
-            launcher_trees.send(self._rest()[0], int(value))
+        elif command == "signal":
+            self._was_signalled = self._was_signalled or int(value) != signal.SIGCONT
+            trees.send(self._scan_session()[0], int(value))
 
-    def _rest(self) -> tuple[list[Process], bool]:
+    def _scan_session(self) -> tuple[list[Process], bool]:
         """Return the program's live processes in this session, and whether the scan is certainly complete."""
         table = scan()
         own = os.getpid()
@@ -146,29 +146,29 @@ class Supervisor:
         return code
 
 
-def _begin_with(mask: set[int], parent: int):  # type: ignore[no-untyped-def]  # importing typing takes longer than all the rest
+def _make_preexec(mask: set[int], parent: int):  # type: ignore[no-untyped-def]  # importing typing takes longer than all the rest
     """Return a `preexec_fn` that restores the inherited signal mask and, on Linux, ties the child's life to ours."""
 
-    def begin() -> None:
+    def preexec() -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
-        launcher_spawn.die_with(parent)
+        die_with_parent(parent)
 
-    return begin
+    return preexec
 
 
 def main(control: str, own_group: str, path: str, *argv: str) -> None:
     become_subreaper()
     signal_on_parent_exit(signal.SIGCONT)  # Wake up and clean up even if paused together with the parent.
-    with socket.socket(fileno=int(control)) as orders:
-        orders.set_inheritable(False)
+    with socket.socket(fileno=int(control)) as connection:
+        connection.set_inheritable(False)
         try:
-            supervisor = Supervisor(orders, own_group == "1", path, list(argv))
+            supervisor = Supervisor(connection, own_group == "1", path, list(argv))
         except OSError as error:
             answer = f"refused {error.errno}"
         else:
             answer = f"ended {supervisor.run()}"
         with contextlib.suppress(OSError):  # The parent is gone.
-            orders.sendall(answer.encode())
+            connection.sendall(answer.encode())
     os._exit(0)
 
 

@@ -12,31 +12,31 @@ import contextlib
 import errno
 import os
 
-LOOK_S = 2.0  # between test forks, while tasks run
-LOOK_AGAIN_S = 0.5  # after a failed fork
+POLL_INTERVAL_S = 2.0  # between test forks, while tasks run
+RETRY_INTERVAL_S = 0.5  # after a failed fork
 NEW_S = 60.0  # Processes count as new if started this soon before the newest one.
 SUSPECT_THREADS_MIN = 100  # A task that started fewer processes and threads is never killed.
 SUSPECT_THREAD_SECONDS = 1000  # A task with 100 new threads is killed after 10 s of shortage, one with 1,000 after 1 s.
 
 
 class Shortage:
-    """Tracks how long forking has been failing. Call `look` when `look_at` is due."""
+    """Tracks how long forking has been failing. Call `check` when `check_at` is due."""
 
     def __init__(self) -> None:
-        self.look_at = 0.0
+        self.check_at = 0.0
         self._since: float | None = None
 
-    def look(self, now: float) -> float:
+    def check(self, now: float) -> float:
         """Try to fork. Return for how many seconds that has been failing, or 0 on success."""
-        if _may_fork():
+        if _can_fork():
             self._since = None
-            self.look_at = now + LOOK_S
+            self.check_at = now + POLL_INTERVAL_S
             return 0.0
         self._since = now if self._since is None else self._since
-        self.look_at = now + LOOK_AGAIN_S
+        self.check_at = now + RETRY_INTERVAL_S
         return now - self._since
 
-    def begin_anew(self) -> None:
+    def reset(self) -> None:
         """Restart the timer after a task was killed, to see whether that helped."""
         self._since = None
 
@@ -46,7 +46,7 @@ def is_culprit(threads: int, lasted_s: float) -> bool:
     return threads >= SUSPECT_THREADS_MIN and threads * lasted_s >= SUSPECT_THREAD_SECONDS
 
 
-def _may_fork() -> bool:
+def _can_fork() -> bool:
     """Whether a fork succeeds. Trying takes about 0.3 ms and is the only way to know."""
     try:
         pid = os.fork()

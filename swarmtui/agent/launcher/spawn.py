@@ -46,24 +46,24 @@ def spawn(
     terminal. The child waits while `before_exec` is called with its PID.
     """
     launcher = os.getpid()
-    word_read, word_write = os.pipe()  # carries the child's error; a successful exec closes it
+    error_read, error_write = os.pipe()  # carries the child's error; a successful exec closes it
     try:
         try:
             pid = os.fork() if before_exec is None else _fork_and_hold(before_exec)
             if pid == 0:
-                _child(launcher, argv, env, cwd, streams, has_terminal, label, word_write)
+                _exec_child(launcher, argv, env, cwd, streams, has_terminal, label, error_write)
         except OSError as error:
             raise SpawnFailed("fork", error.errno or 0) from None
         finally:
-            os.close(word_write)
-        word = b""
-        while chunk := os.read(word_read, 64):
-            word += chunk
+            os.close(error_write)
+        failure = b""
+        while chunk := os.read(error_read, 64):
+            failure += chunk
     finally:
-        os.close(word_read)
-    if word:
+        os.close(error_read)
+    if failure:
         os.waitpid(pid, 0)
-        step, _, number = word.decode().partition(" ")
+        step, _, number = failure.decode().partition(" ")
         raise SpawnFailed(step, int(number))
     return pid
 
@@ -84,14 +84,14 @@ def _fork_and_hold(meanwhile: Callable[[int], None]) -> int:
     return pid
 
 
-def die_with(parent: int) -> None:
+def die_with_parent(parent: int) -> None:
     """Have this process killed when its parent exits, if the system supports that."""
     signal_on_parent_exit(signal.SIGKILL)
     if os.getppid() != parent:  # The parent has already died, so no signal will come.
         os._exit(127)
 
 
-def _child(
+def _exec_child(
     launcher: int,
     argv: list[bytes],
     env: dict[bytes, bytes],
@@ -99,13 +99,13 @@ def _child(
     streams: tuple[int, int, int],
     has_terminal: bool,
     label: int,
-    word: int,
+    error_write: int,
 ) -> None:
     """Set up the forked child and exec the program. Never returns."""
     step = "fork"
     try:
         os.setsid()
-        die_with(launcher)
+        die_with_parent(launcher)
         for number in SIGNALS_RESET:
             signal.signal(number, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_SETMASK, ())
@@ -120,8 +120,8 @@ def _child(
         step = "exec"
         os.execve(argv[0], argv, env)
     except OSError as error:
-        os.write(word, f"{step} {error.errno or 0}".encode())
+        os.write(error_write, f"{step} {error.errno or 0}".encode())
     except (ValueError, TypeError):  # For example, an argument contains a null byte.
-        os.write(word, f"{step} {errno.EINVAL}".encode())
+        os.write(error_write, f"{step} {errno.EINVAL}".encode())
     finally:
         os._exit(127)

@@ -29,7 +29,7 @@ class Streams:
         self.is_terminal = kind == "terminal"
         self.theirs = (-1, -1, -1)  # the program's stdin (-1 for none), stdout and stderr
         self._outputs: dict[int, str] = {}
-        self._entry = -1
+        self._stdin = -1
         self._opened: list[int] = []
 
     def __enter__(self) -> Self:
@@ -55,17 +55,17 @@ class Streams:
     def _open_terminal(self) -> None:
         ours, theirs = self._open(os.openpty())
         set_size(ours, ROWS, COLUMNS)
-        self._entry = os.dup(ours)
-        self._opened.append(self._entry)
+        self._stdin = os.dup(ours)
+        self._opened.append(self._stdin)
         self._outputs = {ours: "stdout"}
         self.theirs = (theirs, theirs, theirs)
 
     def _open_pipes(self) -> None:
         out_read, out_write = self._open(os.pipe())
         err_read, err_write = self._open(os.pipe())
-        entry_read, self._entry = self._open(os.pipe()) if self._kind == "pipe" else (-1, -1)
+        stdin_read, self._stdin = self._open(os.pipe()) if self._kind == "pipe" else (-1, -1)
         self._outputs = {out_read: "stdout", err_read: "stderr"}
-        self.theirs = (entry_read, out_write, err_write)
+        self.theirs = (stdin_read, out_write, err_write)
 
     def _open(self, pair: tuple[int, int]) -> tuple[int, int]:
         self._opened += pair
@@ -75,8 +75,8 @@ class Streams:
         """Take over the launcher's ends. Return the output names keyed by descriptor, and the input descriptor or
         -1.
         """
-        for descriptor in (*self._outputs, self._entry):
+        for descriptor in (*self._outputs, self._stdin):
             if descriptor >= 0:
                 os.set_blocking(descriptor, False)
                 self._opened.remove(descriptor)
-        return self._outputs, self._entry
+        return self._outputs, self._stdin

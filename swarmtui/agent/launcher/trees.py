@@ -36,7 +36,7 @@ STUCK_AFTER_S = 10.0  # A process that survives SIGKILL for this long is blocked
 STUCK_PAUSE_S = 1.0
 KILL_CHILDREN_S = 0.05  # time limit for the fast path of `kill_all`
 KILL_CHILDREN_PAUSE_S = 0.001
-EMPTY_LOOKS_MAX = 20  # empty scans after which a process table that keeps changing is trusted
+EMPTY_SCANS_MAX = 20  # empty scans after which a process table that keeps changing is trusted
 
 
 def mark_of(pid: int) -> str:
@@ -71,7 +71,7 @@ def members(root: Root, others: list[Root], launcher: int, table: Table | None =
     for process in table.values():
         if process.zombie or process.pid == launcher:
             continue
-        top = _top(process, table, launcher)
+        top = _top_ancestor(process, table, launcher)
         if top is None or top.pid in owned:
             continue
         if top.pid == root.pid or root.pid in (top.session, process.session):
@@ -93,7 +93,7 @@ def _orphans(table: Table, sessions: Container[int], is_ours: Callable[[str], bo
     return [process for process in below(ours, table) if not process.zombie]
 
 
-def _top(process: Process, table: Table, launcher: int) -> Process | None:
+def _top_ancestor(process: Process, table: Table, launcher: int) -> Process | None:
     """Return the launcher's child that `process` is or descends from, or None."""
     for _ in range(len(table)):
         if process.parent == launcher:
@@ -105,7 +105,7 @@ def _top(process: Process, table: Table, launcher: int) -> Process | None:
     return None
 
 
-def newcomers(roots: list[Root], launcher: int, within_s: float) -> dict[int, int]:
+def count_new_threads(roots: list[Root], launcher: int, within_s: float) -> dict[int, int]:
     """Count the processes and threads that each task started within `within_s` before the system's newest process.
 
     The result is keyed by the PID of the task's main process.
@@ -114,7 +114,7 @@ def newcomers(roots: list[Root], launcher: int, within_s: float) -> dict[int, in
     since = max((process.start for process in table.values()), default=0) - int(within_s * TICKS)
     found = {root.pid: 0 for root in roots}
     for process in table.values():
-        top = None if process.zombie else _top(process, table, launcher)
+        top = None if process.zombie else _top_ancestor(process, table, launcher)
         if top is None:
             continue
         owner = next((pid for pid in (top.pid, top.session, process.session) if pid in found), None)
@@ -134,7 +134,7 @@ def _new_threads(process: Process, since: int) -> int:
     return sum(start >= since for start in thread_starts(process.pid))
 
 
-def out_of_reach(process: Process | Root) -> bool:
+def is_unkillable(process: Process | Root) -> bool:
     """Whether the process cannot be signalled because it switched to another user, as with `sudo`."""
     try:
         os.kill(process.pid, 0)
@@ -147,7 +147,7 @@ def kill(processes: list[Process], launcher_group: int) -> None:
     """Kill the processes, groups first: the kernel kills a group atomically, so a fork loop in it cannot escape."""
     killed = {launcher_group, 0, 1}
     for process in processes:
-        if process.group not in killed and is_there(process):
+        if process.group not in killed and _is_same_process(process):
             killed.add(process.group)
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.killpg(process.group, signal.SIGKILL)
@@ -157,12 +157,12 @@ def kill(processes: list[Process], launcher_group: int) -> None:
 def send(processes: list[Process], number: int) -> None:
     """Send a signal to each process that still exists."""
     for process in processes:
-        if is_there(process):
+        if _is_same_process(process):
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.kill(process.pid, number)
 
 
-def is_there(process: Process) -> bool:
+def _is_same_process(process: Process) -> bool:
     """Whether the process still exists in the same group, and its PID has not been reused."""
     now = read_process(process.pid)
     return now is not None and (now.start, now.group) == (process.start, process.group)
@@ -198,13 +198,15 @@ def kill_all(launcher: int, roots: Sequence[Root] = ()) -> list[int]:
         if ADOPTS_ORPHANS:
             _kill_newest_first(launcher)
         table = scan()
-        living = [process for process in table.values() if not process.zombie and _top(process, table, launcher)]
+        living = [
+            process for process in table.values() if not process.zombie and _top_ancestor(process, table, launcher)
+        ]
         living += _orphans(table, sessions, lambda mark: mark in marks)
-        beyond = [process.pid for process in living if out_of_reach(process)]
-        living = [process for process in living if process.pid not in beyond]
+        unkillable = [process.pid for process in living if is_unkillable(process)]
+        living = [process for process in living if process.pid not in unkillable]
         empty = 0 if living else empty + 1
-        if not living and (not table.vanished or empty == EMPTY_LOOKS_MAX):
-            return beyond
+        if not living and (not table.vanished or empty == EMPTY_SCANS_MAX):
+            return unkillable
         kill(living, own_group)
         _reap_all()
         time.sleep(pause_s)

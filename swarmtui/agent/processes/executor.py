@@ -18,7 +18,7 @@ from swarmtui.agent.processes.probes import Probe, ProcessPorts, make_probe
 from swarmtui.agent.task.credentials import make_task_credentials
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import Program, Surroundings, make_program
-from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, Tell, silent
+from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed, TaskRejected, silent
 from swarmtui.agent.task.ports import Ports
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.agent.task.volume_claims import WritableVolume
@@ -42,7 +42,9 @@ class ProcessExecutor:
         self._ports = ports or Ports(*around.manifest.task_ports)
         self._tasks = around.directory / "tasks"
 
-    async def prepare(self, task: Task, addresses: Mapping[str, str], tell: Tell = silent) -> ProcessWorkload:
+    async def prepare(
+        self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress = silent
+    ) -> ProcessWorkload:
         try:
             return await run_in_thread(self._prepare, task, addresses)
         except OSError as error:  # For example, the node is out of file descriptors.
@@ -67,7 +69,7 @@ class ProcessExecutor:
             release()
             raise
         grace_s = min(task.spec.container_spec.stop_grace_period_ns / SECOND_NS, GRACE_S_MAX)
-        stop = StopOrder(stop_signal, grace_s)
+        stop = StopSettings(stop_signal, grace_s)
         check = check_of(task.spec.container_spec)
         return ProcessWorkload(
             task.id, program, output, port, task.ports, check, stop, _limits(task), self._launcher, release
@@ -96,7 +98,7 @@ def _limits(task: Task) -> Limits:
 
 
 @attrs.frozen
-class StopOrder:
+class StopSettings:
     """A task's stop signal and grace period."""
 
     signal: int
@@ -114,7 +116,7 @@ class ProcessWorkload:
         port: int,
         published: tuple[PortConfig, ...],
         check: HealthConfig | None,
-        stop: StopOrder,
+        stop: StopSettings,
         limits: Limits,
         launcher: LauncherLink,
         release: functools.partial[None],
@@ -165,7 +167,7 @@ class ProcessWorkload:
                 dict(program.env),
                 program.cwd,
                 str(self._output),
-                program.entry,
+                program.stdin_kind,
                 self._limits,
                 owner=program.uid,
             )
@@ -192,34 +194,34 @@ class ProcessWorkload:
         return Exit(code, ended.last_line, ended.lost, ended.reason)
 
     async def stop(self) -> None:
-        await self._try(TaskAction.STOP)
+        await self._try_action(TaskAction.STOP)
         with trio.move_on_after(self._stop.grace_s):
             await self.wait()
             return
-        await self._try(TaskAction.KILL)
+        await self._try_action(TaskAction.KILL)
         await self.wait()
 
-    async def _try(self, action: TaskAction) -> None:
+    async def _try_action(self, action: TaskAction) -> None:
         """Apply an action, ignoring failure, because the task may have just exited."""
         try:
-            await self._act(action)
+            await self._send_action(action)
         except (LauncherRefused, LauncherLost):
             return
 
-    async def act(self, action: TaskAction) -> None:
+    async def apply_action(self, action: TaskAction) -> None:
         try:
-            await self._act(action)
+            await self._send_action(action)
         except (LauncherRefused, LauncherLost) as error:
             raise TaskFailed(str(error)) from None
 
-    async def _act(self, action: TaskAction) -> None:
+    async def _send_action(self, action: TaskAction) -> None:
         match action:
             case TaskAction.KILL:
                 await self._launcher.kill(self._task_id)
             case TaskAction.STOP:
                 await self._launcher.signal(self._task_id, self._stop.signal, self._stop.grace_s)
                 if self._paused:  # A paused process cannot handle the signal.
-                    await self._act(TaskAction.RESUME)
+                    await self._send_action(TaskAction.RESUME)
             case TaskAction.PAUSE:
                 self._paused = True
                 await self._launcher.freeze(self._task_id)

@@ -34,13 +34,15 @@ class TaskListeners:
 
         This is cheap, but misses a process in a separate session until `search` has found it.
         """
-        return self._among([self._last_listener], port) or self._among(filter(self._is_in_session, psutil.pids()), port)
+        return self._find_among([self._last_listener], port) or self._find_among(
+            filter(self._is_in_session, psutil.pids()), port
+        )
 
     def search(self, port: int) -> set[str]:
         """Return the same as `find`, but scan the whole process table."""
         table = scan()
         known = [row for row in table.values() if self._is_in_session(row.pid) or self._root.is_marked(row)]
-        return self._among((row.pid for row in below(known, table)), port)
+        return self._find_among((row.pid for row in below(known, table)), port)
 
     def _is_in_session(self, pid: int) -> bool:
         try:
@@ -48,7 +50,7 @@ class TaskListeners:
         except OSError:
             return False
 
-    def _among(self, pids: Iterable[int], port: int) -> set[str]:
+    def _find_among(self, pids: Iterable[int], port: int) -> set[str]:
         for pid in pids:
             if addresses := _addresses(pid, port):
                 self._last_listener = pid

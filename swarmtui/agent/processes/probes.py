@@ -46,7 +46,7 @@ class ProcessPorts:
             return stream, port
         raise NothingListens(port)
 
-    async def unless_taken(self, probe: Probe) -> str:
+    async def run_unless_port_is_taken(self, probe: Probe) -> str:
         """Run `probe`, but fail if another process has the task's port, because `curl` would have reached that one."""
         if (why := await probe()) or not self._port:
             return why
@@ -72,11 +72,14 @@ def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: P
     """Return the function that runs the program's health check. `directory` holds the task's output."""
     match program.test:
         case (Kind.COMMAND, *argv):
-            return partial(ports.unless_taken, _Command(task_id, argv, program, directory / DIRECTORY, launcher).look)
-    return probe_from_outside(program.test, ports.connect, directory)
+            return partial(
+                ports.run_unless_port_is_taken,
+                _CommandProbe(task_id, argv, program, directory / DIRECTORY, launcher).run,
+            )
+    return make_builtin_probe(program.test, ports.connect, directory)
 
 
-def probe_from_outside(test: tuple[str, ...], connect: Connect, directory: Path, open_for_s: float = 0.0) -> Probe:
+def make_builtin_probe(test: tuple[str, ...], connect: Connect, directory: Path, open_for_s: float = 0.0) -> Probe:
     """Return a `tcp`, `http` or `output` probe. A `tcp` probe passes if its connection stays open for `open_for_s`."""
     match test:
         case (Kind.TCP, *rest):
@@ -84,11 +87,11 @@ def probe_from_outside(test: tuple[str, ...], connect: Connect, directory: Path,
         case (Kind.HTTP, address):
             return partial(check_http, connect, address)
         case (Kind.OUTPUT, text):
-            return _Output(directory / OUTPUT_NAME, text).look
+            return _OutputProbe(directory / OUTPUT_NAME, text).run
     raise ValueError(f"invalid health check {test}")
 
 
-class _Output:
+class _OutputProbe:
     """A health check that passes for good once the task has printed a given text."""
 
     def __init__(self, path: Path, text: str) -> None:
@@ -97,22 +100,22 @@ class _Output:
         self._search = TextSearch(text)
         self._seen = False
 
-    async def look(self) -> str:
+    async def run(self) -> str:
         self._seen = self._seen or await run_in_thread(self._read)
         return "" if self._seen else f"it has not printed {self._text!r} yet"
 
     def _read(self) -> bool:
         if self._reader is None:
             self._reader = OutputReader(self._path)
-            self._reader.begin(OUTPUT_LINES)
-        while lines := self._reader.more()[0]:
+            self._reader.seek_tail(OUTPUT_LINES)
+        while lines := self._reader.read_chunk()[0]:
             if any(map(self._search.feed, lines)):
                 self._reader.close()
                 return True
         return False
 
 
-class _Command:
+class _CommandProbe:
     """A health check that runs a command with the task's environment and working directory."""
 
     def __init__(
@@ -124,7 +127,7 @@ class _Command:
         self._env = {**program.env, MARK: f"{program.env[MARK]}.health"}
         self._launcher = launcher
 
-    async def look(self) -> str:
+    async def run(self) -> str:
         try:
             self._directory.mkdir(mode=0o700, exist_ok=True)
             child = await self._launcher.spawn(
@@ -136,13 +139,13 @@ class _Command:
             ended = await child.ended()
         except trio.Cancelled:
             with trio.move_on_after(KILL_LIMIT_S, shield=True):
-                await self._end(child)
+                await self._kill(child)
             raise
         if ended.status == 0:
             return ""
         return ended.last_line or f"the health check exited with code {ended.status}"
 
-    async def _end(self, child: Child) -> None:
+    async def _kill(self, child: Child) -> None:
         try:
             await self._launcher.kill(self._name)
         except (LauncherRefused, LauncherLost):

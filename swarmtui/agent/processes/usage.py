@@ -42,22 +42,22 @@ def memory_bytes_of_machine() -> int:
 def usage_of(pids: Iterable[int]) -> Mapping[int, Usage]:
     """Return the usage of each task that still runs, keyed by the PID of its main process. Blocking."""
     table = scan()
-    return {pid: _sum(_tree(table[pid], table)) for pid in pids if pid in table}
+    return {pid: _total_usage(_task_processes(table[pid], table)) for pid in pids if pid in table}
 
 
 def pids_of_task(pid: int) -> list[int]:
     """Return the PIDs of the task whose main process is `pid`."""
     table = scan()
-    return sorted(process.pid for process in _tree(table[pid], table)) if pid and pid in table else []
+    return sorted(process.pid for process in _task_processes(table[pid], table)) if pid and pid in table else []
 
 
-def _tree(first: Process, table: Table) -> list[Process]:
+def _task_processes(first: Process, table: Table) -> list[Process]:
     """Return a task's processes, including the orphans in its session."""
     session = [process for process in table.values() if process.session == first.pid]
     return below([first, *session], table)
 
 
-def _sum(rows: list[Process]) -> Usage:
+def _total_usage(rows: list[Process]) -> Usage:
     read, written = map(sum, zip(*map(disk_bytes, rows), strict=True))
     cpu_s = sum(row.cpu_s for row in rows)
     return Usage(time.monotonic(), cpu_s, sum(map(proportional_bytes, rows)), read, written, len(rows))

@@ -22,7 +22,7 @@ CERTIFICATE_NAME = "task.pem"
 AUTHORITY_NAME = "ca.pem"
 
 
-def task_credentials_of(private: Path) -> Path:
+def credentials_directory(private: Path) -> Path:
     """Return the credentials directory inside a task's private directory."""
     return private / CREDENTIALS_NAME
 
@@ -32,7 +32,7 @@ def make_task_credentials(around: Surroundings, private: Path) -> None:
 
     The certificate is omitted if the node has none, as in an older version's cluster before its next `up`.
     """
-    task_credentials = task_credentials_of(private)
+    task_credentials = credentials_directory(private)
     for directory in (task_credentials, task_credentials / "ca"):
         directory.mkdir(mode=0o700, exist_ok=True)
     if not _link(task_credentials / MANIFEST_NAME, around.state_directory / MANIFEST_NAME):

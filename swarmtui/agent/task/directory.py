@@ -53,9 +53,9 @@ class TaskDirectory:
     @property
     def output(self) -> Path:
         """The directory that holds the task's output."""
-        return self.path if os.path.exists(self.path / OUTPUT_NAME) else self._outside() or self.path
+        return self.path if os.path.exists(self.path / OUTPUT_NAME) else self._shared_output() or self.path
 
-    def _outside(self) -> Path | None:
+    def _shared_output(self) -> Path | None:
         node = self.tasks.parent
         output = find_output(node.parent.parent)
         return None if output is None else output / node.name / self.task_id
@@ -67,17 +67,17 @@ class TaskDirectory:
     def make_with_output(self) -> Path:
         """Create the task's directory and its output directory, and return the latter."""
         self.make()
-        if (outside := self._outside()) is not None:
+        if (shared := self._shared_output()) is not None:
             with suppress(OSError):
-                for directory in (outside.parent, outside):
+                for directory in (shared.parent, shared):
                     directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
-                return outside
+                return shared
             (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # This makes `output` return the task's directory.
         return self.path
 
     def remove(self) -> None:
-        if (outside := self._outside()) is not None:
-            shutil.rmtree(outside, ignore_errors=True)
+        if (shared := self._shared_output()) is not None:
+            shutil.rmtree(shared, ignore_errors=True)
         shutil.rmtree(self.path, ignore_errors=True)
 
     def save_status(self, status: TaskStatus) -> None:

@@ -17,8 +17,8 @@ from pathlib import Path
 import attrs
 
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.other_user import account_of, give, may_be_others, run_as, variables_of
-from swarmtui.agent.task.secret_files import SECRETS_NAME, hand_to, with_real_paths
+from swarmtui.agent.task.other_user import account_of, account_variables, chown_volumes, may_be_others, run_as
+from swarmtui.agent.task.secret_files import SECRETS_NAME, chown_secrets, with_real_paths
 from swarmtui.agent.task.stored_paths import locate
 from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.agent.task.volume_claims import WritableVolume
@@ -61,8 +61,8 @@ class Surroundings:
 
     @property
     def env_file(self) -> Path:
-        beside = Path(self.manifest.cluster_file).parent if self.manifest.cluster_file else Path()
-        return self.state_directory.parent / beside / ENV_FILE_NAME
+        dotenv = Path(self.manifest.cluster_file).parent if self.manifest.cluster_file else Path()
+        return self.state_directory.parent / dotenv / ENV_FILE_NAME
 
     @property
     def node_state(self) -> Path:
@@ -82,7 +82,7 @@ class Program:
     cwd: str
     notes: tuple[str, ...] = ()
     test: tuple[str, ...] = ()
-    entry: str = ""  # the kind of standard input; see `launcher.streams`
+    stdin_kind: str = ""  # the kind of standard input; see `launcher.streams`
     uid: int = 0  # the UID to switch to, or 0
     volumes: tuple[WritableVolume, ...] = ()
 
@@ -98,30 +98,30 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
     try:
         own = volumes.make(container)
         if account is not None:
-            give(own, account)
-        places = volumes.variables()
+            chown_volumes(own, account)
+        volume_variables = volumes.variables()
     except OSError as error:
         raise TaskRejected(f"cannot create the task's volumes: {error.strerror or error}") from None
 
     def fill(text: str) -> str:
-        return fill_for_task(text, task, around.node, port, volumes.path)
+        return expand_templates(text, task, around.node, port, volumes.path)
 
-    shell = _inherited(with_saved(around.state_directory, around.environment))
-    beside = _env_file(around.env_file, shell)
+    shell = _inheritable_variables(with_saved(around.state_directory, around.environment))
+    dotenv = _read_default_env(around.env_file, shell)
     hidden = {SECRETS_VARIABLE, *withheld(around.state_directory)}
-    env = {key: value for key, value in {**shell, **beside.variables}.items() if key not in hidden}
+    environ = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden}
     secrets = private.with_name(SECRETS_NAME)
     if container.secrets or container.configs:
-        env[SECRETS_VARIABLE] = str(secrets)
+        environ[SECRETS_VARIABLE] = str(secrets)
         if account is not None:
-            hand_to(account, secrets, around.state_directory)
-    env.update(_own(task, around, port, private, addresses) | places)
-    env.update(variables_of(account) if account is not None else {})
+            chown_secrets(account, secrets, around.state_directory)
+    environ.update(_swarmtui_variables(task, around, port, private, addresses) | volume_variables)
+    environ.update(account_variables(account) if account is not None else {})
     for entry in container.env:
         key, _, value = entry.partition("=")
-        env[key] = with_real_paths(fill(value), container, secrets)
-    env[MARK] = mark_for(around.manifest.id, around.node.id, task.id)
-    env["PATH"] = _path(env.get("PATH", os.defpath))
+        environ[key] = with_real_paths(fill(value), container, secrets)
+    environ[MARK] = mark_for(around.manifest.id, around.node.id, task.id)
+    environ["PATH"] = _with_interpreter_directory(environ.get("PATH", os.defpath))
     cwd = locate(fill(container.dir), around.state_directory, around.manifest)
     if not os.path.isdir(cwd):
         raise TaskRejected(f"working directory {cwd} does not exist")
@@ -129,36 +129,38 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
     if is_own_program(argv):
         argv = program_command(*argv[2:])  # Avoid PYTHONPATH, which the user's programs would inherit.
     else:
-        argv[0] = _find(argv[0], cwd, env["PATH"])
+        argv[0] = _find_executable(argv[0], cwd, environ["PATH"])
     if container.tty:
-        env.setdefault("TERM", "xterm")
+        environ.setdefault("TERM", "xterm")
     check = check_of(container)
-    test = _test([fill(word) for word in check.test], cwd, env["PATH"]) if check is not None else ()
+    test = _resolve_health_check([fill(word) for word in check.test], cwd, environ["PATH"]) if check is not None else ()
     if account is not None:
         argv = list(run_as(account, argv))
         test = (Kind.COMMAND, *run_as(account, test[1:])) if test[:1] == (Kind.COMMAND,) else test
-    notes = [*beside.faults, *beside.notes]
+    notes = [*dotenv.faults, *dotenv.notes]
     if container.user and account is None:
         notes.append(f"user {container.user} is ignored: swarmtui must run as root to run tasks as another user")
     uid = account.uid if account else 0
-    return Program(tuple(argv), env, cwd, tuple(notes), test, _entry(container), uid, writable_volumes(container))
+    return Program(
+        tuple(argv), environ, cwd, tuple(notes), test, _stdin_kind(container), uid, writable_volumes(container)
+    )
 
 
-def _entry(container: ContainerSpec) -> str:
+def _stdin_kind(container: ContainerSpec) -> str:
     return "terminal" if container.tty else "pipe" if container.open_stdin else ""
 
 
-def _test(test: list[str], cwd: str, path: str) -> tuple[str, ...]:
+def _resolve_health_check(test: list[str], cwd: str, path: str) -> tuple[str, ...]:
     """Resolve a health check's executable, and turn a shell line into a command."""
     match test:
         case [Kind.SHELL, line]:
             return (Kind.COMMAND, SHELL, "-c", line)
         case [Kind.COMMAND, name, *rest]:
-            return (Kind.COMMAND, _find(name, cwd, path), *rest)
+            return (Kind.COMMAND, _find_executable(name, cwd, path), *rest)
     return tuple(test)
 
 
-def fill_for_task(text: str, task: Task, node: NodeEntry, port: int, volume: Callable[[str], str]) -> str:
+def expand_templates(text: str, task: Task, node: NodeEntry, port: int, volume: Callable[[str], str]) -> str:
     """Expand the templates in a string from the task's spec. `volume` maps a name to its path. Raises TaskRejected."""
     if "{{" not in text:
         return text
@@ -182,7 +184,7 @@ def fill_for_task(text: str, task: Task, node: NodeEntry, port: int, volume: Cal
     return fill_template(text, lambda name: fields.get(name, ""), lambda name: labels.get(name, ""), volume)
 
 
-def _inherited(environment: Mapping[str, str]) -> dict[str, str]:
+def _inheritable_variables(environment: Mapping[str, str]) -> dict[str, str]:
     """Return the shell's variables, without the mark and service addresses of an enclosing swarmtui task."""
     return {
         key: value
@@ -191,7 +193,7 @@ def _inherited(environment: Mapping[str, str]) -> dict[str, str]:
     }
 
 
-def _env_file(path: Path, shell: Mapping[str, str]) -> EnvFile:
+def _read_default_env(path: Path, shell: Mapping[str, str]) -> EnvFile:
     """Read the implicit `.env` file. Errors become warnings, because no service asked for this file."""
     try:
         read = read_env_file(decode_text(read_user_file(path)), shell)
@@ -203,7 +205,9 @@ def _env_file(path: Path, shell: Mapping[str, str]) -> EnvFile:
     return EnvFile(read.variables, faults, tuple(f"{path}: {note}" for note in read.notes))
 
 
-def _own(task: Task, around: Surroundings, port: int, private: Path, addresses: Mapping[str, str]) -> dict[str, str]:
+def _swarmtui_variables(
+    task: Task, around: Surroundings, port: int, private: Path, addresses: Mapping[str, str]
+) -> dict[str, str]:
     """Return the variables that swarmtui sets for a task."""
     own = {
         "SWARMTUI_NODE": around.node.name,
@@ -229,13 +233,13 @@ def _address_variable(service: str) -> str:
     return f"SWARMTUI_{re.sub('[^A-Z0-9]', '_', service.upper())}_ADDR"
 
 
-def _path(path: str) -> str:
+def _with_interpreter_directory(path: str) -> str:
     own = os.path.dirname(sys.executable)
     entries = [entry for entry in path.split(os.pathsep) if entry]
     return os.pathsep.join(entries if own in entries else [*entries, own])
 
 
-def _find(name: str, cwd: str, path: str) -> str:
+def _find_executable(name: str, cwd: str, path: str) -> str:
     if not name:
         raise TaskRejected("the command is empty")
     if "/" in name:

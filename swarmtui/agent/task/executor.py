@@ -77,7 +77,7 @@ class Exit:
         return self.last_line  # Programs also choose such codes themselves, as git does with 129.
 
 
-class Tell(Protocol):
+class OnProgress(Protocol):
     """A callback that updates a task's status message, for example during an image pull.
 
     `trouble` names an outside problem, such as an unreachable engine. It lasts until the next call without one.
@@ -138,7 +138,7 @@ class Workload(Protocol):
         """Send the stop signal, then SIGKILL after the grace period, and wait for the exit."""
         ...
 
-    async def act(self, action: TaskAction) -> None:
+    async def apply_action(self, action: TaskAction) -> None:
         """Signal the task. Raises TaskFailed if it is not running."""
         ...
 
@@ -148,7 +148,7 @@ class Workload(Protocol):
 
 
 class Executor(Protocol):
-    async def prepare(self, task: Task, addresses: Mapping[str, str], tell: Tell) -> Workload:
+    async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> Workload:
         """Do the slow work before a start. `addresses` maps published services to "host:port". Raises TaskRejected."""
         ...
 

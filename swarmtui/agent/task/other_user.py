@@ -63,20 +63,20 @@ def run_as(account: Account, argv: Iterable[str]) -> tuple[str, ...]:
     return (program, f"--reuid={account.uid}", f"--regid={account.gid}", groups, "--", *argv)
 
 
-def variables_of(account: Account) -> Mapping[str, str]:
+def account_variables(account: Account) -> Mapping[str, str]:
     """Return the environment variables that describe the user."""
     return {"HOME": account.home, "USER": account.name, "LOGNAME": account.name} if account.name else {}
 
 
-def give(volumes: Iterable[Path], account: Account) -> None:
+def chown_volumes(volumes: Iterable[Path], account: Account) -> None:
     """Make `account` the owner of each empty volume, and let it traverse the parent directories. Raises OSError."""
     for volume in volumes:
-        let_pass((volume.parent, volume.parent.parent))
+        allow_traversal((volume.parent, volume.parent.parent))
         if volume.stat().st_uid != account.uid and not any(volume.iterdir()):
             os.chown(volume, account.uid, account.gid)
 
 
-def let_pass(directories: Iterable[Path]) -> None:
+def allow_traversal(directories: Iterable[Path]) -> None:
     """Let other users traverse the directories, but not list them. Raises OSError."""
     for directory in directories:
         mode = directory.stat().st_mode & 0o777

@@ -23,7 +23,7 @@ from swarmtui.wire.task_calls import OutputLine, OutputLines
 FOLLOW_PAUSE_S = 0.1
 CHUNK_BYTES = 32 * 1024  # per read and per message; about 500 short lines
 LOOK_BACK_BYTES = 256 * 1024
-GOES_ON = f"{PARTIAL}}}\n".encode()
+PARTIAL_ENDING = f"{PARTIAL}}}\n".encode()
 """The ending of a partial line's record. It cannot occur in the text, where quotes are escaped."""
 LOST = "some lines were lost to log rotation before they could be read"
 
@@ -31,31 +31,31 @@ _decode = msgspec.json.Decoder(OutputLine).decode
 
 
 async def read_output(
-    task_id: str, directory: Path, tail: int, follow: bool, runs: Callable[[], bool], since: float = 0.0
+    task_id: str, directory: Path, tail: int, follow: bool, is_running: Callable[[], bool], since: float = 0.0
 ) -> AsyncIterator[OutputLines]:
     """Yield the task's last `tail` lines in chunks, omitting those older than `since`.
 
-    With `follow`, continue until `runs` returns False and everything is read. At least one chunk is always yielded.
+    With `follow`, continue until `is_running` returns False and everything is read. At least one chunk is always yielded.
     """
     reader = OutputReader(directory / OUTPUT_NAME)
     try:
-        await run_in_thread(reader.begin, tail, since)
-        ran, told = runs(), False
+        await run_in_thread(reader.seek_tail, tail, since)
+        was_running, sent_caught_up = is_running(), False
         while not reader.caught_up:
-            lines, missing = await run_in_thread(reader.more)
+            lines, missing = await run_in_thread(reader.read_chunk)
             lines = [line for line in lines if line.time >= since]
             if lines or missing:
-                told = reader.caught_up
-                yield OutputLines(task_id, tuple(lines), missing, caught_up=told)
-        if not told:
-            missing = "" if ran or reader.exists else "the task has no output, or its output was deleted"
+                sent_caught_up = reader.caught_up
+                yield OutputLines(task_id, tuple(lines), missing, caught_up=sent_caught_up)
+        if not sent_caught_up:
+            missing = "" if was_running or reader.exists else "the task has no output, or its output was deleted"
             yield OutputLines(task_id, (), missing, caught_up=True)
         while follow:
-            ran = runs()  # Check before reading, so that the task's last lines are not missed.
-            lines, missing = await run_in_thread(reader.more)
+            was_running = is_running()  # Check before reading, so that the task's last lines are not missed.
+            lines, missing = await run_in_thread(reader.read_chunk)
             if lines or missing:
                 yield OutputLines(task_id, tuple(lines), missing)
-            elif not ran:
+            elif not was_running:
                 return
             else:
                 await trio.sleep(FOLLOW_PAUSE_S)
@@ -71,7 +71,7 @@ class OutputReader:
         self._file: BinaryIO | None = None
         self._newer: deque[BinaryIO] = deque()  # open files to read after `_file`
         self._rest = b""
-        self._past_bytes = 0  # bytes that existed at `begin` and are still unread
+        self._past_bytes = 0  # bytes that existed at `seek_tail` and are still unread
 
     @property
     def exists(self) -> bool:
@@ -79,10 +79,10 @@ class OutputReader:
 
     @property
     def caught_up(self) -> bool:
-        """Whether all output that existed at `begin` has been read."""
+        """Whether all output that existed at `seek_tail` has been read."""
         return self._past_bytes <= 0
 
-    def begin(self, count: int, since: float = 0.0) -> None:
+    def seek_tail(self, count: int, since: float = 0.0) -> None:
         """Seek to the last `count` lines, skipping ahead to approximately the time `since`."""
         self.close()
         files = self._open_last(max(0, count))
@@ -109,7 +109,7 @@ class OutputReader:
                 break
         return newest_first[::-1]
 
-    def more(self) -> tuple[list[OutputLine], str]:
+    def read_chunk(self) -> tuple[list[OutputLine], str]:
         """Return the next chunk of lines, and a message if lines were lost to rotation."""
         while True:
             if self._file is None:
@@ -118,7 +118,7 @@ class OutputReader:
                     self._past_bytes = 0
                     return [], ""
             # Check before reading: a file that was already rotated gets no more writes.
-            place = None if self._newer else self._place()
+            place = None if self._newer else self._rotation_number()
             lines = self._read()
             if lines or place == 0:
                 self._past_bytes *= bool(lines)  # No lines means that the end was reached.
@@ -149,7 +149,7 @@ class OutputReader:
     def _numbered(self, number: int) -> Path:
         return self._path.with_name(f"{self._path.name}.{number}") if number else self._path
 
-    def _place(self) -> int | None:
+    def _rotation_number(self) -> int | None:
         """Return the rotation number of the open file (0 is the newest), or None if it was deleted."""
         assert self._file is not None
         own = os.fstat(self._file.fileno())
@@ -196,25 +196,25 @@ def _seek_back(file: BinaryIO, count: int) -> int:
     position, found = file.seek(0, os.SEEK_END), 0
     while position and count:
         start = max(0, position - LOOK_BACK_BYTES)
-        before = min(start, len(GOES_ON))  # Overlap the blocks, in case GOES_ON straddles their boundary.
+        before = min(start, len(PARTIAL_ENDING))  # Overlap the blocks, in case PARTIAL_ENDING straddles their boundary.
         file.seek(start - before)
         block = file.read(position - start + before)
-        ends = block.count(b"\n", before) - block.count(GOES_ON, max(0, before - len(GOES_ON) + 1))
+        ends = block.count(b"\n", before) - block.count(PARTIAL_ENDING, max(0, before - len(PARTIAL_ENDING) + 1))
         if found + ends > count:  # The first wanted line starts in this block.
-            file.seek(start - before + _after_end(block, count - found + 1))
+            file.seek(start - before + _offset_after_line(block, count - found + 1))
             return count
         position, found = start, found + ends
         file.seek(0)
     return found
 
 
-def _after_end(block: bytes, number: int) -> int:
+def _offset_after_line(block: bytes, number: int) -> int:
     """Return the offset just after the `number`th line ending from the end of `block`, skipping partial lines."""
     place = len(block)
     while number:
         end = place
         place = block.rindex(b"\n", 0, end)
-        number -= not block.endswith(GOES_ON, 0, place + 1)
+        number -= not block.endswith(PARTIAL_ENDING, 0, place + 1)
     return place + 1
 
 

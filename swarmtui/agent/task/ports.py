@@ -38,8 +38,8 @@ class Ports:
     def _candidates(self, task_id: str, hint: int) -> list[int]:
         count = self._last - self._first + 1
         start = zlib.crc32(task_id.encode()) % count
-        around = [self._first + (start + step) % count for step in range(min(count, ATTEMPTS_MAX))]
-        return [hint, *around] if self._first <= hint <= self._last else around
+        in_range = [self._first + (start + step) % count for step in range(min(count, ATTEMPTS_MAX))]
+        return [hint, *in_range] if self._first <= hint <= self._last else in_range
 
 
 def is_free(port: int) -> bool:

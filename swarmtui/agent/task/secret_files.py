@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from swarmtui.agent.task.other_user import Account, let_pass, may_be_others
+from swarmtui.agent.task.other_user import Account, allow_traversal, may_be_others
 from swarmtui.objects.secret_references import CONFIG, PRIVATE_MODE, SECRETS_DIRECTORY, TaskFile, task_files
 from swarmtui.objects.specs import ContainerSpec
 
@@ -52,12 +52,12 @@ def with_real_paths(value: str, spec: ContainerSpec, directory: Path) -> str:
     return re.sub(rf"(?<![\w.~-]){SECRETS_DIRECTORY}(?=(/({names})?)?(?![\w./-]))", lambda _: str(directory), value)
 
 
-def hand_to(account: Account, directory: Path, top: Path) -> None:
+def chown_secrets(account: Account, directory: Path, top: Path) -> None:
     """Make `account` the owner of `directory`, and let it traverse the path from `top` down. Raises OSError."""
     if account.uid != os.geteuid() and directory.is_dir():
         for path in (*directory.rglob("*"), directory):
             os.chown(path, account.uid, account.gid, follow_symlinks=False)
-        let_pass({directory.parent, *(above for above in directory.parents if above.is_relative_to(top))})
+        allow_traversal({directory.parent, *(above for above in directory.parents if above.is_relative_to(top))})
 
 
 def container_mounts(spec: ContainerSpec, directory: Path, user: str) -> list[dict[str, Any]]:
@@ -69,13 +69,13 @@ def container_mounts(spec: ContainerSpec, directory: Path, user: str) -> list[di
         path = directory / file.name
         if not path.exists():
             continue  # `swarmtui run` has only the secrets that the project's file defines.
-        _open_to(user, file, path)
+        _make_readable(user, file, path)
         for target in dict.fromkeys((f"{SECRETS_DIRECTORY}/{file.name}", file.target)):
             mounts.append({"Type": "bind", "Source": str(path), "Target": target, "ReadOnly": True})  # noqa: PERF401
     return mounts
 
 
-def _open_to(user: str, file: TaskFile, path: Path) -> None:
+def _make_readable(user: str, file: TaskFile, path: Path) -> None:
     """Make a file readable by the container's user, by changing its owner or else making it world-readable.
 
     Changing the owner requires root and a numeric user. Configs default to world-readable, because servers read them

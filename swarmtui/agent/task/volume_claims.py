@@ -109,7 +109,7 @@ class VolumeClaims:
     def _publish(self, task: Task, volumes: Sequence[WritableVolume]) -> None:
         node, path = self._node, self._path(task)
         keys = tuple(volume.key for volume in volumes)
-        claim = Claim(task.id, task.name_on(node.name), _slot_of(task), task.spec_version, node.id, node.name, keys)
+        claim = Claim(task.id, task.name_on(node.name), _slot_key(task), task.spec_version, node.id, node.name, keys)
         path.parent.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
         draft = path.with_name(task.id)  # Lock before publishing: an unlocked claim looks like a dead node's.
         file = self._held[task.id] = draft.open("wb", buffering=0)
@@ -127,19 +127,19 @@ class VolumeClaims:
                     return Conflict(claim, volume)
         return None
 
-    def forget_earlier(self) -> None:
+    def remove_stale(self) -> None:
         """Delete the claim files that an earlier run of this node left."""
         for path in (self._directory / CLAIMS_NAME).glob("*"):
             with suppress(OSError):
                 path.unlink()
 
 
-def _slot_of(task: Task) -> str:
+def _slot_key(task: Task) -> str:
     return str(task.slot or task.node_id)  # A global task's slot is its node.
 
 
 def _must_end_first(claim: Claim, task: Task) -> bool:
-    if claim.slot == _slot_of(task):
+    if claim.slot == _slot_key(task):
         return claim.task_id != task.id
     # A single replica's predecessor may have had another slot. A younger task means that the service was scaled up.
     return task.data_owner is DataOwner.SERVICE and claim.created < task.spec_version

@@ -18,7 +18,7 @@ PREFIX = "SWARMTUI_VOLUME_"
 _VARIABLE = re.compile(rf"{PREFIX}([A-Za-z0-9_]+)")
 
 
-def variable_of(name: str) -> str:
+def volume_variable(name: str) -> str:
     """Return a volume's environment variable: `SWARMTUI_VOLUME_PG_DATA` for `pg-data`."""
     return PREFIX + re.sub("[^A-Z0-9]", "_", name.upper())
 
@@ -37,7 +37,9 @@ def _references(container: ContainerSpec) -> tuple[set[str], set[str]]:
 def writable_volumes(container: ContainerSpec) -> tuple[WritableVolume, ...]:
     """Return the volumes that a process can write to, keyed by variable, because the spec may mention only that."""
     names, mentioned = _references(container)
-    by_variable = {PREFIX + found: found.lower() for found in mentioned} | {variable_of(name): name for name in names}
+    by_variable = {PREFIX + found: found.lower() for found in mentioned} | {
+        volume_variable(name): name for name in names
+    }
     writable = {mount.source for mount in container.mounts if not mount.read_only}
     read_only = {mount.source for mount in container.mounts} - writable
     return tuple(
@@ -65,18 +67,18 @@ class Volumes:
     def make(self, container: ContainerSpec) -> list[Path]:
         """Create the volumes that the spec mentions, and return their paths. Raises OSError."""
         names, mentioned = _references(container)
-        known = {variable_of(name) for name in (*names, *self._names())}
+        known = {volume_variable(name) for name in (*names, *self._names())}
         names |= {found.lower() for found in mentioned if PREFIX + found not in known}
         for name in names:
             self._directory.mkdir(mode=0o700, exist_ok=True)
             Path(self.path(name)).mkdir(mode=0o700, exist_ok=True)
-        by_variable = {variable_of(name): name for name in self._names()}
+        by_variable = {volume_variable(name): name for name in self._names()}
         names |= {by_variable[PREFIX + found] for found in mentioned if PREFIX + found in by_variable}
         return [Path(self.path(name)) for name in sorted(names)]
 
     def variables(self) -> dict[str, str]:
         """Return an environment variable with the path of each existing volume. Raises OSError."""
-        return {variable_of(name): self.path(name) for name in self._names()}
+        return {volume_variable(name): self.path(name) for name in self._names()}
 
     def _names(self) -> list[str]:
         return sorted(path.name.removeprefix(self._prefix) for path in self._directory.glob(f"{self._prefix}*"))

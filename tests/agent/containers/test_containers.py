@@ -87,8 +87,8 @@ def container(program: str, *, id: str = "t1", ports: tuple[PortConfig, ...] = (
 
 def written(root: Path, id: str = "t1") -> list[tuple[str, str]]:
     reader = OutputReader(root / ".swarmtui/nodes/n1/tasks" / id / "output.jsonl")
-    reader.begin(1000)
-    return [(line.stream, line.text) for line in reader.more()[0]]
+    reader.seek_tail(1000)
+    return [(line.stream, line.text) for line in reader.read_chunk()[0]]
 
 
 async def test_a_container_runs_with_what_its_service_names_and_leaves_nothing(
@@ -269,11 +269,11 @@ async def test_a_container_can_be_paused_and_killed(tmp_path: Path, engine: OwnE
     async with executor(tmp_path, engine) as runner:
         workload = await runner.prepare(container("exec sleep 100"), {}, silent)
         await workload.start()
-        await workload.act(TaskAction.PAUSE)
+        await workload.apply_action(TaskAction.PAUSE)
         assert engine.names("status=paused")
-        await workload.act(TaskAction.RESUME)
+        await workload.apply_action(TaskAction.RESUME)
         assert not engine.names("status=paused")
-        await workload.act(TaskAction.KILL)
+        await workload.apply_action(TaskAction.KILL)
         assert await workload.wait() == Exit(137)
 
 

@@ -23,7 +23,7 @@ import pytest
 import trio
 
 from swarmtui.agent.launcher.bundle import launcher_program
-from swarmtui.agent.launcher.client import Ended, LauncherLink, LauncherRefused, start_launcher
+from swarmtui.agent.launcher.client import LauncherLink, LauncherRefused, ProcessExit, start_launcher
 from swarmtui.agent.launcher.frames import FRAME_BYTES_MAX, FrameReader, pack
 from swarmtui.agent.launcher.trees import kill, send
 from swarmtui.agent.task.sweep import find_marked, kill_marked, kill_marked_blocking
@@ -69,7 +69,7 @@ HIDDEN = 5
 async def test_an_exit_tells_status_and_the_last_line_of_standard_error(tmp_path: Path) -> None:
     async with launcher() as link:
         end = await spawn(link, tmp_path, "echo out; echo first >&2; echo '  why ' >&2; echo >&2; exit 7")
-        assert await end.ended() == Ended(7, "why")
+        assert await end.ended() == ProcessExit(7, "why")
     lines = [json.loads(line) for line in (tmp_path / "output.jsonl").read_text().splitlines()]
     assert [line["text"] for line in lines if line["stream"] == "stdout"] == ["out"]
     assert [line["text"] for line in lines if line["stream"] == "stderr"] == ["first", "  why ", ""]
@@ -472,7 +472,7 @@ async def test_a_launcher_is_small(tmp_path: Path) -> None:
 
 NO_SCAN = """
 import os, sys, time
-from swarmtui.agent.launcher import trees as launcher_trees
+from swarmtui.agent.launcher import trees
 from swarmtui.platforms.parenthood import become_subreaper
 become_subreaper()
 for number in range(3):
@@ -481,9 +481,9 @@ for number in range(3):
         if os.fork():
             os._exit(0)  # the sleeper is an orphan in a group of another's
         os.execv("/bin/sleep", ["sleep", "600"])
-launcher_trees.scan = launcher_trees.pids = None  # a look at the whole table would fail
-launcher_trees.KILL_CHILDREN_S = 15  # on a busy machine
-launcher_trees.kill_all(os.getpid())
+trees.scan = trees.pids = None  # a look at the whole table would fail
+trees.KILL_CHILDREN_S = 15  # on a busy machine
+trees.kill_all(os.getpid())
 try:
     os.waitpid(-1, os.WNOHANG)
 except ChildProcessError:

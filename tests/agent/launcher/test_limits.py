@@ -25,8 +25,8 @@ import trio
 
 from swarmtui.agent.launcher import client as launcher_module
 from swarmtui.agent.launcher import spawn as launcher_spawn
-from swarmtui.agent.launcher import trees as launcher_trees
-from swarmtui.agent.launcher.shortage import LOOK_AGAIN_S, SUSPECT_THREADS_MIN, Shortage, is_culprit
+from swarmtui.agent.launcher import trees
+from swarmtui.agent.launcher.shortage import RETRY_INTERVAL_S, SUSPECT_THREADS_MIN, Shortage, is_culprit
 from swarmtui.util.descriptors import WANTED
 from tests.agent.helpers import ROOT
 from tests.agent.launcher.test_launcher import launcher, spawn
@@ -136,30 +136,30 @@ def test_who_has_been_large_for_long_is_not_suspected(monkeypatch: pytest.Monkey
     now, old, done = 10**15, 10**14, threading.Event()
     for _ in range(60):
         threading.Thread(target=done.wait, daemon=True).start()
-    me = launcher_trees.read_process(os.getpid())
+    me = trees.read_process(os.getpid())
     assert me is not None
-    row = launcher_trees.Process
-    table = launcher_trees.Table()
+    row = trees.Process
+    table = trees.Table()
     table.update({10 + n: row(10 + n, 1, 10, 10, old, False) for n in range(200)})
     table.update({500 + n: row(500 + n, 1, 500, 500, now - n, False, 2) for n in range(150)})
     table[700] = row(700, 1, 700, 700, old, False, 300)
-    monkeypatch.setattr(launcher_trees, "scan", lambda: table)
-    roots = [launcher_trees.Root(pid, str(pid), 0) for pid in (10, 500, 700)]
-    assert launcher_trees.newcomers(roots, 1, 60) == {10: 0, 500: 300, 700: 0}
+    monkeypatch.setattr(trees, "scan", lambda: table)
+    roots = [trees.Root(pid, str(pid), 0) for pid in (10, 500, 700)]
+    assert trees.count_new_threads(roots, 1, 60) == {10: 0, 500: 300, 700: 0}
     newest = me.start + 100 * 3600 * 24  # a day later, when these threads are old
-    assert launcher_trees._new_threads(row(me.pid, 1, 1, 1, 0, False, 61), newest) == 0
-    assert launcher_trees._new_threads(row(me.pid, 1, 1, 1, 0, False, 61), me.start) >= 61
+    assert trees._new_threads(row(me.pid, 1, 1, 1, 0, False, 61), newest) == 0
+    assert trees._new_threads(row(me.pid, 1, 1, 1, 0, False, 61), me.start) >= 61
     done.set()
 
 
 def test_the_larger_a_task_the_sooner_it_is_the_culprit(monkeypatch: pytest.MonkeyPatch) -> None:
     shortage = Shortage()
-    assert shortage.look(10.0) == 0
+    assert shortage.check(10.0) == 0
     monkeypatch.setattr(os, "fork", refuse(errno.EAGAIN))
-    assert [shortage.look(now) for now in (20.0, 21.0, 25.0)] == [0, 1.0, 5.0]
-    assert shortage.look_at == 25.0 + LOOK_AGAIN_S
+    assert [shortage.check(now) for now in (20.0, 21.0, 25.0)] == [0, 1.0, 5.0]
+    assert shortage.check_at == 25.0 + RETRY_INTERVAL_S
     monkeypatch.setattr(os, "fork", refuse(errno.ENOMEM))  # ENOMEM is not a process shortage.
-    assert shortage.look(26.0) == 0
+    assert shortage.check(26.0) == 0
     assert not is_culprit(SUSPECT_THREADS_MIN - 1, 1e9)
     assert [is_culprit(5000, 0.1), is_culprit(200, 4), is_culprit(200, 6)] == [False, False, True]
 

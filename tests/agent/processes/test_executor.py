@@ -115,12 +115,12 @@ async def test_a_paused_task_can_be_stopped(tmp_path: Path) -> None:
         workload = await runner.prepare(shell("echo up; exec sleep 600"), {})
         await workload.start()
         await until(lambda: "up" in _output(tmp_path), "it to run")
-        await workload.act(TaskAction.PAUSE)
+        await workload.apply_action(TaskAction.PAUSE)
         with trio.fail_after(5):
             await workload.stop()
         assert (await workload.wait()).code == 128 + signal.SIGTERM
         with pytest.raises(TaskFailed, match="is not running"):
-            await workload.act(TaskAction.PAUSE)
+            await workload.apply_action(TaskAction.PAUSE)
 
 
 async def test_what_cannot_be_prepared_is_rejected_and_holds_no_port(tmp_path: Path) -> None:

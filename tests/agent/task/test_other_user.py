@@ -11,7 +11,7 @@ import pytest
 
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.other_user import Account, account_of, give, run_as, variables_of
+from swarmtui.agent.task.other_user import Account, account_of, account_variables, chown_volumes, run_as
 
 is_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can become somebody else")
 
@@ -21,7 +21,7 @@ def test_users_are_written_as_for_docker() -> None:
     assert account_of(str(nobody.uid)) == nobody
     assert account_of("nobody:0").gid == 0
     assert account_of("54321") == Account(54321, 54321)
-    assert variables_of(nobody)["USER"] == "nobody"
+    assert account_variables(nobody)["USER"] == "nobody"
     for text, said in (
         ("no-such-user", "user 'no-such-user' does not"),
         ("nobody:no-such", "group 'no-such' does not"),
@@ -43,7 +43,7 @@ def test_the_program_is_that_user_and_can_write_in_its_volume() -> None:
         for directory in (cluster, volume.parent):
             directory.chmod(0o700)
         nobody = account_of("nobody")
-        give([volume], nobody)
+        chown_volumes([volume], nobody)
         command = f"id -u; echo 1 > {volume}/file; cat {cluster}/secret; ls {cluster}"
         done = subprocess.run(run_as(nobody, ["/bin/sh", "-c", command]), capture_output=True, text=True, check=False)
         assert done.stdout.split() == [str(nobody.uid)]

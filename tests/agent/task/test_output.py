@@ -23,12 +23,12 @@ from swarmtui.agent.task import output
 from swarmtui.agent.task.output import OutputReader, read_output
 
 
-def read_on(reader: OutputReader, *begin: float) -> list[str]:
-    """Read all available lines, after calling `reader.begin(*begin)` if arguments are given."""
-    if begin:
-        reader.begin(*begin)
+def read_on(reader: OutputReader, *seek_tail: float) -> list[str]:
+    """Read all available lines, after calling `reader.seek_tail(*seek_tail)` if arguments are given."""
+    if seek_tail:
+        reader.seek_tail(*seek_tail)
     texts: list[str] = []
-    while batch := reader.more()[0]:
+    while batch := reader.read_chunk()[0]:
         texts += [line.text for line in batch]
     return texts
 
@@ -80,8 +80,8 @@ def test_bytes_that_are_no_text_are_kept_beside_it(tmp_path: Path, pipes: Pipes)
     lines = [b"plain \xc3\xa9", b"a\xffb", b"end\r", b""]
     pipes.write(b"".join(line + b"\n" for line in lines))
     reader = OutputReader(tmp_path / "output.jsonl")
-    reader.begin(10)
-    kept = reader.more()[0]
+    reader.seek_tail(10)
+    kept = reader.read_chunk()[0]
     assert [line.written for line in kept] == lines
     assert [line.text for line in kept] == ["plain é", "a\ufffdb", "end", ""]
     assert [bool(line.raw) for line in kept] == [False, True, True, False]
@@ -132,9 +132,9 @@ def test_the_pieces_of_a_long_line_are_marked_and_cut_no_letter(tmp_path: Path) 
     pipes.write(b" end\nshort\n" + b"z" * LINE_BYTES_MAX + b"\n")
     pipes.close()
     reader = OutputReader(tmp_path / "output.jsonl")
-    reader.begin(3)
+    reader.seek_tail(3)
     lines = []
-    while batch := reader.more()[0]:
+    while batch := reader.read_chunk()[0]:
         lines += batch
     *pieces, last, short, whole = lines
     assert "".join(line.text for line in [*pieces, last]) == f"{long} end"
@@ -208,7 +208,7 @@ def test_the_tail_reaches_over_rotated_files(tmp_path: Path, pipes: Pipes) -> No
     reader = OutputReader(tmp_path / "output.jsonl")
     assert read_on(reader, 50) == [f"line {number}" for number in range(10, 60)]
     pipes.write(b"next\n")
-    assert [line.text for line in reader.more()[0]] == ["next"]
+    assert [line.text for line in reader.read_chunk()[0]] == ["next"]
     reader.close()
 
 
@@ -221,7 +221,7 @@ def test_a_tail_is_the_end_of_all_that_is_kept(tmp_path: Path, pipes: Pipes, cou
     reader = OutputReader(tmp_path / "output.jsonl")
     assert read_on(reader, count) == (kept[-count:] if count else [])
     pipes.write(b"next\n")
-    assert [line.text for line in reader.more()[0]] == ["next"]
+    assert [line.text for line in reader.read_chunk()[0]] == ["next"]
     reader.close()
 
 
@@ -257,9 +257,9 @@ def test_a_tail_counts_long_lines_once_wherever_a_block_ends(tmp_path: Path, mon
         monkeypatch.setattr(output, "LOOK_BACK_BYTES", dice.randint(60, 300))
         wanted = dice.randint(0, 12)
         starts = [0, *(number + 1 for number, end in enumerate(ends) if end)]
-        begin = starts[max(0, len(starts) - 1 - wanted)]
+        seek_tail = starts[max(0, len(starts) - 1 - wanted)]
         reader = OutputReader(path)
-        assert read_on(reader, wanted) == [str(number) for number in range(begin, len(ends))]
+        assert read_on(reader, wanted) == [str(number) for number in range(seek_tail, len(ends))]
         reader.close()
 
 
@@ -280,14 +280,14 @@ async def test_what_is_older_than_asked_is_neither_told_nor_read(since: int, tmp
 
 def test_following_loses_no_line_when_files_are_rotated(tmp_path: Path, pipes: Pipes) -> None:
     reader = OutputReader(tmp_path / "output.jsonl")
-    reader.begin(0)
+    reader.seek_tail(0)
     seen: list[str] = []
     for number in range(400):
         pipes.write(f"line {number}\n".encode())
         if number % 30 == 0:  # Read less often than the files rotate.
-            while batch := reader.more()[0]:
+            while batch := reader.read_chunk()[0]:
                 seen += [line.text for line in batch]
-    while batch := reader.more()[0]:
+    while batch := reader.read_chunk()[0]:
         seen += [line.text for line in batch]
     assert seen == [f"line {number}" for number in range(400)]
     reader.close()
@@ -296,12 +296,12 @@ def test_following_loses_no_line_when_files_are_rotated(tmp_path: Path, pipes: P
 def test_what_was_rotated_away_unread_is_said(tmp_path: Path, pipes: Pipes) -> None:
     pipes.write(b"first\n")
     reader = OutputReader(tmp_path / "output.jsonl")
-    reader.begin(1)
+    reader.seek_tail(1)
     for number in range(300):
         pipes.write(f"line {number}\n".encode())
     notes, seen = [], []
     for _ in range(20):
-        batch, note = reader.more()
+        batch, note = reader.read_chunk()
         seen += [line.text for line in batch]
         notes.append(note)
     assert [note for note in notes if note] == ["some lines were lost to log rotation before they could be read"]

@@ -35,15 +35,15 @@ def test_only_paths_of_its_own_files_are_replaced(value: str, real: str | None) 
 async def test_lost_and_repeated_answers_change_nothing(tmp_path: Path, autojump_clock) -> None:
     values, asked = {"x1": b"a-long-password\n", "c1": b"listen"}, []
 
-    async def ask(task_id: str, id: str) -> None:
+    async def request(task_id: str, id: str) -> None:
         asked.append(id)
         for answered in asked[2:] * 2:
-            secrets.take(ValueGiven("session", answered, values[answered]))
+            secrets.on_response(ValueGiven("session", answered, values[answered]))
 
-    secrets = TaskSecrets(tmp_path, ask)
-    await secrets.provide(TASK)
+    secrets = TaskSecrets(tmp_path, request)
+    await secrets.install(TASK)
     files = tmp_path / "t1" / "secrets"
     assert [(files / name).read_bytes() for name in ("key", "site")] == list(values.values())
-    assert secrets.masked(TASK, "listen: a-long-password, a-long-pass…") == "listen: ***, ***"
-    await secrets.withdraw(TASK)
+    assert secrets.mask(TASK, "listen: a-long-password, a-long-pass…") == "listen: ***, ***"
+    await secrets.remove(TASK)
     assert not files.exists()

@@ -96,7 +96,7 @@ async def test_a_waiting_task_can_be_shut_down_and_never_starts(tmp_path: Path, 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(runner.run)
         await until(lambda: "swarmtui kill n1" in runner.status.error, "the reason")
-        runner.want(TaskState.SHUTDOWN)
+        runner.set_desired_state(TaskState.SHUTDOWN)
     assert (reports[-1].state, reports[-1].error) == (TaskState.SHUTDOWN, "")
     assert executor.workloads["new"].acts == []
 
