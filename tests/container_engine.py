@@ -150,7 +150,7 @@ class OwnEngine:
         words = [word for one in filters for word in ("--filter", one)]
         return self.docker("ps", "--all", "--format", "{{.Names}}", *words).stdout.decode().split()
 
-    def make_image(self) -> None:
+    def build_image(self) -> None:
         self.docker("import", "-", IMAGE, stdin=busybox_archive())
 
     def end(self) -> None:
@@ -192,7 +192,7 @@ def own_engine() -> Iterator[OwnEngine]:
     engine.make_bridge()
     try:
         engine.start()
-        engine.make_image()
+        engine.build_image()
         yield engine
     finally:
         engine.end()

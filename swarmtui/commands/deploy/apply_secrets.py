@@ -36,12 +36,12 @@ class BoundServices:
     refused: list[str]
 
 
-def values_of(context: Context, kind: str) -> Values[Secret] | Values[Config]:
+def value_store(context: Context, kind: str) -> Values[Secret] | Values[Config]:
     return context.cluster.secrets if kind == SECRET else context.cluster.configs
 
 
 @contextmanager
-def value_from(source: ValueSource) -> Iterator[bytearray]:
+def read_value(source: ValueSource) -> Iterator[bytearray]:
     """Yield a source's value and zero it afterwards, because this process may live on as the console.
 
     Raises CommandFailed if the value cannot be read.
@@ -93,8 +93,8 @@ async def store_values(
     own = [source for source in used_by(services.values(), sources) if not source.external]
     lacking = {(source.kind, source.name) for source in own}
     for source in own:
-        with collect_rejection(stored.refused), value_from(source) as value:
-            new = await values_of(context, source.kind).stage(source.name, value, labels=source.labels)
+        with collect_rejection(stored.refused), read_value(source) as value:
+            new = await value_store(context, source.kind).stage(source.name, value, labels=source.labels)
             lacking.remove((source.kind, source.name))
             if new is not None:
                 context.out.show(Line(f"{'created' if new.generation == 1 else 'updated'} {source.kind} {source.name}"))
@@ -108,7 +108,7 @@ async def store_values(
             stored.services[key] = bind(spec)
     yield stored
     for source in changed:
-        for service in await values_of(context, source.kind).roll_out(source.name):
+        for service in await value_store(context, source.kind).roll_out(source.name):
             context.out.show(Line(f"updated {service.name}"))
 
 
@@ -118,7 +118,7 @@ def local_files(context: Context, service: ServiceSpec, sources: Sequence[ValueS
     files = []
     for file in task_files(service.task_template.container_spec):
         if source := known.get((file.kind, file.reference.name)):
-            with value_from(source) as value:
+            with read_value(source) as value:
                 files.append((file, bytes(value)))
         else:
             what = f"{file.kind} {file.reference.name} is omitted because only tasks can read it"

@@ -8,7 +8,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.client.secrets import reference_binder
-from swarmtui.commands.deploy.apply_secrets import value_from, values_of
+from swarmtui.commands.deploy.apply_secrets import read_value, value_store
 from swarmtui.commands.deploy.plan import plan_up
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -28,8 +28,8 @@ async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec
         (one.kind, one.name): one for one in _sources(context, spec) if one.file and (one.kind, one.name) in used
     }
     for source in sources.values():
-        with value_from(source) as value:
-            if await values_of(context, source.kind).stage(source.name, value, labels=source.labels):
+        with read_value(source) as value:
+            if await value_store(context, source.kind).stage(source.name, value, labels=source.labels):
                 context.out.show(Line(f"updated {source.kind} {source.name}"))
 
     def unbind(kind: str, reference: FileReference) -> FileReference:

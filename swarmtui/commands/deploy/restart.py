@@ -11,7 +11,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.query.convergence import convergence_of, paused_update_advice
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
-from swarmtui.commands.waiting.services import wait_for_orders, wait_for_services
+from swarmtui.commands.waiting.services import wait_for_services, wait_for_written
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.records import Service
@@ -68,7 +68,7 @@ class Restarts:
         fails.
         """
         if self._written:
-            await wait_for_orders(self._context, self._written)
+            await wait_for_written(self._context, self._written)
             services = (await fetch(self._context, "service")).services
             await wait_for_services(self._context, _restarted_dependents(self._written, services))
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from functools import partial
 
-from swarmtui.commands.deploy.apply_secrets import collect_rejection, values_of
+from swarmtui.commands.deploy.apply_secrets import collect_rejection, value_store
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
@@ -49,7 +49,7 @@ async def _remove(context: Context, stack: str, *, detach: bool) -> None:
     values = [
         (kind, one.name)
         for kind in KINDS
-        for one in await values_of(context, kind).list()
+        for one in await value_store(context, kind).list()
         if stack_of(one.labels) == stack
     ]
     if not services and not values:
@@ -58,7 +58,7 @@ async def _remove(context: Context, stack: str, *, detach: bool) -> None:
     refused: list[str] = []
     for kind, name in values:
         with collect_rejection(refused):  # a service outside the stack may use it
-            await values_of(context, kind).remove(name)
+            await value_store(context, kind).remove(name)
             context.out.show(Line(f"removed {kind} {name}"))
     if not detach:
         await _wait_and_remove_network(context, stack, services)

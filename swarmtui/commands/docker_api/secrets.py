@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 import attrs
 
-from swarmtui.commands.deploy.apply_secrets import values_of
+from swarmtui.commands.deploy.apply_secrets import value_store
 from swarmtui.commands.docker_api.fields import VALUE, known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Request, Response
 from swarmtui.commands.docker_api.reads import check_version, find, read, select, versioned
@@ -41,7 +41,7 @@ async def create(kind: str, context: Context, request: Request) -> Response:
     if not data:
         raise ApiError(f"{kind} data must be larger than 0 bytes")
     await read(context, "cluster")  # waits out an election
-    return Response({"ID": await values_of(context, kind).create(name, data, labels=labels)}, HTTPStatus.CREATED)
+    return Response({"ID": await value_store(context, kind).create(name, data, labels=labels)}, HTTPStatus.CREATED)
 
 
 async def update(kind: str, context: Context, request: Request) -> Response:
@@ -49,7 +49,7 @@ async def update(kind: str, context: Context, request: Request) -> Response:
 
     Unchanged data does nothing, because each `docker stack deploy` posts it again.
     """
-    found, values = find(kind, request.name, await _read_newest(kind, context)), values_of(context, kind)
+    found, values = find(kind, request.name, await _read_newest(kind, context)), value_store(context, kind)
     check_version(request, found)
     name, labels, data = _read_posted(kind, request)
     if name != found.name:
@@ -65,7 +65,7 @@ async def update(kind: str, context: Context, request: Request) -> Response:
 
 
 async def remove(kind: str, context: Context, request: Request) -> Response:
-    await values_of(context, kind).remove(find(kind, request.name, await _read_newest(kind, context)).name)
+    await value_store(context, kind).remove(find(kind, request.name, await _read_newest(kind, context)).name)
     return Response(status=HTTPStatus.NO_CONTENT)
 
 

@@ -20,7 +20,7 @@ from typing import Any
 import attrs
 from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
-from swarmtui.commands.deploy.apply_secrets import collect_rejection, value_from
+from swarmtui.commands.deploy.apply_secrets import collect_rejection, read_value
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, external_name, labels_of
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.docker_swarm.client import DockerSwarm
@@ -203,7 +203,7 @@ async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
 
 
 def _read(source: ValueSource) -> bytes:
-    with value_from(source) as value:
+    with read_value(source) as value:
         if not 0 < len(value) < BYTES_MAX[source.kind]:
             limit = f"at least 1 byte and less than {BYTES_MAX[source.kind] // 1024} KiB"
             raise CommandFailed(f"{source.kind} {source.key}: Docker requires {limit}")

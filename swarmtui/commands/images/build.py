@@ -77,7 +77,7 @@ async def with_built_images(
         image = images[name]
         if not image:
             context.out.show(said(f"building {name}"))
-            await make_image(context, name, build, directory, flags)
+            await build_image(context, name, build, directory, flags)
             image = await image_id(context.place.environment, build.image)
         for user, spec in file.services.items():  # a worker often names the image that the web service builds
             if image_of(spec) == tagged(build.image):
@@ -108,7 +108,7 @@ def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> 
         )
 
 
-async def make_image(context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()) -> None:
+async def build_image(context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()) -> None:
     shell = {**STABLE_IMAGE_ID, **build.variables, **context.place.environment}
     stdin: IO[bytes] | bytes = b""
     file_flags = await _supported_flags(context, name, build, directory, shell)

@@ -9,7 +9,7 @@ from functools import partial
 
 import attrs
 
-from swarmtui.commands.deploy.apply_secrets import value_from, values_of
+from swarmtui.commands.deploy.apply_secrets import read_value, value_store
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.docker_text import ago
 from swarmtui.commands.framework.errors import CommandFailed
@@ -46,7 +46,7 @@ def _read_value(kind: str, context: Context, arguments: Arguments) -> Iterator[b
     path = context.place.start / os.path.expanduser(file)
     if not os.path.exists(path):  # do not print the argument, which may be the secret itself
         raise CommandFailed(f"no such file; specify the file that contains the {kind}, or - for standard input")
-    with value_from(ValueSource(kind, name, name, file=str(path))) as value:
+    with read_value(ValueSource(kind, name, name, file=str(path))) as value:
         yield _require_non_empty(kind, value)
 
 
@@ -59,13 +59,13 @@ def _require_non_empty(kind: str, value: bytes | bytearray) -> bytes | bytearray
 async def run_create(kind: str, context: Context, arguments: Arguments) -> None:
     labels = dict(arguments.repeated(LABEL))
     with _read_value(kind, context, arguments) as value:
-        id = await values_of(context, kind).create(arguments.text("name"), value, labels=labels)
+        id = await value_store(context, kind).create(arguments.text("name"), value, labels=labels)
     context.out.show(Line(id, "ID"))
 
 
 async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
     with _read_value(kind, context, arguments) as value:
-        services = await values_of(context, kind).update(arguments.text("name"), value)
+        services = await value_store(context, kind).update(arguments.text("name"), value)
     context.out.show(Line(arguments.text("name")))
     if services and not arguments.flag("detach"):
         ids = [service.id for service in services]
@@ -130,7 +130,7 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
 
 async def run_rm(kind: str, context: Context, arguments: Arguments) -> None:
     async def remove(word: str) -> None:
-        await values_of(context, kind).remove(word)
+        await value_store(context, kind).remove(word)
         context.out.show(Line(word))
 
     await for_each(context, arguments.texts("names"), remove)

@@ -43,7 +43,7 @@ from swarmtui.commands.query.service_health import find_troubles
 from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import Kind, find_service
 from swarmtui.commands.query.views import Tables, fetch, fetch_for_listing
-from swarmtui.commands.waiting.services import wait_for_orders, wait_for_services
+from swarmtui.commands.waiting.services import wait_for_services, wait_for_written
 from swarmtui.engine.recreate import request_recreate
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.identifiers import new_id
@@ -186,7 +186,7 @@ async def run_rollback(context: Context, arguments: Arguments) -> None:
 
 async def _wait_for_update(context: Context, arguments: Arguments, service: Service) -> None:
     if not arguments.flag("detach"):
-        await wait_for_orders(context, [service], quiet=arguments.flag("quiet"))
+        await wait_for_written(context, [service], quiet=arguments.flag("quiet"))
 
 
 async def run_scale(context: Context, arguments: Arguments) -> None:
@@ -205,7 +205,7 @@ async def run_scale(context: Context, arguments: Arguments) -> None:
 
 async def _wait_unless_detached(context: Context, arguments: Arguments, services: list[Service]) -> None:
     if not arguments.flag("detach"):
-        await wait_for_orders(context, services)
+        await wait_for_written(context, services)
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:

@@ -50,7 +50,7 @@ async def wait_for_services(
         await wait_for_one_shots(context, service_ids, quiet=quiet)
 
 
-async def wait_for_orders(context: Context, written: Sequence[Service], *, quiet: bool = False) -> None:
+async def wait_for_written(context: Context, written: Sequence[Service], *, quiet: bool = False) -> None:
     """Wait for services that this command has just written, until their updates are over. See `wait_for_services`."""
     for service in written:
         await wait_for_service(context, service.id, UpdateOutcome(service.version), quiet=quiet, until_updated=True)

@@ -18,7 +18,7 @@ from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.commands.waiting.services import wait_for_orders
+from swarmtui.commands.waiting.services import wait_for_written
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import in_order, names_of
 from swarmtui.objects.matching import revived
@@ -76,7 +76,7 @@ async def start_service(context: Context, service: Service, spec: ServiceSpec) -
         await start_in_order(context, [one.name for one in services if one.left_out and one.name in needed])
     written = await _change(context, service, lambda now: started(now, spec if now.spec == service.spec else None))
     if not (service.stopped and service.schedule):  # a stopped scheduled job only resumes its schedule
-        await wait_for_orders(context, [written])
+        await wait_for_written(context, [written])
 
 
 async def start_ended(context: Context, service: Service) -> bool:
@@ -84,7 +84,7 @@ async def start_ended(context: Context, service: Service) -> bool:
     tables = await fetch(context, "task", "node", service_id=service.id)
     if service.is_job or not convergence_of(service, tables.tasks, tables.nodes).ended:
         return False
-    await wait_for_orders(context, [await _change(context, service, lambda now: revived(now, tables.tasks))])
+    await wait_for_written(context, [await _change(context, service, lambda now: revived(now, tables.tasks))])
     return True
 
 
@@ -103,7 +103,7 @@ async def until_replaced(context: Context, task: Task) -> None:
         raise CommandFailed(f"timed out waiting for {task.name} to stop; see: swarmtui service ps {task.service_name}")
     for service in tables.services:
         if service.id == task.service_id and not service.is_job and not await start_ended(context, service):
-            await wait_for_orders(context, [service])
+            await wait_for_written(context, [service])
 
 
 async def start_or_report_stopped(context: Context, names: Collection[str], by_name: bool) -> None:

@@ -17,7 +17,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
-from swarmtui.commands.images.build import make_image
+from swarmtui.commands.images.build import build_image
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced, sync
 from swarmtui.commands.watch.file_changes import follow_changes
@@ -149,7 +149,7 @@ async def _restart(
             synced = await record_synced(context, name, {}) if copied else {}
             kept = existing_files(synced)
             if is_built := not copied or kept != synced:
-                await make_image(context, name, build, base)
+                await build_image(context, name, build, base)
                 await record_synced(context, name, kept, replace=True)
         service = await restart_service(context, name, has_new_image=is_built)
         outcome = f"{name} stays stopped" if service.stopped else f"restarted {name}"

@@ -7,7 +7,7 @@ import tarfile
 from pathlib import Path
 from types import SimpleNamespace
 
-from swarmtui.commands.images.build import make_image
+from swarmtui.commands.images.build import build_image
 from swarmtui.project.compose.build import Build
 
 
@@ -17,7 +17,7 @@ async def build_with(script: str, project: Path) -> None:
     (project / "docker").chmod(0o755)
     environment = {"PATH": f"{project}:{os.defpath}", "DOCKER_HOST": os.environ["DOCKER_HOST"]}
     context = SimpleNamespace(place=SimpleNamespace(environment=environment))
-    await make_image(context, "web", Build("web", ".", dockerfile_inline="FROM scratch"), project)
+    await build_image(context, "web", Build("web", ".", dockerfile_inline="FROM scratch"), project)
     assert list((project / ".swarmtui").iterdir()) == []
 
 
