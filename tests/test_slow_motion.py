@@ -13,7 +13,7 @@ from swarmtui.commands.verbs.timers import parse_pace
 from swarmtui.host.faults import FaultKind, FaultTable, InvalidFault
 from swarmtui.host.pacing import Pacing
 from swarmtui.node.reporting import refusals
-from swarmtui.objects.slow_motion import PACE_MAX, PACE_STEPS, TRANSIT_MAX_S, Stretch, stepped
+from swarmtui.objects.slow_motion import PACE_MAX, PACE_STEPS, TRANSIT_MAX_S, Stretch, step_pace
 from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import NodeClock, StretchedClock
 
@@ -55,7 +55,7 @@ async def test_a_stopped_clock_lets_no_wait_end_but_messages_still_travel(autoju
     ("pace", "steps", "then"), [(1, 1, 2), (1, -1, 1), (7, -1, 5), (7, 2, 20), (100, 1, 100), (7, 0, 7)]
 )
 def test_stepped_moves_along_the_pace_steps_within_their_bounds(pace, steps, then):
-    assert stepped(pace, steps) == then
+    assert step_pace(pace, steps) == then
 
 
 @pytest.mark.parametrize("pace", [0.5, 0, -1, 101, math.nan, math.inf])

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import enum
 
-from swarmtui.objects.health import Pace
+from swarmtui.objects.health import HealthTiming
 
 FIRST_PAUSE_S = 0.1
 LATE_S = 1.0
@@ -29,7 +29,7 @@ class HealthState(enum.StrEnum):
 class TaskHealth:
     """The health of a task that started at `now`, in monotonic seconds. `failure` is the last probe failure."""
 
-    def __init__(self, pace: Pace, now: float) -> None:
+    def __init__(self, pace: HealthTiming, now: float) -> None:
         self.state = HealthState.STARTING
         self.next_probe_at = now
         self.failure = ""

@@ -13,7 +13,7 @@ import trio
 
 from swarmtui.datadir.host_info import read_info
 from swarmtui.datadir.layout import Layout, NodeLayout
-from swarmtui.objects.fixed_ports import is_own
+from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.records import Task
 from swarmtui.wire.certificates import HOST_ID, NotCertified, load_credentials
 from swarmtui.wire.dial import DialFailed, dial
@@ -33,7 +33,7 @@ class PortDrain:
 
     async def drain(self, task: Task) -> None:
         """Have the host stop routing to the task, and wait up to CONNECTION_DRAIN_S for its connections to close."""
-        if all(map(is_own, task.ports)):
+        if all(map(is_bound_directly, task.ports)):
             return
         with trio.move_on_after(CONNECTION_DRAIN_S), suppress(DialFailed, CallFailed, NotCertified, OSError):
             async with self._dialling:

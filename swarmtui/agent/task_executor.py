@@ -8,7 +8,7 @@ from functools import cached_property
 from swarmtui.agent.containers.executor import ContainerExecutor
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.processes.executor import ProcessExecutor
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Executor, OnProgress, Workload
 from swarmtui.agent.task.ports import Ports
 from swarmtui.objects.records import Task
@@ -17,7 +17,7 @@ from swarmtui.objects.records import Task
 class TaskExecutor:
     """The `Executor` of a node, which runs both kinds of task."""
 
-    def __init__(self, around: Surroundings, launcher: LauncherLink) -> None:
+    def __init__(self, around: TaskEnvironment, launcher: LauncherLink) -> None:
         self._around, self._launcher = around, launcher
         self._ports = Ports(*around.manifest.task_ports)
         self._processes = ProcessExecutor(around, launcher, self._ports)

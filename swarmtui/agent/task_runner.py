@@ -32,7 +32,7 @@ from swarmtui.agent.task.executor import Executor, Exit, OnProgress, TaskAction,
 from swarmtui.agent.task.volume_claims import VolumeClaims, WritableVolume
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.objects.compose_containers import follows_compose
-from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, Pace, pace_of
+from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, HealthTiming, health_timing
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import RestartCondition, TaskState
@@ -190,7 +190,7 @@ class TaskRunner:
             self._nursery = nursery
             nursery.start_soon(self._stop_when_requested, workload)
             if check is not None:
-                nursery.start_soon(self._stop_when_unhealthy, workload, pace_of(check))
+                nursery.start_soon(self._stop_when_unhealthy, workload, health_timing(check))
             if self.task.monitor_s:
                 nursery.start_soon(self._monitor)
             ended = await workload.wait()
@@ -207,7 +207,7 @@ class TaskRunner:
             await self._drain(self.task)
         await workload.stop()
 
-    async def _stop_when_unhealthy(self, workload: Workload, pace: Pace) -> None:
+    async def _stop_when_unhealthy(self, workload: Workload, pace: HealthTiming) -> None:
         health = TaskHealth(pace, trio.current_time())
         while health.state is not HealthState.UNHEALTHY or not self._would_be_replaced():
             await trio.sleep_until(health.next_probe_at)

@@ -9,7 +9,7 @@ from typing import Any, Protocol, TypeVar
 from swarmtui.client.errors import Conflict
 from swarmtui.objects.operations import Result, Transaction, Update
 from swarmtui.objects.records import Node, Service
-from swarmtui.objects.spec_changes import contradictions
+from swarmtui.objects.spec_changes import find_conflicts
 from swarmtui.objects.updates import resumed, rolled_back
 from swarmtui.wire.node_calls import Consistency, Records
 
@@ -91,7 +91,7 @@ async def change_spec(
             conflict = error
             records = (await cluster.records(found.TABLE, consistency=Consistency.LINEARIZABLE)).records
             now = next((one for one in records if isinstance(one, type(found)) and one.id == found.id), None)
-            if now is None or contradictions(found.spec, spec, now.spec):
+            if now is None or find_conflicts(found.spec, spec, now.spec):
                 raise
             found = now
     raise conflict

@@ -11,7 +11,7 @@ import attrs
 import trio
 
 from swarmtui.objects.addresses import process_ports
-from swarmtui.objects.fixed_ports import is_own
+from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util import loopback
@@ -87,7 +87,7 @@ def _ports_to_probe(service: Service, task: Task) -> tuple[SilentTask, set[int]]
         or task.desired_state > TaskState.RUNNING
     ):
         return None
-    own = {one.published_port for one in published if is_own(one)}
+    own = {one.published_port for one in published if is_bound_directly(one)}
     if task.status.ports:  # a container, whose internal port differs from the published one
         ports = {one.published_port for one in task.status.ports}
         return SilentTask(task, task.status.ports[0].target_port, is_given=False), ports

@@ -9,10 +9,10 @@ from collections.abc import Mapping, Sequence
 from swarmtui.explain import rules
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
-from swarmtui.objects.constraints import parse_constraint, satisfies, value_of
+from swarmtui.objects.constraints import node_attribute, parse_constraint, satisfies
 from swarmtui.objects.counting import down_nodes, replica_counts
-from swarmtui.objects.crashing import crash_loop, ends_of, reason_of
-from swarmtui.objects.jobs import job_words, run_of
+from swarmtui.objects.crashing import crash_loop, ends_of, shorten_error
+from swarmtui.objects.jobs import describe_job, run_of
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.spec_merging import differences
 from swarmtui.objects.specs import GlobalMode, Placement, ServiceSpec
@@ -80,13 +80,13 @@ def _describe_outcome(service: Service, own: Sequence[Task], is_short: bool, now
     update, ends = service.update_status, ends_of(service, own)
     if service.is_job:
         run = run_of(service, own)
-        sentences.append(f"Its run: {job_words(service, run)}{f' ({run.error})' if run.error else ''}.")
+        sentences.append(f"Its run: {describe_job(service, run)}{f' ({run.error})' if run.error else ''}.")
     elif update is not None and (update.state.is_paused or update.state.is_rollback):
         sentences.append(f"Its last change: {update.message}.")
     if loop := crash_loop(ends, now):
         sentences.append(f"It {'is ' if loop.failed else ''}{loop.text(now)}.")
     elif is_short and not sentences and (failed := [end for end in ends if end.failed]):
-        sentences.append(f"Its last failure: {reason_of(max(failed, key=lambda end: end.at).why)}.")
+        sentences.append(f"Its last failure: {shorten_error(max(failed, key=lambda end: end.at).why)}.")
     return sentences
 
 
@@ -140,8 +140,8 @@ def _describe_rank(usage: NodeUsage, best: NodeUsage, sample: Task, pages: Seque
 def _ranking_criteria(usage: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: float) -> list[tuple[int, str]]:
     numbers = []
     for key in spread_keys(sample):
-        value = value_of(usage.node, key)
-        pages = [other for other in pages if value_of(other.node, key) == value]
+        value = node_attribute(usage.node, key)
+        pages = [other for other in pages if node_attribute(other.node, key) == value]
         group = f"in {key.rpartition('.')[2]} {value or '(not set)'}"
         numbers.append((sum(other.active_of(sample.service_id) for other in pages), group))
     return [
@@ -185,7 +185,7 @@ def why_unavailable(node: Node) -> str:
 def _describe_actual_value(node: Node, text: str) -> str:
     constraint = parse_constraint(text)
     key = constraint.key if constraint is not None else text
-    value = node.status.address.rpartition(":")[0] if key.lower() == "node.ip" else value_of(node, key)
+    value = node.status.address.rpartition(":")[0] if key.lower() == "node.ip" else node_attribute(node, key)
     return f"which no node can meet: {key} is unknown" if value is None else f"and it has {value or 'none'}"
 
 

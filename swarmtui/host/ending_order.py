@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable, Iterable
 import trio
 
 from swarmtui.host.feed import View
-from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
@@ -34,9 +34,9 @@ async def stop_dependents(
 
     `usable` returns whether the node with an ID is running. `on_ended` is called with the name of each stopped service.
     """
-    depends_on = names_of(service.spec for service in view().services.values())
+    depends_on = dependency_graph(service.spec for service in view().services.values())
     # Comparing ranks breaks any dependency cycle.
-    rank = {name: index for index, names in enumerate(in_order(depends_on, depends_on)) for name in names}
+    rank = {name: index for index, names in enumerate(topological_groups(depends_on, depends_on)) for name in names}
     waiting = {name for name in rank if rank[name]}
     stopping = set[str]()
     with trio.move_on_after(STOP_TIMEOUT_S) as limit:

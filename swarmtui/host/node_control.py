@@ -21,7 +21,7 @@ from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.pacing import Pacing
 from swarmtui.host.supervisor import STOP_GRACE_S, NodeSupervisor, NotReached, PowerRefused
 from swarmtui.objects.manifest import Manifest, NodeEntry
-from swarmtui.objects.slow_motion import PACE_LIMIT_S, stepped
+from swarmtui.objects.slow_motion import PACE_LIMIT_S, step_pace
 from swarmtui.wire.host_calls import (
     CONNECTION_DRAIN_S,
     CutLinks,
@@ -220,7 +220,7 @@ class NodeControl:
 
     async def set_pace(self, call: SetPace) -> str:
         """Start, change or end slow motion. Raises InvalidFault."""
-        pace = stepped(self._table.pace if call.factor is None else call.factor, call.steps)
+        pace = step_pace(self._table.pace if call.factor is None else call.factor, call.steps)
         for_s = PACE_LIMIT_S if call.for_s is None and not (call.holder or call.stop) else call.for_s
         now = self._now()
         self._set_table(self._table.paced(pace, now, for_s, stop=call.stop))

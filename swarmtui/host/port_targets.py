@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import attrs
 
 from swarmtui.objects.compose_containers import follows_compose
-from swarmtui.objects.fixed_ports import is_own
+from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig
@@ -29,7 +29,7 @@ class Target:
 
 def is_forwarded(config: PortConfig) -> bool:
     """Whether the host listens on this published port, rather than the program or its engine."""
-    return bool(config.published_port) and config.protocol == "tcp" and not is_own(config)
+    return bool(config.published_port) and config.protocol == "tcp" and not is_bound_directly(config)
 
 
 def targets_of(tasks: Iterable[Task], config: PortConfig) -> list[Target]:

@@ -11,7 +11,7 @@ import attrs
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import AnyRecord, KeyValue, Node, Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.versions import version_of
+from swarmtui.objects.versions import version_label
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import NodeReport
@@ -61,7 +61,7 @@ def collect_figures(
             own = [task for task in tasks if task.service_id == record.id]
             found[f"{record.name}.running"] = _count_running(own)
             found[f"{record.name}.failed"] = sum(task.status.state is TaskState.FAILED for task in own)
-            found[f"{record.name}.version"] = version_of(record.spec.task_template)
+            found[f"{record.name}.version"] = version_label(record.spec.task_template)
             found[f"{record.name}.update"] = record.update_status.state if record.update_status else NONE
     return {name: str(value) for name, value in found.items()}
 

@@ -12,7 +12,7 @@ from swarmtui.agent.agent import Agent
 from swarmtui.agent.launcher import bundle as launcher_program
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.order_fence import DamagedState
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task_executor import TaskExecutor
 from swarmtui.datadir.output_directory import journal_directory
 from swarmtui.node.agent_session import AgentConnector
@@ -85,7 +85,7 @@ async def _run(opened: NodeDirectory, launcher: LauncherLink, handover: Handover
     events = Events(entry.name)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(watch_power, POWER_FD)
-        around = Surroundings(manifest, entry, opened.path, os.environ)
+        around = TaskEnvironment(manifest, entry, opened.path, os.environ)
 
         def make_agent(connector: AgentConnector) -> Agent:
             return Agent(

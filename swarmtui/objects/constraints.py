@@ -48,13 +48,13 @@ def _meets(node: Node, constraint: Constraint | None) -> bool:
         return False
     if constraint.key.lower() == "node.ip":
         return _address_matches(node, constraint)
-    found = value_of(node, constraint.key)
+    found = node_attribute(node, constraint.key)
     if found is None:
         return False
     return (found.lower() == constraint.wanted.lower()) is constraint.equal
 
 
-def value_of(node: Node, key: str) -> str | None:
+def node_attribute(node: Node, key: str) -> str | None:
     """Return the node's value for a constraint key: "" for a missing label, and None for an unknown key."""
     lowered = key.lower()
     if lowered.startswith(NODE_LABELS):

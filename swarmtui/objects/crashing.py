@@ -21,13 +21,13 @@ from swarmtui.objects.states import RestartCondition, TaskState
 
 WINDOW_S = 30.0
 QUIET_S = 60.0  # must cover the longest restart delay
-ENDS_MIN = 3
+EXITS_MIN = 3
 
 _EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)(?:: )?")  # the format of the agent's `Exit.error`
 
 
 @attrs.frozen
-class End:
+class TaskExit:
     """An unrequested exit of a task, at `at` seconds since the epoch, with the error `why`.
 
     `restarted` is whether the task gets replaced, and `ran` whether its program was started at all.
@@ -62,17 +62,17 @@ class CrashLoop:
         return f"{label}: {self.restarts} restarts in {span}{f': {self.why}' if self.why else ''}"
 
 
-def end_of(task: Task) -> End | None:
+def unrequested_exit(task: Task) -> TaskExit | None:
     """Return the task's exit, or None if it is alive, was stopped, was lost with its node, or completed as intended."""
     status = task.status
     if status.state is TaskState.COMPLETE and task.job_iteration:
         return None
     if status.state is TaskState.COMPLETE and task.spec.restart_policy.condition is RestartCondition.ANY:
-        return End(task.id, status.timestamp, status.error, failed=False, healthy_s=status.healthy_s)
+        return TaskExit(task.id, status.timestamp, status.error, failed=False, healthy_s=status.healthy_s)
     if status.state not in (TaskState.FAILED, TaskState.REJECTED) or status.error == NODE_WAS_RESTARTED:
         return None
     restarted = task.spec.restart_policy.condition is not RestartCondition.NONE
-    return End(
+    return TaskExit(
         task.id, status.timestamp, status.error, restarted=restarted, healthy_s=status.healthy_s, ran=_ran(status)
     )
 
@@ -82,14 +82,14 @@ def _ran(status: TaskStatus) -> bool:
     return status.state is not TaskState.REJECTED and status.message != NOT_STARTED
 
 
-def where_to_look(service: Service, tasks: Iterable[Task]) -> str:
+def failure_hint(service: Service, tasks: Iterable[Task]) -> str:
     """Return a hint with the command that shows the last failure. A program that never ran has no logs."""
     last = max(ends_of(service, tasks), key=lambda end: end.at, default=None)
     command = "logs" if last is None or last.ran else "service ps --no-trunc"
     return f"see: swarmtui {command} {service.name}"
 
 
-def ends_of(service: Service, tasks: Iterable[Task]) -> list[End]:
+def ends_of(service: Service, tasks: Iterable[Task]) -> list[TaskExit]:
     """Return the exits of the tasks of the service's current spec.
 
     For a job, only slots that are still being retried after repeated failures count, because among many slots some fail
@@ -98,12 +98,12 @@ def ends_of(service: Service, tasks: Iterable[Task]) -> list[End]:
     if service.is_job:
         tasks = list(tasks)
         run = run_of(service, tasks)
-        looping = {task.name for task in run.active if task.restarts >= ENDS_MIN}
+        looping = {task.name for task in run.active if task.restarts >= EXITS_MIN}
         tasks = [task for task in tasks if task.name in looping]
     tasks = without_removed_slots(service, (task for task in tasks if task.service_id == service.id))
     own = (task for task in tasks if is_clean(task, service))
     own = (task for task in own if not is_revived(task, service) and not _predates_update(task, service))
-    return [end for end in map(end_of, own) if end is not None]
+    return [end for end in map(unrequested_exit, own) if end is not None]
 
 
 def _predates_update(task: Task, service: Service) -> bool:
@@ -112,22 +112,22 @@ def _predates_update(task: Task, service: Service) -> bool:
     return update is not None and task.service_spec_version != service.spec_version and task.version < update.since
 
 
-def crash_loop(ends: Iterable[End], now: float) -> CrashLoop | None:
+def crash_loop(ends: Iterable[TaskExit], now: float) -> CrashLoop | None:
     """Return the crash loop that these exits form, or None. Exits in the future, after a clock change, are ignored."""
     recent = sorted((end for end in ends if end.restarted and end.at - now <= WINDOW_S), key=lambda end: end.at)
-    if len(recent) < ENDS_MIN or now - recent[-1].at > QUIET_S:
+    if len(recent) < EXITS_MIN or now - recent[-1].at > QUIET_S:
         return None
     first = len(recent)
-    while first >= ENDS_MIN and sum(end.healthy_s for end in recent[first - ENDS_MIN + 1 : first]) <= WINDOW_S:
+    while first >= EXITS_MIN and sum(end.healthy_s for end in recent[first - EXITS_MIN + 1 : first]) <= WINDOW_S:
         first -= 1
     if first == len(recent):
         return None
-    begin = first - ENDS_MIN + 1
+    begin = first - EXITS_MIN + 1
     last = recent[-1]
-    return CrashLoop(len(recent) - begin, recent[begin].at, reason_of(last.why), last.failed, last.ran)
+    return CrashLoop(len(recent) - begin, recent[begin].at, shorten_error(last.why), last.failed, last.ran)
 
 
-def reason_of(why: str) -> str:
+def shorten_error(why: str) -> str:
     """Shorten a task's error to the program's last output, or else to its exit code."""
     output = _EXIT.sub("", why, count=1)
     return output or _EXIT.sub(r"exit \1", why)

@@ -32,7 +32,7 @@ CONDITION_TEXTS: Mapping[Condition, str] = {
 
 
 @attrs.frozen
-class Known:
+class RecordLookup:
     """Lookups of services by name, tasks by service ID and nodes by ID, and the current wall-clock time."""
 
     service: Callable[[str], Service | None]
@@ -41,7 +41,7 @@ class Known:
     wall: float
 
 
-def wait_s(dependency: Dependency, known: Known) -> float:
+def seconds_until_met(dependency: Dependency, known: RecordLookup) -> float:
     """Return the seconds until the dependency is met: 0 if it is met now, infinity if time alone will not meet it."""
     service = known.service(dependency.service)
     if service is None or service.wants_none or service.schedule:
@@ -59,7 +59,7 @@ def wait_s(dependency: Dependency, known: Known) -> float:
             return 0.0 if _is_complete(service, own) else math.inf
 
 
-def unmet(depends_on: Iterable[Dependency], known: Known) -> tuple[Dependency, ...]:
+def unmet(depends_on: Iterable[Dependency], known: RecordLookup) -> tuple[Dependency, ...]:
     """Return the dependencies that are not met yet.
 
     The dependencies of a completed service are checked too: yesterday's migration does not show that the database is up
@@ -67,7 +67,7 @@ def unmet(depends_on: Iterable[Dependency], known: Known) -> tuple[Dependency, .
     """
     needed, missing = list(depends_on), []
     for dependency in needed:  # The list grows during the loop.
-        if wait_s(dependency, known) > 0:
+        if seconds_until_met(dependency, known) > 0:
             missing.append(dependency)
         elif dependency.condition is Condition.COMPLETED and dependency.required:
             service = known.service(dependency.service)
@@ -77,12 +77,14 @@ def unmet(depends_on: Iterable[Dependency], known: Known) -> tuple[Dependency, .
     return tuple(missing)
 
 
-def waits_for(dependencies: Iterable[Dependency]) -> str:
+def describe_waiting(dependencies: Iterable[Dependency]) -> str:
     """Describe dependencies, as in `waits for db to be healthy and migrate to complete`."""
     return "waits for " + " and ".join(f"{one.service} {CONDITION_TEXTS[one.condition]}" for one in dependencies)
 
 
-def known_from(services: Iterable[Service], tasks: Collection[Task], nodes: Iterable[Node], wall: float) -> Known:
+def known_from(
+    services: Iterable[Service], tasks: Collection[Task], nodes: Iterable[Node], wall: float
+) -> RecordLookup:
     """Build the lookups from lists of records."""
     by_name = {service.name: service for service in services}
     by_id = {node.id: node for node in nodes}
@@ -94,15 +96,15 @@ def known_from(services: Iterable[Service], tasks: Collection[Task], nodes: Iter
                 by_service.setdefault(task.service_id, []).append(task)
         return by_service.get(service_id, ())
 
-    return Known(by_name.get, of_service, by_id.get, wall)
+    return RecordLookup(by_name.get, of_service, by_id.get, wall)
 
 
-def why_not_running(task: Task, known: Known) -> str:
+def why_not_running(task: Task, known: RecordLookup) -> str:
     """Return what a task is waiting for, such as `waits for db to be healthy`, or "" if there is nothing to report."""
     if task.desired_state is TaskState.READY and task.status.state <= TaskState.READY:
         service = known.service(task.service_name)
         missing = unmet(service.spec.depends_on, known) if service is not None else ()
-        return waits_for(missing) if missing else ""
+        return describe_waiting(missing) if missing else ""
     if waits_for_volume(task):
         return task.status.error
     is_watched = task.status.state is TaskState.STARTING and check_of(task.spec.container_spec) is not None
@@ -119,19 +121,19 @@ def _failed(task: Task) -> bool:
     return task.status.state in (TaskState.FAILED, TaskState.REJECTED) and task.status.error != NODE_WAS_RESTARTED
 
 
-def _is_alive(task: Task, known: Known) -> bool:
+def _is_alive(task: Task, known: RecordLookup) -> bool:
     node = known.node(task.node_id)
     is_there = node is not None and node.status.state is not NodeState.DOWN
     return is_there and task.desired_state is TaskState.RUNNING and not task.status.state.is_terminal
 
 
-def _has_started(task: Task, known: Known) -> bool:
+def _has_started(task: Task, known: RecordLookup) -> bool:
     if task.status.state in (TaskState.STARTING, TaskState.RUNNING):
         return _is_alive(task, known)
     return task.status.state is TaskState.COMPLETE or (task.status.state is TaskState.FAILED and _failed(task))
 
 
-def _healthy_in_s(task: Task, known: Known) -> float:
+def _healthy_in_s(task: Task, known: RecordLookup) -> float:
     if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or not _is_alive(task, known):
         return math.inf
     if check_of(task.spec.container_spec) is not None:
@@ -149,12 +151,12 @@ def _is_complete(service: Service, own: Iterable[Task]) -> bool:
     return len(done) >= wanted
 
 
-def names_of(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:
+def dependency_graph(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:
     """Map each service's name to the names of its dependencies."""
     return {spec.name: tuple(one.service for one in spec.depends_on) for spec in specs}
 
 
-def cycle_from(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
+def find_cycle(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
     """Return a dependency cycle that starts and ends with `name`, or [] if there is none."""
     predecessors: dict[str, str] = {}  # the predecessor of each visited service
     reached = [name]
@@ -173,7 +175,7 @@ def cycle_from(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
     return []
 
 
-def in_order(names: Iterable[str], depends_on: Mapping[str, Iterable[str]]) -> list[list[str]]:
+def topological_groups(names: Iterable[str], depends_on: Mapping[str, Iterable[str]]) -> list[list[str]]:
     """Sort services topologically into groups, each of which depends only on earlier ones. The sort is stable."""
     left = dict.fromkeys(names)
     groups: list[list[str]] = []

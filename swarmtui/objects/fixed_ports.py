@@ -15,19 +15,19 @@ def auto_port_hint(port: PortConfig) -> str:
     return f'use "{0 if port.published_range else port.published_port}:auto" and have the program listen on $PORT'
 
 
-def is_own(port: PortConfig) -> bool:
+def is_bound_directly(port: PortConfig) -> bool:
     """Whether the program or its container engine listens on the published port directly, without the proxy."""
     if port.publish_mode is PublishMode.UNSET:
         return port.target_port == port.published_port
     return port.publish_mode is PublishMode.HOST
 
 
-def taken_by_program(port: PortConfig) -> int:
+def fixed_target_port(port: PortConfig) -> int:
     """Return the fixed host port on which a process listens, or 0. A container's target port takes no host port."""
     return port.target_port if port.publish_mode is PublishMode.UNSET else 0
 
 
-def runs_alone(spec: ServiceSpec) -> bool:
+def has_one_task(spec: ServiceSpec) -> bool:
     if isinstance(spec.mode, ReplicatedJobMode):
         return spec.mode.at_once <= 1
     return isinstance(spec.mode, ReplicatedMode) and spec.mode.replicas <= 1
@@ -35,7 +35,9 @@ def runs_alone(spec: ServiceSpec) -> bool:
 
 def fixed_port(spec: ServiceSpec) -> int:
     """Return a host port on which every task listens, so that two tasks cannot overlap, or 0."""
-    taken = (port.published_port if is_own(port) else taken_by_program(port) for port in spec.endpoint_spec.ports)
+    taken = (
+        port.published_port if is_bound_directly(port) else fixed_target_port(port) for port in spec.endpoint_spec.ports
+    )
     return next(filter(None, taken), 0)
 
 
@@ -53,10 +55,10 @@ def why_stop_first(spec: ServiceSpec) -> str:
 
 def why_one_task(spec: ServiceSpec) -> str:
     """Explain why the service cannot have as many tasks as it requests, and how to fix that. Return "" if it can."""
-    if (address := fixed_address(spec)) and not runs_alone(spec):
+    if (address := fixed_address(spec)) and not has_one_task(spec):
         return f"it has the fixed address {address}, so only one task can run"
-    own = next(filter(is_own, spec.endpoint_spec.ports), None)
-    if own is None or runs_alone(spec):
+    own = next(filter(is_bound_directly, spec.endpoint_spec.ports), None)
+    if own is None or has_one_task(spec):
         return ""
     if own.publish_mode is PublishMode.HOST:
         without_address = f'; use "{own.published_port}:{own.target_port}" without an address'

@@ -32,7 +32,7 @@ class Kind(enum.StrEnum):
 
 
 @attrs.frozen
-class Pace:
+class HealthTiming:
     """A health check's timing. The defaults are Docker's, except for a shorter `start_interval_s`."""
 
     interval_s: float = 30.0
@@ -42,11 +42,11 @@ class Pace:
     start_interval_s: float = 1.0
 
 
-def pace_of(health: HealthConfig) -> Pace:
+def health_timing(health: HealthConfig) -> HealthTiming:
     """Return a health check's timing, with defaults for the unset fields."""
-    default = Pace()
+    default = HealthTiming()
     interval_s = health.interval_ns / SECOND_NS or default.interval_s
-    return Pace(
+    return HealthTiming(
         interval_s,
         health.timeout_ns / SECOND_NS or default.timeout_s,
         health.retries or default.retries,
@@ -61,7 +61,7 @@ def check_of(container: ContainerSpec) -> HealthConfig | None:
     return health if health is not None and health.test and health.test[0] != Kind.NONE else None
 
 
-def laid_over(own: HealthConfig | None, of_image: HealthConfig | None) -> HealthConfig | None:
+def merge_health_checks(own: HealthConfig | None, of_image: HealthConfig | None) -> HealthConfig | None:
     """Merge a service's health check with its image's. Timings without a `test` apply to the image's check."""
     if own is not None and own.test:
         return own

@@ -12,7 +12,7 @@ from collections.abc import Iterable
 import attrs
 
 from swarmtui.objects.records import JobStatus, Service, Task
-from swarmtui.objects.schedules import check_schedule, check_timezone, local_time_words
+from swarmtui.objects.schedules import check_schedule, check_timezone, format_local_time
 from swarmtui.objects.specs import REPLICAS_MAX, JobMode, ReplicatedJobMode, ServiceSpec, UpdateConfig, replicas_of
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.objects.updates import tasks_digest
@@ -102,7 +102,7 @@ def _lost_its_node(task: Task) -> bool:
     return not task.slot and not has_failed and task.spec.restart_policy.condition is not RestartCondition.NONE
 
 
-def wanted_now(service: Service, run: Run) -> int:
+def desired_task_count(service: Service, run: Run) -> int:
     """Return how many of the job's tasks should be running."""
     if run.is_over or service.stopped:
         return 0
@@ -110,12 +110,12 @@ def wanted_now(service: Service, run: Run) -> int:
     return min(left, service.mode.at_once) if isinstance(service.mode, ReplicatedJobMode) else left
 
 
-def job_words(service: Service, run: Run) -> str:
+def describe_job(service: Service, run: Run) -> str:
     """Describe a job's progress, as in `3/5 completed` or `1/1 completed, next 2026-03-01 03:00`."""
     status = status_of(service)
     if not service.schedule or not run.is_over:
         return str(run)
-    coming = f"next {local_time_words(status.next_at)}" if status.next_at else "no run scheduled"
+    coming = f"next {format_local_time(status.next_at)}" if status.next_at else "no run scheduled"
     return f"{run}, {coming}" if status.iteration else coming
 
 

@@ -53,7 +53,7 @@ def names_time_of_day(schedule: str) -> bool:
     return not minute.startswith("*") and not hour.startswith("*")
 
 
-def local_time_words(when: float) -> str:
+def format_local_time(when: float) -> str:
     """Format a time in the local zone as `2026-03-01 03:00`, with seconds only if they are not zero."""
     return datetime.fromtimestamp(when).isoformat(" ", "seconds").removesuffix(":00")
 

@@ -77,7 +77,7 @@ def with_references(spec: ServiceSpec, change: Callable[[str, FileReference], Fi
     return attrs.evolve(spec, task_template=with_image_label(attrs.evolve(before, container_spec=container), before))
 
 
-def unbound(spec: ServiceSpec) -> ServiceSpec:
+def without_record_ids(spec: ServiceSpec) -> ServiceSpec:
     """Return the spec with references by name only, as in a project's file."""
     return with_references(spec, lambda _, reference: attrs.evolve(reference, id=""))
 
@@ -101,7 +101,7 @@ def ids_in_use(service: Service) -> set[str]:
     return {reference.id for spec in specs for _, reference in references_of(spec)}
 
 
-def target_of(kind: str, reference: FileReference) -> str:
+def target_path(kind: str, reference: FileReference) -> str:
     """Return the file's path in a container. Relative targets start at /run/secrets for secrets, and / for configs."""
     path = posixpath.join(SECRETS_DIRECTORY if kind == SECRET else "/", reference.target or reference.name)
     return posixpath.normpath("/" + path.lstrip("/"))
@@ -124,7 +124,7 @@ def task_files(spec: ContainerSpec) -> list[TaskFile]:
     taken.
     """
     inside = f"{SECRETS_DIRECTORY}/"
-    targets = [(kind, reference, target_of(kind, reference)) for kind, reference in references(spec)]
+    targets = [(kind, reference, target_path(kind, reference)) for kind, reference in references(spec)]
     taken = {target.removeprefix(inside).partition("/")[0] for _, _, target in targets if target.startswith(inside)}
     files = []
     for kind, reference, target in targets:
@@ -138,14 +138,14 @@ def task_files(spec: ContainerSpec) -> list[TaskFile]:
     return files
 
 
-def reference_faults(spec: ContainerSpec) -> Iterator[str]:
+def reference_errors(spec: ContainerSpec) -> Iterator[str]:
     """Yield an error message for each problem with the spec's secrets and configs."""
     if len(spec.secrets) + len(spec.configs) > REFERENCES_MAX:
         yield f"a service can have at most {REFERENCES_MAX} secrets and configs"
         return
     seen: dict[str, str] = {}
     for kind, reference in references(spec):
-        what, target = f"{kind} {reference.name}", target_of(kind, reference)
+        what, target = f"{kind} {reference.name}", target_path(kind, reference)
         if not NAME.fullmatch(name := reference.key or reference.name):
             yield f"invalid {kind} name {name!r}"
         if "\0" in target or _contains_path(target, SECRETS_DIRECTORY):

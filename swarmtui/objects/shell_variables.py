@@ -36,7 +36,7 @@ def save_shell(directory: Path, environment: Mapping[str, str]) -> None:
     os.replace(temporary, directory / FILE_NAME)
 
 
-def with_saved(directory: Path, environment: Mapping[str, str]) -> dict[str, str]:
+def with_saved_shell(directory: Path, environment: Mapping[str, str]) -> dict[str, str]:
     """Return `environment` with the saved variables applied, or unchanged if they cannot be read."""
     found = dict(environment)
     try:
@@ -84,12 +84,12 @@ def programs_changed(services: Mapping[str, ServiceSpec], before: str, now: str)
         container = spec.task_template.container_spec
         if spec.task_template.is_container or any(entry.startswith("PATH=") for entry in container.env):
             continue
-        if program := other_program(container.args, before, now):
+        if program := changed_program(container.args, before, now):
             found[name] = program
     return found
 
 
-def other_program(args: Sequence[str], before: str, now: str) -> str:
+def changed_program(args: Sequence[str], before: str, now: str) -> str:
     """Return the command's program in PATH `now` if it differs from that in `before`, or else "".
 
     For `sh -c`, every word of the script that names a program is checked.

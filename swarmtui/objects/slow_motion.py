@@ -52,7 +52,7 @@ class Stretch:
         return min(TRANSIT_MAX_S, TRANSIT_SHARE * election_timeout_s * (self.beats - 1))
 
 
-def stepped(pace: float, steps: int) -> float:
+def step_pace(pace: float, steps: int) -> float:
     """Return the pace that is `steps` steps slower, or faster if `steps` is negative."""
     further = [step for step in PACE_STEPS if (step - pace) * steps > 0]
     way = sorted(further, reverse=steps < 0)[: abs(steps)]

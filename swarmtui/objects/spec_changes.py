@@ -34,7 +34,7 @@ def entries_by_key(name: str, value: Any) -> dict[str, Any]:
     return {KEYED_FIELDS[name](one): one for one in value} if name in KEYED_FIELDS else dict(value)
 
 
-def contradictions(before: Any, ours: Any, theirs: Any) -> list[str]:
+def find_conflicts(before: Any, ours: Any, theirs: Any) -> list[str]:
     """Return the settings that both sides changed to different values, such as `mode replicas` or `env COLOR`."""
     was, our, their = dict(_leaves(before)), dict(_leaves(ours)), dict(_leaves(theirs))
     return [

@@ -16,7 +16,7 @@ from swarmtui.objects.specs import ServiceSpec
 _MISSING = object()  # marks an entry that one side lacks
 
 
-def merged(base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
+def merge_specs(base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
     """Merge `file` and `by_hand`, which both derive from `base`. Also return the keys where the file overrode."""
     overridden: list[str] = []
     spec = _merge("", _Sides(base, file, by_hand).each(_without_label), overridden)

@@ -16,18 +16,18 @@ from swarmtui.objects.states import MountType
 
 SYNCED_NAME = "synced"
 
-Places = Mapping[str, str]
+SyncedFiles = Mapping[str, str]
 """Host file paths, keyed by their path in the container."""
 
 
-def read_synced(directory: Path, service: str, image_id: str) -> Places:
+def read_synced(directory: Path, service: str, image_id: str) -> SyncedFiles:
     try:
         return dict(json.loads(_list_path(directory, service).read_bytes())[_digest(image_id)])
     except (OSError, ValueError, KeyError, TypeError):
         return {}
 
 
-def write_synced(directory: Path, service: str, image_id: str, places: Places) -> None:
+def write_synced(directory: Path, service: str, image_id: str, places: SyncedFiles) -> None:
     """Save the service's list of synced files. Raises OSError."""
     file = _list_path(directory, service)
     file.parent.mkdir(exist_ok=True)
@@ -44,7 +44,7 @@ def _digest(image_id: str) -> str:
     return image_id.removeprefix("sha256:")  # The podman command omits this prefix.
 
 
-def outside_binds(places: Places, mounts: Iterable[Mount]) -> Places:
+def outside_binds(places: SyncedFiles, mounts: Iterable[Mount]) -> SyncedFiles:
     """Return the files that overlap no bind mount. Writing or deleting the others would change host files."""
     binds = [PurePosixPath(mount.target) for mount in mounts if mount.type is MountType.BIND]
     return {
@@ -54,7 +54,7 @@ def outside_binds(places: Places, mounts: Iterable[Mount]) -> Places:
     }
 
 
-def pack(places: Places, archive: IO[bytes]) -> list[str]:
+def pack(places: SyncedFiles, archive: IO[bytes]) -> list[str]:
     """Write the files to a tar archive, and return the container paths of those that are gone. Raises OSError."""
     import tarfile  # Import lazily, to keep the host process small.
 

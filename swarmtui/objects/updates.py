@@ -28,7 +28,7 @@ import attrs
 from swarmtui.objects.fixed_ports import why_stop_first
 from swarmtui.objects.image_pins import names_same_image
 from swarmtui.objects.records import Service, UpdateStatus
-from swarmtui.objects.spec_merging import merged
+from swarmtui.objects.spec_merging import merge_specs
 from swarmtui.objects.specs import ServiceSpec, UpdateConfig, fields_for_digest, with_tasks_anew
 from swarmtui.objects.states import UpdateOrder, UpdateState
 
@@ -79,7 +79,7 @@ def current_update(service: Service) -> UpdateStatus | None:
     return status if status.tasks in ("", tasks_digest(service.spec)) else None
 
 
-def config_of(service: Service) -> UpdateConfig:
+def active_update_config(service: Service) -> UpdateConfig:
     """Return the update or rollback config that applies now. A fixed port or address forces stop-first."""
     status = current_update(service)
     is_rollback = status is not None and status.state.is_rollback
@@ -182,7 +182,7 @@ def rolled_back(service: Service, wall: float, why: str = "") -> Service:
         return back  # This only undoes a `scale`, and leaves no task to monitor.
     if why and service.file_spec is not None:
         # Revert `file_spec` too, so that the next `up` retries the change and does not see a manual override.
-        back = attrs.evolve(back, file_spec=merged(service.spec, service.file_spec, before)[0])
+        back = attrs.evolve(back, file_spec=merge_specs(service.spec, service.file_spec, before)[0])
     return _with_rollback(back, why or BY_HAND, wall)
 
 
@@ -199,7 +199,7 @@ def restarted(service: Service, spec: ServiceSpec | None = None) -> Service:
     spec, previous = with_tasks_anew(spec or service.spec), service.previous_spec
     if previous is not None and tasks_digest(previous) == tasks_digest(service.spec):
         previous = attrs.evolve(previous, task_template=spec.task_template)  # Undoing a scale must replace no task.
-    service = resumed(recorded(service))
+    service = resumed(with_pending_status(service))
     status = service.update_status
     if status is not None and phase is not Phase.SETTLED:
         status = attrs.evolve(status, tasks=tasks_digest(spec), slots=0)
@@ -215,10 +215,10 @@ def started(service: Service, spec: ServiceSpec | None = None) -> Service:
 
 def stopped(service: Service) -> Service:
     """Apply `stop`."""
-    return attrs.evolve(recorded(service), stopped=True, left_out=False)
+    return attrs.evolve(with_pending_status(service), stopped=True, left_out=False)
 
 
-def recorded(service: Service) -> Service:
+def with_pending_status(service: Service) -> Service:
     """Give a pending update a status. Without one, the next write of the record would hide that update."""
     return _with_update(service) if phase_of(service) is Phase.PENDING else service
 

@@ -14,7 +14,7 @@ DIGITS = 4
 TAG_LETTERS_MAX = 10
 
 
-def version_of(spec: TaskSpec) -> str:
+def version_label(spec: TaskSpec) -> str:
     """`3fa9`, behind the image's tag where a container has one: `1.27 3fa9`. A restart makes no new version.
     For a process it is the digest that `ps` shows in its IMAGE column."""
     if not spec.is_container and spec.container_spec.image == image_label(spec):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from swarmtui.objects.constraints import value_of
+from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.records import Task
 from swarmtui.placement.filters import refusal
 from swarmtui.placement.node_usage import NodeUsage, version_of
@@ -44,4 +44,4 @@ def best_node(sample: Task, nodes: Sequence[NodeUsage], now: float) -> NodeUsage
 
 
 def _spread_value(key: str) -> Callable[[NodeUsage], str]:
-    return lambda usage: value_of(usage.node, key) or ""
+    return lambda usage: node_attribute(usage.node, key) or ""

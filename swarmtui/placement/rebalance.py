@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from swarmtui.objects.constraints import value_of
+from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.records import Move, Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
@@ -85,7 +85,7 @@ class _Balance:
         self._groups: dict[str, list[tuple[str, ...]]] = {}
         self._counts: Counter[tuple[str, ...]] = Counter()
         for node_id, node_usage in usage.nodes.items():
-            path = (*(value_of(node_usage.node, key) or "" for key in spread_keys(sample)), node_id)
+            path = (*(node_attribute(node_usage.node, key) or "" for key in spread_keys(sample)), node_id)
             self._groups[node_id] = [path[: depth + 1] for depth in range(len(path))]
             self._count(node_id, node_usage.active_of(sample.service_id))
 

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 
 import attrs
 
-from swarmtui.objects.dependencies import names_of
+from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.specs import ServiceSpec
 
 
@@ -14,7 +14,7 @@ def chosen(services: Mapping[str, ServiceSpec], names: Collection[str], alone: b
     """Return the named services and their dependencies. With `alone`, dependencies are neither added nor awaited."""
     if alone:
         return {name: attrs.evolve(services[name], depends_on=()) for name in services if name in names}
-    depends_on = names_of(services.values())
+    depends_on = dependency_graph(services.values())
     wanted: set[str] = set()
     reached = list(names)
     while reached:

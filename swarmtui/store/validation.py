@@ -215,7 +215,7 @@ def _check_service(spec: ServiceSpec) -> Faults:
             yield f"service {spec.name} publishes port {port.published_port} twice"
         seen.add(port.binding)
     yield from _check_restart(spec.name, spec.task_template.restart_policy)
-    yield from secret_references.reference_faults(spec.task_template.container_spec)
+    yield from secret_references.reference_errors(spec.task_template.container_spec)
 
 
 def _check_port(service: str, port: PortConfig) -> Faults:

@@ -18,7 +18,7 @@ from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.agent.processes.probes import ProcessPorts, make_builtin_probe
 from swarmtui.agent.task.executor import Exit, TaskAction
 from swarmtui.agent.task_runner import TaskRunner
-from swarmtui.objects.health import Pace, check_of, pace_of
+from swarmtui.objects.health import HealthTiming, check_of, health_timing
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, RestartPolicy, TaskSpec
 from swarmtui.objects.states import RestartCondition, TaskState
@@ -26,7 +26,7 @@ from tests.agent.fakes import FakeExecutor, make_task
 from tests.agent.helpers import Herd, until
 from tests.agent.processes.test_executor import executor, shell
 
-PACE = Pace(interval_s=10, timeout_s=5, retries=3, start_period_s=0, start_interval_s=1)
+PACE = HealthTiming(interval_s=10, timeout_s=5, retries=3, start_period_s=0, start_interval_s=1)
 SICK = "nothing listens"
 
 
@@ -73,8 +73,8 @@ def test_a_probe_that_nobody_watched_says_nothing() -> None:
 
 
 def test_what_is_not_said_has_the_engines_defaults() -> None:
-    assert pace_of(HealthConfig(("CMD", "true"))) == Pace(30, 30, 3, 0, 1)
-    assert pace_of(HealthConfig(("CMD", "true"), interval_ns=200_000_000)).start_interval_s == 0.2
+    assert health_timing(HealthConfig(("CMD", "true"))) == HealthTiming(30, 30, 3, 0, 1)
+    assert health_timing(HealthConfig(("CMD", "true"), interval_ns=200_000_000)).start_interval_s == 0.2
     assert check_of(ContainerSpec(healthcheck=HealthConfig(("NONE",)))) is None
 
 

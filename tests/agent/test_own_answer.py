@@ -11,7 +11,7 @@ from pathlib import Path
 import attrs
 import pytest
 
-from swarmtui.agent.containers.create import Made
+from swarmtui.agent.containers.create import ContainerPlan
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.task.executor import TaskAction, Workload
 from swarmtui.agent.task.ports import is_free
@@ -122,7 +122,9 @@ async def test_an_engine_may_listen_for_a_task_that_runs_its_client(tmp_path: Pa
 
 async def test_a_containers_check_goes_only_to_ports_that_lead_into_it(tmp_path: Path) -> None:
     async def check(address: str, published: PortConfig, *bound: PortConfig) -> str:
-        plan = Made(make_task("t1", ports=(published,)), "web", {}, tmp_path, bound, HealthConfig(("HTTP", address)))
+        plan = ContainerPlan(
+            make_task("t1", ports=(published,)), "web", {}, tmp_path, bound, HealthConfig(("HTTP", address))
+        )
         return await make_container_probe(plan, None, str)()
 
     async with server(OK) as other, server(b"HTTP/1.1 503 Busy\r\n\r\n") as own:

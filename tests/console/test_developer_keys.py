@@ -25,7 +25,7 @@ from swarmtui.interpreter.progress import PlainProgress
 from swarmtui.objects.image_label import image_label
 from swarmtui.objects.specs import ContainerSpec, Runtime, TaskSpec
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.versions import version_of
+from swarmtui.objects.versions import version_label
 from tests.console.driver import wait_for_text
 from tests.console.fake_nodes import fake_manifest
 
@@ -201,13 +201,13 @@ def test_bare_command_output_becomes_a_sentence(words, lines, said):
 
 def test_a_version_is_named_by_its_settings_and_its_tag():
     spec = TaskSpec(ContainerSpec(image="localhost:5000/web:1.27"), runtime=Runtime.CONTAINER)
-    assert version_of(spec).startswith("1.27 ")
-    assert version_of(attrs.evolve(spec, force_update=3)) == version_of(spec)
+    assert version_label(spec).startswith("1.27 ")
+    assert version_label(attrs.evolve(spec, force_update=3)) == version_label(spec)
     process = TaskSpec(ContainerSpec(args=("python", "web.py")))
     shown_by_ps = image_label(process)
     labelled = TaskSpec(attrs.evolve(process.container_spec, image=shown_by_ps))
-    assert shown_by_ps == f"python:{version_of(labelled)}"
-    assert version_of(TaskSpec(ContainerSpec(args=("a",)))) != version_of(TaskSpec(ContainerSpec(args=("b",))))
+    assert shown_by_ps == f"python:{version_label(labelled)}"
+    assert version_label(TaskSpec(ContainerSpec(args=("a",)))) != version_label(TaskSpec(ContainerSpec(args=("b",))))
 
 
 def test_without_a_desktop_no_browser_is_started(monkeypatch):

@@ -15,7 +15,7 @@ import trio
 
 from swarmtui.commands.query.service_health import Kind, standings_of, trouble_of
 from swarmtui.docker_swarm.client import connect
-from swarmtui.objects.crashing import ENDS_MIN
+from swarmtui.objects.crashing import EXITS_MIN
 from tests.commands.docker_swarm.conftest import Shell
 from tests.container_engine import why_none
 from tests.docker_swarm.real_swarm import wait_until
@@ -110,7 +110,7 @@ class Sequence:
         """
         tasks = self.tasks()
         slots = {task["Slot"] for task in tasks if task["DesiredState"] == "running"}
-        if sum(task["Status"]["State"] == "failed" and task["Slot"] in slots for task in tasks) >= ENDS_MIN:
+        if sum(task["Status"]["State"] == "failed" and task["Slot"] in slots for task in tasks) >= EXITS_MIN:
             yield Kind.CRASHING
         if self.service().get("UpdateStatus", {}).get("State", "").endswith("paused"):
             yield Kind.PAUSED

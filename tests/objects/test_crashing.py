@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects.crashing import CrashLoop, End, crash_loop, end_of, ends_of
+from swarmtui.objects.crashing import CrashLoop, TaskExit, crash_loop, ends_of, unrequested_exit
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, RestartPolicy, ServiceSpec, TaskSpec
 from swarmtui.objects.states import RestartCondition, TaskState
@@ -17,10 +17,10 @@ from swarmtui.objects.states import RestartCondition, TaskState
 WHY = "task: non-zero exit (1): KeyError: 'database'"
 
 
-def ends(*times: float) -> list[End]:
+def ends(*times: float) -> list[TaskExit]:
     """Return exits at these times, for a service that was healthy from each exit to the next."""
     return [
-        End(f"task{position}", at, WHY, healthy_s=max(0, at - before))
+        TaskExit(f"task{position}", at, WHY, healthy_s=max(0, at - before))
         for position, (before, at) in enumerate(pairwise((0.0, *times)))
     ]
 
@@ -99,15 +99,15 @@ def test_only_what_failed_by_itself_and_as_what_the_service_is_now_counts() -> N
         made = Task(id=f"{state}{error}", service_id="s", service_name="web", spec=template, service_spec_version=9)
         return attrs.evolve(made, status=TaskStatus(state, 5.0, error=error), **changes)
 
-    assert end_of(task(TaskState.RUNNING)) is None
-    done = end_of(task(TaskState.COMPLETE, ""))
+    assert unrequested_exit(task(TaskState.RUNNING)) is None
+    done = unrequested_exit(task(TaskState.COMPLETE, ""))
     assert done is not None
     assert not done.failed
     once = TaskSpec(ContainerSpec(args=("x",)), restart_policy=RestartPolicy(RestartCondition.ON_FAILURE))
-    assert end_of(task(TaskState.COMPLETE, "", spec=once)) is None
-    assert end_of(task(TaskState.SHUTDOWN)) is None
-    assert end_of(task(TaskState.ORPHANED)) is None
-    assert end_of(task(TaskState.FAILED, NODE_WAS_RESTARTED)) is None
+    assert unrequested_exit(task(TaskState.COMPLETE, "", spec=once)) is None
+    assert unrequested_exit(task(TaskState.SHUTDOWN)) is None
+    assert unrequested_exit(task(TaskState.ORPHANED)) is None
+    assert unrequested_exit(task(TaskState.FAILED, NODE_WAS_RESTARTED)) is None
     failed = task(TaskState.FAILED)
     older = attrs.evolve(failed, spec=TaskSpec(ContainerSpec(args=("y",))), service_spec_version=4)
     assert len(ends_of(service, [failed, older, attrs.evolve(failed, service_id="other")])) == 1

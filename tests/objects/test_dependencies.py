@@ -9,13 +9,13 @@ import attrs
 import pytest
 
 from swarmtui.objects.dependencies import (
-    Known,
-    cycle_from,
-    in_order,
+    RecordLookup,
+    describe_waiting,
+    find_cycle,
     known_from,
+    seconds_until_met,
+    topological_groups,
     unmet,
-    wait_s,
-    waits_for,
     why_not_running,
 )
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, NodeStatus, Service, Task, TaskStatus
@@ -46,9 +46,9 @@ def task(state: TaskState, age_s: float = 10.0, slot: int = 1, **more: Any) -> T
     return Task(slot=slot, status=status, **fields)
 
 
-def known(service: Service | None, *tasks: Task, node: NodeState = NodeState.READY) -> Known:
+def known(service: Service | None, *tasks: Task, node: NodeState = NodeState.READY) -> RecordLookup:
     there = Node(id="n1", spec=NodeSpec(), status=NodeStatus(node))
-    return Known(lambda name: service, lambda id: tasks, lambda id: there, NOW)
+    return RecordLookup(lambda name: service, lambda id: tasks, lambda id: there, NOW)
 
 
 @pytest.mark.parametrize(
@@ -68,50 +68,54 @@ def known(service: Service | None, *tasks: Task, node: NodeState = NodeState.REA
     ],
 )
 def test_each_condition_is_met_by_its_own_states(condition: Any, state: TaskState, expected: float) -> None:
-    assert wait_s(Dependency("db", condition), known(db(), task(state))) == expected
+    assert seconds_until_met(Dependency("db", condition), known(db(), task(state))) == expected
 
 
 def test_without_a_health_check_a_task_is_healthy_once_it_has_run_for_a_second() -> None:
     healthy = Dependency("db", HEALTHY)
-    assert wait_s(healthy, known(db(), task(TaskState.RUNNING, 0.25))) == 0.75
-    assert wait_s(healthy, known(db(), task(TaskState.RUNNING, -3600.0))) == 0  # The clock was set back.
+    assert seconds_until_met(healthy, known(db(), task(TaskState.RUNNING, 0.25))) == 0.75
+    assert seconds_until_met(healthy, known(db(), task(TaskState.RUNNING, -3600.0))) == 0  # The clock was set back.
     checked = task(TaskState.RUNNING, 0.25, spec=CHECKED)
-    assert wait_s(healthy, known(db(template=CHECKED), checked)) == 0
+    assert seconds_until_met(healthy, known(db(template=CHECKED), checked)) == 0
 
 
 def test_what_runs_on_a_dead_node_or_is_to_stop_is_not_there() -> None:
     healthy = Dependency("db", HEALTHY)
-    assert wait_s(healthy, known(db(), task(TaskState.RUNNING), node=NodeState.DOWN)) == math.inf
-    assert wait_s(healthy, known(db(), task(TaskState.RUNNING, desired_state=TaskState.SHUTDOWN))) == math.inf
+    assert seconds_until_met(healthy, known(db(), task(TaskState.RUNNING), node=NodeState.DOWN)) == math.inf
+    assert (
+        seconds_until_met(healthy, known(db(), task(TaskState.RUNNING, desired_state=TaskState.SHUTDOWN))) == math.inf
+    )
     lost = task(TaskState.FAILED, error=NODE_WAS_RESTARTED)
-    assert wait_s(Dependency("db", STARTED), known(db(), lost)) == math.inf
+    assert seconds_until_met(Dependency("db", STARTED), known(db(), lost)) == math.inf
 
 
 def test_tasks_of_what_the_service_was_before_do_not_count() -> None:
     old = task(TaskState.RUNNING, service_spec_version=1)
-    assert wait_s(Dependency("db", HEALTHY), known(db(template=CHECKED), old)) == math.inf
+    assert seconds_until_met(Dependency("db", HEALTHY), known(db(template=CHECKED), old)) == math.inf
 
 
 def test_a_job_of_several_tasks_is_complete_when_all_are() -> None:
     completed, first, second = Dependency("db", COMPLETED), task(TaskState.COMPLETE), task(TaskState.COMPLETE, slot=2)
-    assert wait_s(completed, known(db(2), first)) == math.inf
-    assert wait_s(completed, known(db(2), first, second)) == 0
+    assert seconds_until_met(completed, known(db(2), first)) == math.inf
+    assert seconds_until_met(completed, known(db(2), first, second)) == 0
 
 
 def test_nothing_waits_for_a_service_that_is_not_there_or_wants_no_tasks() -> None:
-    assert wait_s(Dependency("db", HEALTHY), known(None)) == 0
-    assert wait_s(Dependency("db", HEALTHY), known(db(0))) == 0
+    assert seconds_until_met(Dependency("db", HEALTHY), known(None)) == 0
+    assert seconds_until_met(Dependency("db", HEALTHY), known(db(0))) == 0
 
 
 def test_what_is_not_required_may_fail() -> None:
     failed = task(TaskState.FAILED)
-    assert wait_s(Dependency("db", HEALTHY, required=False), known(db(), failed)) == 0
-    assert wait_s(Dependency("db", HEALTHY, required=False), known(db(), task(TaskState.STARTING))) == math.inf
+    assert seconds_until_met(Dependency("db", HEALTHY, required=False), known(db(), failed)) == 0
+    assert (
+        seconds_until_met(Dependency("db", HEALTHY, required=False), known(db(), task(TaskState.STARTING))) == math.inf
+    )
 
 
 def test_the_reason_is_said_in_plain_words() -> None:
     missing = unmet((Dependency("db", HEALTHY), Dependency("migrate", COMPLETED)), known(db(), task(TaskState.READY)))
-    assert waits_for(missing) == "waits for db to be healthy and migrate to complete"
+    assert describe_waiting(missing) == "waits for db to be healthy and migrate to complete"
     web = Service(id="s2", spec=ServiceSpec("web", depends_on=(Dependency("db", HEALTHY),)))
     held = task(TaskState.READY, desired_state=TaskState.READY, service_id="s2", service_name="web")
     nodes = [Node(id="n1", spec=NodeSpec(), status=NodeStatus(NodeState.READY))]
@@ -126,9 +130,9 @@ def test_the_reason_is_said_in_plain_words() -> None:
 
 def test_circles_are_found_and_the_rest_is_in_order() -> None:
     graph = {"a": ["b", "c"], "b": ["c"], "c": [], "x": ["y"], "y": ["z"], "z": ["y"], "own": ["own"]}
-    assert cycle_from("a", graph) == []
-    assert cycle_from("x", graph) == []  # x only leads into a cycle.
-    assert cycle_from("y", graph) == ["y", "z", "y"]
-    assert cycle_from("own", graph) == ["own", "own"]
-    assert in_order("abc", graph) == [["c"], ["b"], ["a"]]
-    assert in_order(["own", "y", "z"], graph) == [["own"], ["y", "z"]]
+    assert find_cycle("a", graph) == []
+    assert find_cycle("x", graph) == []  # x only leads into a cycle.
+    assert find_cycle("y", graph) == ["y", "z", "y"]
+    assert find_cycle("own", graph) == ["own", "own"]
+    assert topological_groups("abc", graph) == [["c"], ["b"], ["a"]]
+    assert topological_groups(["own", "y", "z"], graph) == [["own"], ["y", "z"]]

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.objects.shell_variables import FILE_NAME, other_program, save_shell, with_saved
+from swarmtui.objects.shell_variables import FILE_NAME, changed_program, save_shell, with_saved_shell
 
 
 def program(directory: Path, name: str) -> str:
@@ -19,13 +19,13 @@ def program(directory: Path, name: str) -> str:
 
 def test_tasks_have_the_path_of_the_last_up_and_all_else_of_the_first(tmp_path: Path) -> None:
     first = {"PATH": "/bin", "VIRTUAL_ENV": "/old", "TOKEN": "1"}
-    assert with_saved(tmp_path, first) == first
+    assert with_saved_shell(tmp_path, first) == first
     save_shell(tmp_path, {"PATH": "/venv/b\udcffn:/bin", "TOKEN": "2"})
-    assert with_saved(tmp_path, first) == {"PATH": "/venv/b\udcffn:/bin", "TOKEN": "1"}
+    assert with_saved_shell(tmp_path, first) == {"PATH": "/venv/b\udcffn:/bin", "TOKEN": "1"}
     assert (tmp_path / FILE_NAME).stat().st_mode & 0o077 == 0
     for text in ("", "[]", '{"PATH": 1}', "{"):
         (tmp_path / FILE_NAME).write_text(text)
-        assert with_saved(tmp_path, first) == first
+        assert with_saved_shell(tmp_path, first) == first
 
 
 @pytest.mark.parametrize(
@@ -48,5 +48,5 @@ def test_an_activated_environment_means_another_program(
     for name in ("python3", "gunicorn", "sh"):
         program(system, name)
     found = program(venv, "python3")
-    assert other_program(command, str(system), f"{venv}:{system}") == (found if is_other else "")
-    assert other_program(command, f"{venv}:{system}", f"{venv}:/nowhere:{system}") == ""
+    assert changed_program(command, str(system), f"{venv}:{system}") == (found if is_other else "")
+    assert changed_program(command, f"{venv}:{system}", f"{venv}:/nowhere:{system}") == ""

@@ -9,7 +9,7 @@ import attrs
 import pytest
 
 from swarmtui.objects.image_label import with_image_label
-from swarmtui.objects.spec_changes import contradictions
+from swarmtui.objects.spec_changes import find_conflicts
 from swarmtui.objects.specs import (
     ContainerSpec,
     Dependency,
@@ -57,14 +57,14 @@ def web(
     ],
 )
 def test_what_contradicts(ours: ServiceSpec, theirs: ServiceSpec, found: list[str]) -> None:
-    assert contradictions(web(), ours, theirs) == found
+    assert find_conflicts(web(), ours, theirs) == found
 
 
 def test_of_a_node() -> None:
     drained, labelled = NodeSpec("n1", availability=Availability.DRAIN), NodeSpec("n1", {"zone": "a"})
-    assert contradictions(NodeSpec("n1"), drained, labelled) == []
+    assert find_conflicts(NodeSpec("n1"), drained, labelled) == []
     paused = NodeSpec("n1", availability=Availability.PAUSE)
-    assert contradictions(NodeSpec("n1"), drained, paused) == ["availability"]
+    assert find_conflicts(NodeSpec("n1"), drained, paused) == ["availability"]
 
 
 def test_dependencies_are_compared_one_by_one() -> None:
@@ -72,5 +72,5 @@ def test_dependencies_are_compared_one_by_one() -> None:
         return attrs.evolve(web(), depends_on=dependencies)
 
     ours = needing(Dependency("db"))
-    assert contradictions(web(), ours, needing(Dependency("cache"))) == []
-    assert contradictions(web(), ours, needing(Dependency("db", required=False))) == ["depends_on db"]
+    assert find_conflicts(web(), ours, needing(Dependency("cache"))) == []
+    assert find_conflicts(web(), ours, needing(Dependency("db", required=False))) == ["depends_on db"]

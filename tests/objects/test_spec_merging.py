@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.objects.image_label import with_image_label
-from swarmtui.objects.spec_merging import differences, merged
+from swarmtui.objects.spec_merging import differences, merge_specs
 from swarmtui.objects.specs import (
     ContainerSpec,
     EndpointSpec,
@@ -54,7 +54,7 @@ def web(
     ],
 )
 def test_who_changed_what(file: dict, by_hand: dict, both: dict, overridden: tuple[str, ...]) -> None:  # type: ignore[type-arg]
-    assert merged(web(), web(**file), web(**by_hand)) == (web(**both), overridden)
+    assert merge_specs(web(), web(**file), web(**by_hand)) == (web(**both), overridden)
 
 
 of_file = st.builds(
@@ -71,10 +71,10 @@ def test_merging_loses_nothing_that_only_one_side_changed(
     base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec, force: int
 ) -> None:
     by_hand = attrs.evolve(by_hand, task_template=attrs.evolve(by_hand.task_template, force_update=force))
-    assert merged(base, base, by_hand) == (by_hand, ())
-    assert merged(base, file, base) == (file, ())
-    assert merged(base, by_hand, by_hand) == (by_hand, ())
-    both, overridden = merged(base, file, by_hand)
+    assert merge_specs(base, base, by_hand) == (by_hand, ())
+    assert merge_specs(base, file, base) == (file, ())
+    assert merge_specs(base, by_hand, by_hand) == (by_hand, ())
+    both, overridden = merge_specs(base, file, by_hand)
     assert set(differences(file, both)) <= set(differences(base, by_hand))
     assert set(overridden) <= set(differences(base, by_hand))
 

@@ -151,4 +151,4 @@ def test_a_start_that_0_6_0_stored_is_no_pending_update() -> None:
     ],
 )
 def test_the_pinned_image_follows_the_spec(orders: tuple[Order, ...], image_id: str) -> None:
-    assert give(V2, pin("A"), *(orders[:1]), updates.recorded, *orders[1:]).image_id == image_id
+    assert give(V2, pin("A"), *(orders[:1]), updates.with_pending_status, *orders[1:]).image_id == image_id

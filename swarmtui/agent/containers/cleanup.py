@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from swarmtui.agent.launcher.client import LauncherLink
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, NODE, RUN
 from swarmtui.engine.leftovers import ENGINE_NAME, read_text_or_empty
@@ -23,7 +23,7 @@ from swarmtui.storage.files import replace_file
 REMOVAL = "swarmtui.engine.removal"
 
 
-async def register_removal(engine: Engine, around: Surroundings, run: str, launcher: LauncherLink) -> None:
+async def register_removal(engine: Engine, around: TaskEnvironment, run: str, launcher: LauncherLink) -> None:
     """Have the launcher remove the containers of this `run` of the node when the node dies.
 
     Call this before creating each container, because the launcher may have been restarted. If it raises LauncherLost or
@@ -33,7 +33,7 @@ async def register_removal(engine: Engine, around: Surroundings, run: str, launc
     await launcher.run_at_death(removal_command(engine.address, labels))
 
 
-def note_engine(engine: Engine, around: Surroundings, config: Mapping[str, Any]) -> None:
+def record_engine(engine: Engine, around: TaskEnvironment, config: Mapping[str, Any]) -> None:
     """Record the engine's address for `down`. If this raises OSError, do not create the container."""
     if read_text_or_empty(around.directory / ENGINE_NAME) != engine.address:
         replace_file(around.directory / ENGINE_NAME, engine.address.encode(), durable=False)

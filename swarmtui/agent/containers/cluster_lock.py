@@ -9,13 +9,13 @@ from collections.abc import AsyncIterator
 
 import trio
 
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 
 LOCK_PAUSE_S = 0.01
 
 
 @contextlib.asynccontextmanager
-async def cluster_lock(around: Surroundings) -> AsyncIterator[None]:
+async def cluster_lock(around: TaskEnvironment) -> AsyncIterator[None]:
     """Hold an exclusive lock on the directory that contains all nodes. Raises OSError."""
     descriptor = os.open(around.directory.parent, os.O_RDONLY | os.O_CLOEXEC)
     try:

@@ -13,7 +13,7 @@ from typing import Any
 import attrs
 
 from swarmtui.agent.containers.volumes import engine_mount
-from swarmtui.agent.task.environment import Surroundings, expand_templates
+from swarmtui.agent.task.environment import TaskEnvironment, expand_templates
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
 from swarmtui.agent.task.volume_claims import WritableVolume
@@ -32,7 +32,7 @@ IMAGE_NAME_LABEL = "swarmtui.image-name"
 
 
 @attrs.frozen
-class Made:
+class ContainerPlan:
     """A container that is ready to be created. `config` is the body of `containers/create`."""
 
     task: Task
@@ -56,7 +56,7 @@ class Made:
 
 
 def make_config(
-    task: Task, around: Surroundings, run: str, ports: Iterable[PortConfig], image: Mapping[str, Any]
+    task: Task, around: TaskEnvironment, run: str, ports: Iterable[PortConfig], image: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Build the request body. `run` identifies this run of the node; `ports` are host bindings. Raises TaskRejected."""
     spec = task.spec.container_spec
@@ -110,7 +110,7 @@ def make_config(
     return {**config, "Hostname": fill(config["Hostname"])}
 
 
-def _default_name(task: Task, around: Surroundings) -> dict[str, str]:
+def _default_name(task: Task, around: TaskEnvironment) -> dict[str, str]:
     """Return the label that gives the container Compose's default name. A `container_name` overrides it."""
     if around.manifest.uses_compose_names and follows_compose(task.spec):
         return {NAME_LABEL: compose_container_name(task.service_name, task.slot, around.manifest)}

@@ -13,13 +13,13 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.containers.create import Made, add_secrets, make_config, set_image
+from swarmtui.agent.containers.create import ContainerPlan, add_secrets, make_config, set_image
 from swarmtui.agent.containers.lifecycle import ContainerWorkload, retry_while_engine_down
 from swarmtui.agent.containers.reuse import StoppedContainers
 from swarmtui.agent.containers.volumes import add_slot_volumes, writable_volumes
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.directory import TaskDirectory
-from swarmtui.agent.task.environment import Surroundings, expand_templates
+from swarmtui.agent.task.environment import TaskEnvironment, expand_templates
 from swarmtui.agent.task.executor import OnProgress, TaskRejected
 from swarmtui.agent.task.ports import Ports
 from swarmtui.engine.address import NoEngine, find_engine
@@ -28,7 +28,7 @@ from swarmtui.engine.image_platform import is_for_platform
 from swarmtui.engine.image_pull import PullProgress
 from swarmtui.engine.labels import container_name
 from swarmtui.engine.registry_login import login_for
-from swarmtui.objects.health import Kind, laid_over
+from swarmtui.objects.health import Kind, merge_health_checks
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
 from swarmtui.objects.states import MountType, PublishMode
@@ -38,7 +38,7 @@ from swarmtui.util.threads import run_in_thread
 class ContainerExecutor:
     """The `Executor` for containers. `ports` is the allocator that all tasks of the node share."""
 
-    def __init__(self, around: Surroundings, launcher: LauncherLink, ports: Ports) -> None:
+    def __init__(self, around: TaskEnvironment, launcher: LauncherLink, ports: Ports) -> None:
         self._around, self._launcher, self._ports = around, launcher, ports
         self._run = secrets.token_hex(8)
         self._tasks = around.directory / "tasks"
@@ -66,13 +66,13 @@ class ContainerExecutor:
         except BaseException:
             self._release(taken)
             raise
-        plan = Made(
+        plan = ContainerPlan(
             task,
             container_name(task, self._around.manifest),
             config,
             directory.path,
             ports,
-            laid_over(check, _image_health_check(image)),
+            merge_health_checks(check, _image_health_check(image)),
             image_id,
             writable_volumes(task.spec.container_spec, config),
             output,

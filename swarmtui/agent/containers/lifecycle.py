@@ -19,8 +19,8 @@ from typing import Any, TypeVar
 import attrs
 import trio
 
-from swarmtui.agent.containers.cleanup import note_engine, register_removal
-from swarmtui.agent.containers.create import Made
+from swarmtui.agent.containers.cleanup import record_engine, register_removal
+from swarmtui.agent.containers.create import ContainerPlan
 from swarmtui.agent.containers.hooks import run_hooks
 from swarmtui.agent.containers.naming import take_name
 from swarmtui.agent.containers.networks import Networking, prepare_networking
@@ -30,7 +30,7 @@ from swarmtui.agent.containers.reuse import ReusedContainer, StoppedContainers
 from swarmtui.agent.containers.volumes import check_volumes, kill_abandoned_users
 from swarmtui.agent.launcher.cgroups import out_of_memory
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.engine.address import unreachable_text
@@ -91,10 +91,10 @@ class ContainerWorkload:
 
     def __init__(
         self,
-        plan: Made,
+        plan: ContainerPlan,
         engine: Engine,
         launcher: LauncherLink,
-        around: Surroundings,
+        around: TaskEnvironment,
         on_progress: OnProgress,
         release: Callable[[], None],
         stopped: StoppedContainers,
@@ -150,7 +150,7 @@ class ContainerWorkload:
 
     async def start(self) -> int:
         try:
-            note_engine(self._engine, self._around, self._plan.config)
+            record_engine(self._engine, self._around, self._plan.config)
             await register_removal(self._engine, self._around, self._plan.config["Labels"][RUN], self._launcher)
         except (OSError, LauncherLost, LauncherRefused) as error:
             raise TaskFailed(f"cannot create the container: {error}") from None

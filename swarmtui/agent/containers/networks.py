@@ -11,8 +11,8 @@ import attrs
 import trio
 
 from swarmtui.agent.containers.cluster_lock import cluster_lock
-from swarmtui.agent.containers.create import Made
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.containers.create import ContainerPlan
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, read_bridges, wait_until_forwarded
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, compose_container_name
@@ -80,7 +80,7 @@ class Networking:
 
 
 async def prepare_networking(
-    engine: Engine, around: Surroundings, plan: Made, *, as_service: bool = True, cluster_runs: bool = True
+    engine: Engine, around: TaskEnvironment, plan: ContainerPlan, *, as_service: bool = True, cluster_runs: bool = True
 ) -> Networking:
     """Create the missing networks and return the container's settings. Raises EngineRefused, EngineAway and OSError.
 
@@ -109,7 +109,7 @@ async def prepare_networking(
     return Networking(next(iter(endpoints)), endpoints, hosts)
 
 
-async def _external_networking(engine: Engine, plan: Made) -> Networking:
+async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networking:
     """Return settings that join only external networks, because no cluster is running to remove new ones later."""
     attachments = plan.task.spec.container_spec.attachments
     endpoints = {
@@ -121,12 +121,12 @@ async def _external_networking(engine: Engine, plan: Made) -> Networking:
     return Networking(next(iter(endpoints), fallback), endpoints)
 
 
-def _endpoint(one: NetworkAttachment, plan: Made) -> dict[str, Any]:
+def _endpoint(one: NetworkAttachment, plan: ContainerPlan) -> dict[str, Any]:
     links = list(plan.task.spec.container_spec.links)  # resolved per lookup, so they follow a replaced container
     return without_empty({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
 
 
-def _service_identity(one: NetworkAttachment, plan: Made, around: Surroundings) -> dict[str, Any]:
+def _service_identity(one: NetworkAttachment, plan: ContainerPlan, around: TaskEnvironment) -> dict[str, Any]:
     task = plan.task
     names = [*names_within(plan.stack, task.service_name), *plan.config["Labels"].get(ALIASES_LABEL, "").split()]
     if task.slot and not plan.stack:
@@ -143,7 +143,7 @@ def _register_bridge(bridge: str, directory: Path, stack: str) -> None:
         replace_file(file_of(directory, BRIDGE_NAME, stack), " ".join((*known, bridge)).encode(), durable=False)
 
 
-async def _hosts_file(bridge: str, around: Surroundings, plan: Made) -> HostsFile:
+async def _hosts_file(bridge: str, around: TaskEnvironment, plan: ContainerPlan) -> HostsFile:
     gateway = bridge.partition("/")[0]
     await wait_until_forwarded(around.state_directory, gateway, plan.stack)
     links = plan.task.spec.container_spec.links

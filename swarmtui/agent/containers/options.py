@@ -15,7 +15,7 @@ import trio
 from swarmtui.agent.containers.hidden_state import with_state_hidden
 from swarmtui.agent.containers.networks import PEER_LIMIT_S
 from swarmtui.agent.containers.volumes import confirm_volumes
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 from swarmtui.engine.proxies import with_proxies
@@ -33,7 +33,7 @@ ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR, GW_PRIORIT
 
 
 async def create_container(
-    engine: Engine, name: str, config: Mapping[str, Any], task: TaskSpec, around: Surroundings
+    engine: Engine, name: str, config: Mapping[str, Any], task: TaskSpec, around: TaskEnvironment
 ) -> str:
     """Create the container and return its ID. Raises EngineRefused, EngineAway and OSError."""
     spec = task.container_spec

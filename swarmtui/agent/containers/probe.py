@@ -7,7 +7,7 @@ from functools import partial
 
 import trio
 
-from swarmtui.agent.containers.create import Made
+from swarmtui.agent.containers.create import ContainerPlan
 from swarmtui.agent.processes.probes import Probe, make_builtin_probe
 from swarmtui.agent.task.port_probes import NotConnected, NothingListens
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
@@ -18,7 +18,7 @@ from swarmtui.util import loopback
 SHELL = "/bin/sh"
 
 
-def make_container_probe(plan: Made, engine: Engine, container: Callable[[], str]) -> Probe:
+def make_container_probe(plan: ContainerPlan, engine: Engine, container: Callable[[], str]) -> Probe:
     """Return the function that runs the container's health check. `container` returns the container's ID."""
     match plan.check.test if plan.check is not None else ():
         case ():
@@ -31,7 +31,7 @@ def make_container_probe(plan: Made, engine: Engine, container: Callable[[], str
             return make_builtin_probe(test, partial(_connect, plan), plan.output, loopback.HANG_UP_S)
 
 
-async def _connect(plan: Made, named: int) -> tuple[trio.SocketStream, int]:
+async def _connect(plan: ContainerPlan, named: int) -> tuple[trio.SocketStream, int]:
     """Connect through a host port that is bound for this container, so that no other program can answer.
 
     `named` is the port in the health check: a container port, or else a published one.

@@ -13,10 +13,10 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.agent.containers.create import Made
+from swarmtui.agent.containers.create import ContainerPlan
 from swarmtui.agent.containers.hidden_state import hidden_directories_exist
 from swarmtui.agent.containers.naming import take_name
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.ports import is_free
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, SLOT, slot_key
@@ -40,7 +40,7 @@ class ReusedContainer:
 class _StartedTask:
     """A task that was started on this node."""
 
-    plan: Made
+    plan: ContainerPlan
     settings: object
     stopped: str = ""  # the container's ID, set once it has stopped
 
@@ -48,13 +48,13 @@ class _StartedTask:
 class StoppedContainers:
     """The stopped containers that one node keeps for reuse."""
 
-    def __init__(self, around: Surroundings) -> None:
+    def __init__(self, around: TaskEnvironment) -> None:
         self._around = around
         self._links = around.directory / LINKS_NAME
         self._started: dict[str, _StartedTask] = {}  # keyed by task ID
         shutil.rmtree(self._links, ignore_errors=True)
 
-    async def take_over_slot(self, engine: Engine, plan: Made) -> tuple[Made, ReusedContainer | None]:
+    async def take_over_slot(self, engine: Engine, plan: ContainerPlan) -> tuple[ContainerPlan, ReusedContainer | None]:
         """Return the plan to start, and the container to reuse, if any. Remove the slot's other stopped containers.
 
         Raises EngineAway, EngineRefused and OSError.
@@ -76,7 +76,7 @@ class StoppedContainers:
         self._started[plan.task.id] = _StartedTask(plan, settings)
         return plan, reused
 
-    async def keep_or_remove(self, engine: Engine, plan: Made, container: str, *, may_keep: bool) -> None:
+    async def keep_or_remove(self, engine: Engine, plan: ContainerPlan, container: str, *, may_keep: bool) -> None:
         """Keep or remove the container of a finished task. Raises EngineAway and EngineRefused.
 
         The container is not kept while another one runs in its slot, as in a start-first update.
@@ -103,7 +103,7 @@ class StoppedContainers:
         """List the slot's containers on all nodes, newest first."""
         return await engine.list_containers({CLUSTER: self._around.manifest.id, SLOT: slot_key(task)})
 
-    def _settings(self, plan: Made) -> object:
+    def _settings(self, plan: ContainerPlan) -> object:
         """Return the settings that must be unchanged for a container to be reused."""
         task = plan.task
         templated = [plan.config.get(key) for key in ("Env", "Entrypoint", "Cmd", "WorkingDir")]
@@ -140,7 +140,7 @@ async def _inspect_for_reuse(engine: Engine, last: _StartedTask) -> ReusedContai
     return ReusedContainer(last.stopped, found["State"]["StartedAt"]) if can_start else None
 
 
-def _mount_through_link(plan: Made, link: Path) -> Made:
+def _mount_through_link(plan: ContainerPlan, link: Path) -> ContainerPlan:
     """Point `link` at the task's directory, and return a plan that mounts that directory's files through the link."""
     link.parent.mkdir(exist_ok=True)
     link.unlink(missing_ok=True)

@@ -16,9 +16,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from swarmtui.agent.containers.cluster_lock import cluster_lock
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.stored_paths import locate
+from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot, read_claims
 from swarmtui.engine.adopted_volumes import claim_volume
 from swarmtui.engine.api import Engine, EngineRefused
@@ -44,12 +44,14 @@ def is_own_volume(mount: Mount) -> bool:
     return is_named_volume(mount) and not mount.external
 
 
-def engine_mount(mount: Mount, around: Surroundings) -> Json:
+def engine_mount(mount: Mount, around: TaskEnvironment) -> Json:
     """Convert a mount to an entry of `HostConfig.Mounts`. Raises TaskRejected.
 
     `check_volumes` may later change the volume's name in the entry.
     """
-    mount = rewrite_mount(mount, lambda path: os.path.normpath(locate(path, around.state_directory, around.manifest)))
+    mount = rewrite_mount(
+        mount, lambda path: os.path.normpath(resolve_path(path, around.state_directory, around.manifest))
+    )
     if mount.type is MountType.BIND and not os.path.lexists(mount.source):
         if not mount.create_source:
             raise TaskRejected(f"mount source {mount.source} does not exist, and create_host_path is false")
@@ -68,7 +70,7 @@ def engine_mount(mount: Mount, around: Surroundings) -> Json:
     return entry
 
 
-def _cluster_volume_fields(name: str, around: Surroundings) -> Json:
+def _cluster_volume_fields(name: str, around: TaskEnvironment) -> Json:
     return {"Source": name, "VolumeOptions": {"Labels": {CLUSTER: around.manifest.id}}}
 
 
@@ -85,7 +87,7 @@ def _make_directory(path: str) -> None:
             raise TaskRejected(f"cannot create mount source {path}: {error.strerror or error}") from None
 
 
-def add_slot_volumes(config: Json, task: Task, around: Surroundings, image: Mapping[str, Any]) -> None:
+def add_slot_volumes(config: Json, task: Task, around: TaskEnvironment, image: Mapping[str, Any]) -> None:
     """Replace the container's anonymous volumes with the slot's volumes. Raises TaskRejected."""
     mounts = config["HostConfig"]["Mounts"]
     taken = {
@@ -123,7 +125,7 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
     )
 
 
-async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, Any], around: Surroundings) -> None:
+async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, Any], around: TaskEnvironment) -> None:
     """Kill containers of dead nodes that still write to this task's private volumes.
 
     A dead node's launcher may not have removed them yet, or may have died too. Call this after `check_volumes`. Raises
@@ -164,7 +166,7 @@ def can_recreate(volume: Json, cluster_id: str) -> bool:
     return is_own and bool(bound_device(_driver_name(volume), volume.get("Options") or {}))
 
 
-async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], around: Surroundings) -> None:
+async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], around: TaskEnvironment) -> None:
     """Find or create the named volumes, and write their names into `config`.
 
     A missing external volume is an error, because the engine would create it empty. Raises EngineRefused, EngineAway
@@ -200,7 +202,7 @@ def _named_entries(spec: ContainerSpec, config: Mapping[str, Any]) -> list[tuple
     return [(mount, entries[mount.target]) for mount in spec.mounts if is_named_volume(mount)]
 
 
-async def create_volume(engine: Engine, mount: Mount, entry: Json, around: Surroundings) -> NamedVolume:
+async def create_volume(engine: Engine, mount: Mount, entry: Json, around: TaskEnvironment) -> NamedVolume:
     """Create a named volume unless it exists. Raises EngineRefused, EngineAway and OSError.
 
     The engine reports success even if another client has just taken the name, so the labels are checked after each

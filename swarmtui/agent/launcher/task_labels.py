@@ -41,7 +41,7 @@ def set_label(label: int) -> None:
             return
 
 
-def label_of(pid: int) -> int:
+def read_label(pid: int) -> int:
     """Return a process's label, or 0 if it has none, has exited or belongs to another user."""
     if _LIMIT is None or not hasattr(resource, "prlimit"):
         return 0
@@ -52,7 +52,7 @@ def label_of(pid: int) -> int:
     return soft if soft & IS_LABEL and soft > 0 else 0
 
 
-def is_of(label: int, cluster_id: str, node_id: str = "") -> bool:
+def label_belongs_to(label: int, cluster_id: str, node_id: str = "") -> bool:
     """Whether the label belongs to a task of this cluster and, if `node_id` is given, of this node."""
     known = 2 if node_id else 1
     rest = sum(BITS[known:])

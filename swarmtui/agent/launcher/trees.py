@@ -23,7 +23,7 @@ import signal
 import time
 from collections.abc import Callable, Container, Sequence
 
-from swarmtui.agent.launcher.task_labels import label_for, label_of
+from swarmtui.agent.launcher.task_labels import label_for, read_label
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS
 from swarmtui.platforms.process_table import TICKS, Process, Table, below
 from swarmtui.platforms.processes import child_pids, pids, read_process, scan, thread_starts, variable_of
@@ -39,7 +39,7 @@ KILL_CHILDREN_PAUSE_S = 0.001
 EMPTY_SCANS_MAX = 20  # empty scans after which a process table that keeps changing is trusted
 
 
-def mark_of(pid: int) -> str:
+def read_mark(pid: int) -> str:
     """Return a process's SWARMTUI_TASK, or "" if it has none or its environment is unreadable."""
     return variable_of(pid, MARK)
 
@@ -55,10 +55,10 @@ class Root:
 
     def is_marked(self, *processes: Process) -> bool | None:
         """Whether the first mark (or else label) found among `processes` is this task's. None if they have neither."""
-        mark = next((mark for process in processes if (mark := mark_of(process.pid))), "")
+        mark = next((mark for process in processes if (mark := read_mark(process.pid))), "")
         if mark:
             return mark == self.mark
-        label = next((label for process in processes if (label := label_of(process.pid))), 0)
+        label = next((label for process in processes if (label := read_label(process.pid))), 0)
         return label == self.label if label else None
 
 
@@ -89,7 +89,7 @@ def _orphans(table: Table, sessions: Container[int], is_ours: Callable[[str], bo
     if ADOPTS_ORPHANS:
         return []
     orphans = [process for process in table.values() if process.parent == 1 and process.pid != os.getpid()]
-    ours = [one for one in orphans if one.session in sessions or ((mark := mark_of(one.pid)) and is_ours(mark))]
+    ours = [one for one in orphans if one.session in sessions or ((mark := read_mark(one.pid)) and is_ours(mark))]
     return [process for process in below(ours, table) if not process.zombie]
 
 

@@ -17,7 +17,7 @@ from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.agent.processes.probes import Probe, ProcessPorts, make_probe
 from swarmtui.agent.task.credentials import make_task_credentials
 from swarmtui.agent.task.directory import TaskDirectory
-from swarmtui.agent.task.environment import Program, Surroundings, make_program
+from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed, TaskRejected, silent
 from swarmtui.agent.task.ports import Ports
 from swarmtui.agent.task.sweep import MARK
@@ -36,7 +36,7 @@ NO_PROCESS = "cannot start a process: too many are running (see ulimit -u, pids.
 class ProcessExecutor:
     """The `Executor` for processes."""
 
-    def __init__(self, around: Surroundings, launcher: LauncherLink, ports: Ports | None = None) -> None:
+    def __init__(self, around: TaskEnvironment, launcher: LauncherLink, ports: Ports | None = None) -> None:
         self._around = around
         self._launcher = launcher
         self._ports = ports or Ports(*around.manifest.task_ports)

@@ -39,7 +39,7 @@ def memory_bytes_of_machine() -> int:
     return int(psutil.virtual_memory().total)
 
 
-def usage_of(pids: Iterable[int]) -> Mapping[int, Usage]:
+def measure_usage(pids: Iterable[int]) -> Mapping[int, Usage]:
     """Return the usage of each task that still runs, keyed by the PID of its main process. Blocking."""
     table = scan()
     return {pid: _total_usage(_task_processes(table[pid], table)) for pid in pids if pid in table}

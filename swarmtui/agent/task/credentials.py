@@ -13,7 +13,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from swarmtui.agent.task.environment import CREDENTIALS_NAME, Surroundings
+from swarmtui.agent.task.environment import CREDENTIALS_NAME, TaskEnvironment
 from swarmtui.objects.codec import encode_json
 from swarmtui.storage.files import replace_file
 
@@ -27,7 +27,7 @@ def credentials_directory(private: Path) -> Path:
     return private / CREDENTIALS_NAME
 
 
-def make_task_credentials(around: Surroundings, private: Path) -> None:
+def make_task_credentials(around: TaskEnvironment, private: Path) -> None:
     """Create or refresh the credentials directory. It is not synced, since no task survives a reboot. Raises OSError.
 
     The certificate is omitted if the node has none, as in an older version's cluster before its next `up`.

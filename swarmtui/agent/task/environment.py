@@ -17,9 +17,9 @@ from pathlib import Path
 import attrs
 
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.other_user import account_of, account_variables, chown_volumes, may_be_others, run_as
+from swarmtui.agent.task.other_user import account_variables, can_switch_user, chown_volumes, find_account, run_as
 from swarmtui.agent.task.secret_files import SECRETS_NAME, chown_secrets, with_real_paths
-from swarmtui.agent.task.stored_paths import locate
+from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.agent.task.volumes import Volumes, writable_volumes
@@ -27,7 +27,7 @@ from swarmtui.objects.health import Kind, check_of
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_VARIABLE
-from swarmtui.objects.shell_variables import is_own_program, with_saved, withheld
+from swarmtui.objects.shell_variables import is_own_program, with_saved_shell, withheld
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.stacks import names_within, stack_of
 from swarmtui.objects.templates import check_template, fill_template
@@ -42,7 +42,7 @@ SHELL = "/bin/sh"
 
 
 @attrs.frozen
-class Surroundings:
+class TaskEnvironment:
     """What all tasks of a node share: the cluster, the node, their directories, and the variables of `up`'s shell."""
 
     manifest: Manifest
@@ -87,13 +87,15 @@ class Program:
     volumes: tuple[WritableVolume, ...] = ()
 
 
-def make_program(task: Task, around: Surroundings, port: int, private: Path, addresses: Mapping[str, str]) -> Program:
+def make_program(
+    task: Task, around: TaskEnvironment, port: int, private: Path, addresses: Mapping[str, str]
+) -> Program:
     """Expand templates, merge the environment and locate the executable. Raises TaskRejected."""
     container = task.spec.container_spec
     if not container.args:
         raise TaskRejected("the service has no command")
 
-    account = account_of(container.user) if container.user and may_be_others() else None
+    account = find_account(container.user) if container.user and can_switch_user() else None
     volumes = Volumes(around.state_directory, container.labels)
     try:
         own = volumes.make(container)
@@ -106,7 +108,7 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
     def fill(text: str) -> str:
         return expand_templates(text, task, around.node, port, volumes.path)
 
-    shell = _inheritable_variables(with_saved(around.state_directory, around.environment))
+    shell = _inheritable_variables(with_saved_shell(around.state_directory, around.environment))
     dotenv = _read_default_env(around.env_file, shell)
     hidden = {SECRETS_VARIABLE, *withheld(around.state_directory)}
     environ = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden}
@@ -122,7 +124,7 @@ def make_program(task: Task, around: Surroundings, port: int, private: Path, add
         environ[key] = with_real_paths(fill(value), container, secrets)
     environ[MARK] = mark_for(around.manifest.id, around.node.id, task.id)
     environ["PATH"] = _with_interpreter_directory(environ.get("PATH", os.defpath))
-    cwd = locate(fill(container.dir), around.state_directory, around.manifest)
+    cwd = resolve_path(fill(container.dir), around.state_directory, around.manifest)
     if not os.path.isdir(cwd):
         raise TaskRejected(f"working directory {cwd} does not exist")
     argv = [fill(argument) for argument in container.args]
@@ -206,7 +208,7 @@ def _read_default_env(path: Path, shell: Mapping[str, str]) -> EnvFile:
 
 
 def _swarmtui_variables(
-    task: Task, around: Surroundings, port: int, private: Path, addresses: Mapping[str, str]
+    task: Task, around: TaskEnvironment, port: int, private: Path, addresses: Mapping[str, str]
 ) -> dict[str, str]:
     """Return the variables that swarmtui sets for a task."""
     own = {

@@ -27,7 +27,7 @@ class Account:
     home: str = ""
 
 
-def account_of(text: str) -> Account:
+def find_account(text: str) -> Account:
     """Look up a user in Docker's notation: `postgres`, `1000`, `postgres:www-data` or `1000:1000`. Raises
     TaskRejected.
     """
@@ -47,7 +47,7 @@ def account_of(text: str) -> Account:
         raise TaskRejected(f"group {group!r} does not exist on this machine") from None
 
 
-def may_be_others() -> bool:
+def can_switch_user() -> bool:
     """Whether tasks can run as another user, which requires root."""
     return os.geteuid() == 0
 

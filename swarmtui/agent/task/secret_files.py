@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from swarmtui.agent.task.other_user import Account, allow_traversal, may_be_others
+from swarmtui.agent.task.other_user import Account, allow_traversal, can_switch_user
 from swarmtui.objects.secret_references import CONFIG, PRIVATE_MODE, SECRETS_DIRECTORY, TaskFile, task_files
 from swarmtui.objects.specs import ContainerSpec
 
@@ -85,7 +85,7 @@ def _make_readable(user: str, file: TaskFile, path: Path) -> None:
     owner = user.partition(":")[0] if reference.uid is None else str(reference.uid)
     owner = "0" if owner in ("", "root") else owner
     can_read = owner == "0"
-    if may_be_others():
+    if can_switch_user():
         can_read = owner.isdecimal()
         os.chown(path, int(owner) if can_read else -1, -1 if reference.gid is None else reference.gid)
     if reference.mode is None and (file.kind == CONFIG or not can_read):

@@ -11,7 +11,7 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import after_move
 
 
-def locate(stored: str, state_directory: Path, manifest: Manifest) -> str:
+def resolve_path(stored: str, state_directory: Path, manifest: Manifest) -> str:
     """Return the absolute form of a stored path, adjusted if the project directory has been moved."""
     project = Path(os.path.normpath(state_directory / manifest.base_directory))
     if not os.path.isabs(stored):

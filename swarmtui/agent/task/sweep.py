@@ -15,8 +15,8 @@ from collections.abc import Iterable
 import psutil
 
 from swarmtui.agent.launcher import cgroups
-from swarmtui.agent.launcher.task_labels import is_of, label_of
-from swarmtui.agent.launcher.trees import MARK, mark_of
+from swarmtui.agent.launcher.task_labels import label_belongs_to, read_label
+from swarmtui.agent.launcher.trees import MARK, read_mark
 from swarmtui.platforms.process_table import Process as ProcessRow
 from swarmtui.platforms.process_table import Table, below
 from swarmtui.platforms.processes import is_same_user, read_process, scan
@@ -64,8 +64,8 @@ def _is_marked(row: ProcessRow, cluster_id: str, node_id: str) -> bool:
     if row.zombie or row.pid <= 1 or not is_same_user(row.pid):
         return False
     prefix = _prefix(cluster_id, node_id)
-    mark = mark_of(row.pid)
-    return mark.startswith(prefix) if mark else is_of(label_of(row.pid), cluster_id, node_id)
+    mark = read_mark(row.pid)
+    return mark.startswith(prefix) if mark else label_belongs_to(read_label(row.pid), cluster_id, node_id)
 
 
 def _ancestry(pid: int, table: Table) -> set[int]:

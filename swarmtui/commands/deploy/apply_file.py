@@ -20,7 +20,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import DEPLOYED_LABEL, FILE_LABEL
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_pins import with_current_image
@@ -28,8 +28,8 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.matching import revived
 from swarmtui.objects.operations import Create, Transaction, Update
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.secret_references import unbound
-from swarmtui.objects.spec_merging import differences, merged
+from swarmtui.objects.secret_references import without_record_ids
+from swarmtui.objects.spec_merging import differences, merge_specs
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec, fields_for_digest, with_tasks_anew
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import Availability, NodeRole, TaskState
@@ -114,7 +114,7 @@ def is_applied(file: ServiceSpec, stored: ServiceSpec) -> bool:
 
 
 def _with_digest_of(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
-    text = json.dumps(fields_for_digest(unbound(file)), sort_keys=True)
+    text = json.dumps(fields_for_digest(without_record_ids(file)), sort_keys=True)
     digest = hashlib.sha256(text.encode()).hexdigest()[:DIGEST_LENGTH]
     return attrs.evolve(spec, labels={**spec.labels, FILE_LABEL: digest})
 
@@ -153,7 +153,7 @@ def change_of(
         changed = differences(current, _last_applied_spec(service, file))
         reverted_keys = tuple(key for key in differences(current, file) if key in changed)
     else:
-        spec, reverted_keys = merged(_last_applied_spec(service, file), file, current)
+        spec, reverted_keys = merge_specs(_last_applied_spec(service, file), file, current)
     reviving = tuple(ended) if ended and _needs_no_update(service, ended) else ()
     is_forced = ended is not None and not reviving
     wanted = _with_digest_of(file, with_tasks_anew(spec) if is_forced else spec)
@@ -208,7 +208,9 @@ def plan_changes(
     create: list[Change] = []
     update: list[Change] = []
     refused = []
-    groups = in_order(wanted, names_of(wanted.values()))  # a dependency must exist before its dependents
+    groups = topological_groups(
+        wanted, dependency_graph(wanted.values())
+    )  # a dependency must exist before its dependents
     for name in (name for group in groups for name in group):
         file, service = wanted[name], existing.get(name)
         # New services come first, unless the old tasks of a changed dependency would satisfy their `depends_on`.

@@ -14,7 +14,7 @@ from swarmtui.commands.selection.variables import EnvFiles, dot_env
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import relative_if_inside
-from swarmtui.objects.secret_references import CONFIG, SECRET, references, target_of, with_references
+from swarmtui.objects.secret_references import CONFIG, SECRET, references, target_path, with_references
 from swarmtui.objects.specs import FileReference, Mount, ServiceSpec
 from swarmtui.objects.states import MountType
 from swarmtui.parsing.tables import nearest
@@ -207,9 +207,9 @@ def _with_mounts(spec: ServiceSpec, directories: Mapping[tuple[str, str], str]) 
     container = spec.task_template.container_spec
     taken = {mount.target.rstrip("/") for mount in container.mounts}  # in Compose, a volume for the same target wins
     mounts = [
-        Mount(MountType.BIND, directories[kind, one.name], target_of(kind, one), read_only=True, create_source=False)
+        Mount(MountType.BIND, directories[kind, one.name], target_path(kind, one), read_only=True, create_source=False)
         for kind, one in references(container)
-        if (kind, one.name) in directories and target_of(kind, one) not in taken
+        if (kind, one.name) in directories and target_path(kind, one) not in taken
     ]
     container = attrs.evolve(
         container,

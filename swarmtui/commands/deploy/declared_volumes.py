@@ -8,7 +8,7 @@ from collections.abc import Iterable
 import trio
 
 from swarmtui.agent.containers.volumes import can_recreate, engine_mount, has_other_driver, missing_volume_text
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import engine_at
 from swarmtui.engine.address import NoEngine, find_engine
@@ -18,7 +18,7 @@ from swarmtui.objects.specs import Mount
 CHECK_LIMIT_S = 10.0
 
 
-async def compare_volumes(mounts: Iterable[Mount], around: Surroundings) -> tuple[list[str], list[str]]:
+async def compare_volumes(mounts: Iterable[Mount], around: TaskEnvironment) -> tuple[list[str], list[str]]:
     """Return errors and warnings. Both are empty if the engine is unreachable; each task checks again when it
     starts.
     """

@@ -13,7 +13,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import fetch
-from swarmtui.objects.fixed_ports import runs_alone, taken_by_program
+from swarmtui.objects.fixed_ports import fixed_target_port, has_one_task
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ANY_PORT, EPHEMERAL_PORTS, EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode
@@ -56,7 +56,7 @@ def choose_ports(
     moment choose different ones.
     """
     taken = {_key(port) for port in _ports(wanted.values()) if not port.published_range}
-    taken |= {(taken_by_program(port), port.protocol) for port in _ports(wanted.values())}
+    taken |= {(fixed_target_port(port), port.protocol) for port in _ports(wanted.values())}
     taken |= {(number, "tcp") for number in lost}
     in_cluster = {_key(port) for port in _ports(service.spec for service in existing)}
     before = {service.name: (service.file_spec or service.spec).endpoint_spec.ports for service in existing}
@@ -76,7 +76,7 @@ def choose_ports(
                     notes.append(f"{name}: {target} is published at {choice.published_port}")
             elif not _is_privileged(port) or probe(port) != errno.EACCES:
                 choice = port
-            elif runs_alone(spec):
+            elif has_one_task(spec):
                 choice = attrs.evolve(port, publish_mode=PublishMode.HOST)
             else:
                 choice = port

@@ -13,7 +13,7 @@ from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.services import wait_for_services, wait_for_written
 from swarmtui.objects.compose_containers import follows_compose
-from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import references_of
 from swarmtui.objects.specs import ServiceSpec
@@ -92,7 +92,7 @@ def _restarted_dependents(written: Sequence[Service], services: Sequence[Service
     by_name = {service.name: service for service in services}
     names = {service.name for service in written}
     found = []
-    for group in in_order(by_name, names_of(service.spec for service in services)):
+    for group in topological_groups(by_name, dependency_graph(service.spec for service in services)):
         for service in (by_name[name] for name in group if name not in names):
             if (
                 not service.stopped

@@ -28,7 +28,7 @@ from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.commands.waiting.stop_start import start_or_report_stopped
 from swarmtui.datadir.kept_files import read_kept_files
-from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import DEPLOYED_LABEL
 from swarmtui.objects.project_paths import from_directory
 from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
@@ -60,7 +60,9 @@ async def deploy(context: Context, arguments: Arguments) -> None:
 
 async def _wait(context: Context, file: ClusterFile, began: float, *, quiet: bool) -> None:
     services = {service.name: service for service in (await fetch(context, "service")).services}
-    names = [name for group in in_order(file.services, names_of(file.services.values())) for name in group]
+    names = [
+        name for group in topological_groups(file.services, dependency_graph(file.services.values())) for name in group
+    ]
     ids = [services[name].id for name in names if name in services and not services[name].schedule]
     await wait_for_services(context, ids, quiet=quiet, until_updated=True)
     for service in (await fetch(context, "service")).services:  # it may have rolled back during another's wait

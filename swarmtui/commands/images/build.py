@@ -23,7 +23,7 @@ from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext
 from swarmtui.commands.machine.docker_command import docker_for_shell, docker_output, image_id, run_docker
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
-from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.image_pins import BUILT_LABEL
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
@@ -59,10 +59,10 @@ async def with_built_images(
         if base in file.builds
     }
     own = {tagged(build.image) for name, build in file.builds.items() if name in services}
-    after = {name: list(names) for name, names in names_of(services.values()).items()}
+    after = {name: list(names) for name, names in dependency_graph(services.values()).items()}
     for name, one in file.builds.items():
         after.setdefault(name, []).extend(one.bases)
-    order = in_order({**services, **file.builds}, after)  # an image may be the base of another
+    order = topological_groups({**services, **file.builds}, after)  # an image may be the base of another
     builds = {
         name: build
         for name in chain.from_iterable(order)

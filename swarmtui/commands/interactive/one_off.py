@@ -17,9 +17,9 @@ import attrs
 
 from swarmtui.agent.task.credentials import make_task_credentials
 from swarmtui.agent.task.directory import PRIVATE_NAME
-from swarmtui.agent.task.environment import Program, Surroundings, make_program
+from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.other_user import account_of, may_be_others, run_as
+from swarmtui.agent.task.other_user import can_switch_user, find_account, run_as
 from swarmtui.agent.task.ports import Ports, is_free
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.agent.task.sweep import MARK
@@ -58,17 +58,17 @@ class Project:
     addresses: Mapping[str, str]
     files: Sequence[tuple[TaskFile, bytes]] = attrs.field(default=(), repr=False)  # the service's secrets and configs
 
-    def surroundings(self, shell: Mapping[str, str]) -> Surroundings:
+    def surroundings(self, shell: Mapping[str, str]) -> TaskEnvironment:
         """Return the environment that a task would have on the first node."""
         manifest = self.manifest or _placeholder_manifest(self.file)
         node = manifest.nodes[0]
-        return Surroundings(manifest, node, Layout(self.base / DIRECTORY_NAME).node(node.name).directory, shell)
+        return TaskEnvironment(manifest, node, Layout(self.base / DIRECTORY_NAME).node(node.name).directory, shell)
 
 
 def as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:
     """Wrap a command to run as `user`, if this process may switch users. Raises CannotRun."""
     try:
-        return run_as(account_of(user), command) if user and may_be_others() else tuple(command)
+        return run_as(find_account(user), command) if user and can_switch_user() else tuple(command)
     except TaskRejected as error:
         raise CannotRun(str(error)) from None
 

@@ -17,14 +17,14 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.containers.cleanup import note_engine, removal_command
-from swarmtui.agent.containers.create import Made, add_secrets, make_config
+from swarmtui.agent.containers.cleanup import record_engine, removal_command
+from swarmtui.agent.containers.create import ContainerPlan, add_secrets, make_config
 from swarmtui.agent.containers.executor import have_images
 from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
 from swarmtui.agent.containers.networks import prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.volumes import check_volumes
-from swarmtui.agent.task.executor import TaskRejected, Tell
+from swarmtui.agent.task.executor import OnProgress, TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import engine_at
@@ -54,7 +54,7 @@ class Request:
 
 @contextlib.asynccontextmanager
 async def one_off_container(
-    service: ServiceSpec, request: Request, project: Project, shell: Mapping[str, str], tell: Tell
+    service: ServiceSpec, request: Request, project: Project, shell: Mapping[str, str], tell: OnProgress
 ) -> AsyncIterator[tuple[Engine, str]]:
     """Create the container without starting it, and yield its engine and ID. Raises CannotRun."""
     around = project.surroundings(shell)
@@ -72,12 +72,12 @@ async def one_off_container(
                 add_secrets(config, task, Path(private), image)
                 name = f"{around.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"
                 if project.manifest is not None:
-                    note_engine(engine, around, config)
+                    record_engine(engine, around, config)
                 await check_volumes(engine, task, config, around)
                 networking = await prepare_networking(
                     engine,
                     around,
-                    Made(task, name, config, Path(private), ports, None),
+                    ContainerPlan(task, name, config, Path(private), ports, None),
                     as_service=bool(ports),
                     cluster_runs=running_host(around.state_directory) is not None,
                 )

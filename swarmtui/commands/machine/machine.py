@@ -258,10 +258,10 @@ class ThisMachine:
         await process_ended(pid)
 
     async def usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
-        from swarmtui.agent.processes.usage import usage_of
+        from swarmtui.agent.processes.usage import measure_usage
         from swarmtui.util.threads import run_in_thread
 
-        return await run_in_thread(usage_of, pids)
+        return await run_in_thread(measure_usage, pids)
 
     def memory_bytes(self) -> int:
         from swarmtui.agent.processes.usage import memory_bytes_of_machine

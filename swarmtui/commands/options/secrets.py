@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments, Completes, Context, Parameter, option
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.objects.secret_references import CONFIG, KINDS, SECRET, reference_faults
+from swarmtui.objects.secret_references import CONFIG, KINDS, SECRET, reference_errors
 from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec
 from swarmtui.parsing.tables import Problems, Table
 from swarmtui.project.compose.secrets import REFERENCE_KEYS, read_reference
@@ -46,7 +46,7 @@ def with_files(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
         _edit_references(container.configs, CONFIG, arguments),
     )
     changed = attrs.evolve(container, secrets=secrets, configs=configs)
-    if fault := next(reference_faults(changed), ""):
+    if fault := next(reference_errors(changed), ""):
         raise WrongUsage(fault)
     return changed
 

@@ -12,7 +12,7 @@ import attrs
 from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.counting import down_nodes, may_be_final, without_removed_slots
-from swarmtui.objects.crashing import where_to_look
+from swarmtui.objects.crashing import failure_hint
 from swarmtui.objects.jobs import run_of
 from swarmtui.objects.matching import is_clean, is_revived
 from swarmtui.objects.records import Node, Service, Task
@@ -241,5 +241,5 @@ def paused_update_advice(service: Service, own: Sequence[Task], standing: Conver
     back = f"roll back with: swarmtui service rollback {service.name}, or " if has_new_version else ""
     if standing.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
         # Resuming would leave the failed tasks as they are if no outdated task is left.
-        return f"{where_to_look(service, own)}; {back}try again with: swarmtui service update --force {service.name}"
+        return f"{failure_hint(service, own)}; {back}try again with: swarmtui service update --force {service.name}"
     return f"{back}resume with: swarmtui service update {service.name}"

@@ -9,10 +9,10 @@ from collections.abc import Iterable, Mapping
 from swarmtui.commands.framework.docker_text import format_ports, one_line
 from swarmtui.commands.query.inspect_json import engine_time
 from swarmtui.commands.query.listings import format_local_ports
-from swarmtui.objects.health import pace_of
+from swarmtui.objects.health import health_timing
 from swarmtui.objects.quantities import format_duration_ns
 from swarmtui.objects.records import Config, Node, Secret, Service
-from swarmtui.objects.secret_references import references, target_of
+from swarmtui.objects.secret_references import references, target_path
 from swarmtui.objects.specs import (
     ContainerSpec,
     HealthConfig,
@@ -51,7 +51,7 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     lines += [("ContainerSpec", ""), (" Image", container.image), (" Args", shlex.join(container.args))]
     lines += [(" Env", " ".join(container.env))] if container.env else []
     lines += [(" Dir", container.dir)] if container.dir else []
-    lines += [(f" {kind.title()}", f"{one.name} at {target_of(kind, one)}") for kind, one in references(container)]
+    lines += [(f" {kind.title()}", f"{one.name} at {target_path(kind, one)}") for kind, one in references(container)]
     lines += _container(container)
     lines += [(" StopSignal", container.stop_signal or "image default")]
     lines += [(" StopGracePeriod", format_duration_ns(container.stop_grace_period_ns))]
@@ -122,7 +122,7 @@ def _health(health: HealthConfig | None) -> list[tuple[str, str]]:
     """Describe the effective health check, including defaults."""
     if health is None:
         return []
-    pace = pace_of(health)
+    pace = health_timing(health)
     return [
         ("Healthcheck", ""),
         (" Test", shlex.join(health.test)),

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.commands.query.convergence import Convergence, convergence_of, paused_update_advice
-from swarmtui.objects.crashing import CrashLoop, crash_loop, ends_of, reason_of, where_to_look
+from swarmtui.objects.crashing import CrashLoop, crash_loop, ends_of, failure_hint, shorten_error
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
@@ -82,14 +82,14 @@ def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now
     loop = crash_loop_of(service, own, now) if standing.wanted else None
     if loop is not None and loop.failed:
         kind = Kind.CRASHING if loop.ran else Kind.NOT_STARTING
-        return Trouble(name, kind, f"{name} is {loop.text(now)}", where_to_look(service, own))
+        return Trouble(name, kind, f"{name} is {loop.text(now)}", failure_hint(service, own))
     if sick := next((task for task in own if task.desired_state <= TaskState.RUNNING and is_unhealthy(task)), None):
         return Trouble(name, Kind.UNHEALTHY, f"{name} is {sick.status.error}", f"see: swarmtui logs {name}")
     if standing.stuck:
         return Trouble(name, Kind.STUCK, f"{name}: {'; '.join(standing.stuck)}", f"see: swarmtui service ps {name}")
     if standing.failures:
         has_crashed = any(task.status.state in (TaskState.FAILED, TaskState.REJECTED) for task in own)
-        advice = where_to_look(service, own) if has_crashed else f"its restart policy is no; use: swarmtui start {name}"
+        advice = failure_hint(service, own) if has_crashed else f"its restart policy is no; use: swarmtui start {name}"
         return Trouble(name, Kind.FAILED, f"{name}: {standing.what_failed}", advice)
     return None
 
@@ -119,7 +119,7 @@ def explain_delay(service: Service, own: Iterable[Task], standing: Convergence) 
     update = current_update(service)
     since = update.started_at if update is not None else 0.0  # ignore failures from before this update
     ends = [end for end in ends_of(service, own) if end.failed and end.at >= since]
-    last = reason_of(max(ends, key=lambda end: end.at).why) if ends else ""
+    last = shorten_error(max(ends, key=lambda end: end.at).why) if ends else ""
     return "; ".join(filter(None, [*standing.stuck, last]))
 
 

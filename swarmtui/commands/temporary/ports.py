@@ -26,7 +26,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.temporary.isolation import with_container
 from swarmtui.host.provision.create import CreationFailed, free_port
 from swarmtui.objects.addresses import LOOPBACK, slot_ports
-from swarmtui.objects.fixed_ports import taken_by_program
+from swarmtui.objects.fixed_ports import fixed_target_port
 from swarmtui.objects.health import Kind
 from swarmtui.objects.specs import EPHEMERAL_PORTS, EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
@@ -106,7 +106,7 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
     fixed: dict[int, str] = {}
     for name, spec in file.services.items():
         ports = spec.endpoint_spec.ports
-        numbers = [taken_by_program(port) for port in ports]
+        numbers = [fixed_target_port(port) for port in ports]
         numbers += [port.published_port for port in ports if not _is_replaced(port, free_ports)]
         numbers += [] if free_ports and not ports else slot_ports(spec)
         fixed |= dict.fromkeys(filter(None, numbers), name)
@@ -130,7 +130,7 @@ def with_own_ports(file: ClusterFile, take: Take, inherited: Mapping[str, str], 
 
 
 def _is_replaced(port: PortConfig, free_ports: bool) -> bool:
-    return bool(port.published_range) or (free_ports and taken_by_program(port) != port.published_port)
+    return bool(port.published_range) or (free_ports and fixed_target_port(port) != port.published_port)
 
 
 def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[ServiceSpec, list[_PortChange]]:

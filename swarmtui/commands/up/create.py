@@ -22,7 +22,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.left_out import expect_digests, leave_out
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.shell_variables import programs_changed, save_shell, with_saved
+from swarmtui.objects.shell_variables import programs_changed, save_shell, with_saved_shell
 
 
 @attrs.frozen
@@ -128,7 +128,7 @@ def _save_shell_path(context: Context, plan: UpPlan) -> Mapping[str, str]:
     differently.
     """
     here = context.place.environment
-    before = with_saved(plan.directory, {}).get("PATH")
+    before = with_saved_shell(plan.directory, {}).get("PATH")
     try:
         save_shell(plan.directory, here)
     except OSError:

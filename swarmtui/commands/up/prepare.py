@@ -23,7 +23,7 @@ from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.datadir.host_info import is_same
-from swarmtui.objects.dependencies import names_of
+from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.shell_variables import programs_changed
 from swarmtui.objects.specs import ServiceSpec
@@ -125,7 +125,7 @@ async def _refuse_ports_of_other_clusters(
 
     Otherwise a second checkout of a project would connect to the first one's database and migrate it.
     """
-    needed_by = {other: name for name, others in names_of(services.values()).items() for other in others}
+    needed_by = {other: name for name, others in dependency_graph(services.values()).items() for other in others}
     for name in sorted(needed_by.keys() & services.keys()):
         fixed = (one for one in services[name].endpoint_spec.ports if not one.published_range)
         for port in (one.published_port for one in fixed if one.protocol == "tcp"):

@@ -10,7 +10,7 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.images.newer_images import newer_images
 from swarmtui.commands.query.views import fetch
 from swarmtui.engine.recreate import request_recreate
-from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service
 from swarmtui.objects.updates import restarted, with_newer_image
@@ -36,7 +36,7 @@ async def recreate(context: Context, marked: Sequence[Service]) -> None:
         return
     before, newer = {one.name: one.spec for one in marked}, await _newer_images(context, marked)
     now = {one.name: one for one in (await fetch(context, "service", consistent=True)).services}
-    for group in in_order(before, names_of(before.values())):
+    for group in topological_groups(before, dependency_graph(before.values())):
         for service in (now[name] for name in group if name in now):
             if service.spec.task_template == before[service.name].task_template:
                 await change_service(context.cluster, service, partial(_with_new_tasks, newer.get(service.id)))

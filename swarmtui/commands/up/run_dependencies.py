@@ -34,7 +34,7 @@ from swarmtui.commands.up.prepare import prepare_project
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import say_stopped
 from swarmtui.datadir.layout import Layout
-from swarmtui.objects.dependencies import known_from, unmet, waits_for
+from swarmtui.objects.dependencies import describe_waiting, known_from, unmet
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Dependency
 from swarmtui.project.selection import chosen
@@ -159,7 +159,7 @@ class _Dependencies:
                     return
                 if trouble := self._find_trouble(tables, missing):
                     raise CommandFailed(f"{trouble}\n{self._name} depends on it; {self._advice}")
-                if last_note != (last_note := f"{self._name} {waits_for(missing)}"):
+                if last_note != (last_note := f"{self._name} {describe_waiting(missing)}"):
                     context.out.show(Note(last_note))
 
     def _transitive_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:

@@ -8,7 +8,7 @@ from contextlib import aclosing, suppress
 import trio
 
 from swarmtui.agent.containers.volumes import create_volume, engine_mount
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.commands.deploy.declared_volumes import CHECK_LIMIT_S
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
@@ -30,7 +30,7 @@ async def report_taken_names(context: Context, deployment: Deployment) -> None:
     manifest = deployment.manifest
     services = [one for one in deployment.plan.services.values() if one.task_template.is_container]
     node = manifest.nodes[0]
-    around = Surroundings(manifest, node, Layout(deployment.plan.directory).node(node.name).directory, {})
+    around = TaskEnvironment(manifest, node, Layout(deployment.plan.directory).node(node.name).directory, {})
     notes = []
     with trio.move_on_after(CHECK_LIMIT_S), suppress(NoEngine, EngineAway, EngineRefused, OSError):
         async with aclosing(Engine(find_engine(context.place.environment))) as engine:
@@ -43,7 +43,7 @@ async def report_taken_names(context: Context, deployment: Deployment) -> None:
         context.out.show(Note(note))
 
 
-async def _volume_notes(engine: Engine, mount: Mount, around: Surroundings, *, running: bool) -> list[str]:
+async def _volume_notes(engine: Engine, mount: Mount, around: TaskEnvironment, *, running: bool) -> list[str]:
     """Report a volume with an unusual name. This repeats at each start, or a backup script would save the wrong
     volume.
     """

@@ -76,9 +76,9 @@ async def _task_surroundings(context: Context, directory: Path, task: Task) -> A
     elif "{{" in task.spec.container_spec.dir:
         raise CommandFailed(f"{task.name} is not running, and its working directory is a template")
     else:
-        from swarmtui.agent.task.stored_paths import locate
+        from swarmtui.agent.task.stored_paths import resolve_path
 
-        path = locate(task.spec.container_spec.dir, directory, context.machine.manifest(directory))
+        path = resolve_path(task.spec.container_spec.dir, directory, context.machine.manifest(directory))
         yield TaskSurroundings(directory=os.fsencode(path))
 
 

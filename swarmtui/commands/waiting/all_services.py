@@ -10,7 +10,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.views import fetch
-from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.util.errors import ExpectedError
 
 
@@ -36,7 +36,7 @@ async def for_all_services(
             exit_codes.append(error.exit_code)
             context.out.show(Failure(str(error) or f"cannot {action} {name}"))
 
-    groups = list(in_order(services, names_of(one.spec for one in services.values())))
+    groups = list(topological_groups(services, dependency_graph(one.spec for one in services.values())))
     for group in reversed(groups) if action == "stop" else groups:
         async with trio.open_nursery() as nursery:
             for name in group:

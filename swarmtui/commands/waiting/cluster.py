@@ -44,7 +44,7 @@ from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import STEADY_S
 from swarmtui.commands.waiting.startup import OFF, is_temporary, try_status, why_node_is_lost
 from swarmtui.objects.crashing import ends_of
-from swarmtui.objects.dependencies import Known, known_from, why_not_running
+from swarmtui.objects.dependencies import RecordLookup, known_from, why_not_running
 from swarmtui.objects.health import check_of
 from swarmtui.objects.jobs import status_of
 from swarmtui.objects.records import Service, Task
@@ -101,7 +101,7 @@ class _ServiceState:
 
 
 def _service_state(
-    service: Service, tasks: Sequence[Task], tables: Tables, known: Known, one_shots: Collection[str]
+    service: Service, tasks: Sequence[Task], tables: Tables, known: RecordLookup, one_shots: Collection[str]
 ) -> _ServiceState:
     waits_for = next(filter(None, (why_not_running(task, known) for task in tasks)), "")
     return _ServiceState(

@@ -11,8 +11,8 @@ from swarmtui.commands.query.convergence import convergence_of
 from swarmtui.commands.query.service_health import Kind, trouble_of
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
-from swarmtui.objects.crashing import ENDS_MIN
-from swarmtui.objects.dependencies import Condition, Known, known_from, unmet, wait_s
+from swarmtui.objects.crashing import EXITS_MIN
+from swarmtui.objects.dependencies import Condition, RecordLookup, known_from, seconds_until_met, unmet
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 
@@ -41,7 +41,7 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
             raise CommandFailed(f"{first} has not completed; see: swarmtui service ps {first}")
 
 
-def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, known: Known) -> None:
+def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, known: RecordLookup) -> None:
     """Record a poll of a service, counting the progress of its unmet dependencies. Raises CommandFailed if one
     fails.
     """
@@ -52,7 +52,7 @@ def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, 
     poller.observe(tasks, tables.stale, service.spec_version, one_shot_runs=is_any_running(one_shots, known))
 
 
-def unfinished_one_shots(dependents: Iterable[Service], known: Known) -> set[str]:
+def unfinished_one_shots(dependents: Iterable[Service], known: RecordLookup) -> set[str]:
     """Return the names of the services that must complete for `dependents` and have not.
 
     A dependent that is already running counts too, because Compose's `up` waits for a migration that runs again.
@@ -62,11 +62,11 @@ def unfinished_one_shots(dependents: Iterable[Service], known: Known) -> set[str
         for service in dependents
         if not service.wants_none
         for dependency in service.spec.depends_on
-        if dependency.condition is Condition.COMPLETED and wait_s(dependency, known) > 0
+        if dependency.condition is Condition.COMPLETED and seconds_until_met(dependency, known) > 0
     }
 
 
-def is_any_running(names: Iterable[str], known: Known) -> bool:
+def is_any_running(names: Iterable[str], known: RecordLookup) -> bool:
     services = filter(None, map(known.service, names))
     return any(
         task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING
@@ -75,7 +75,7 @@ def is_any_running(names: Iterable[str], known: Known) -> bool:
     )
 
 
-def _unmet_dependencies(service: Service, known: Known) -> list[Service]:
+def _unmet_dependencies(service: Service, known: RecordLookup) -> list[Service]:
     """Return the service's unmet dependencies, direct and indirect, or [] if none of its tasks is held back."""
     if not any(task.desired_state is TaskState.READY for task in known.tasks(service.id)):
         return []
@@ -87,7 +87,7 @@ def _unmet_dependencies(service: Service, known: Known) -> list[Service]:
     return found[1:]
 
 
-def _raise_if_failed(services: Iterable[Service], tables: Tables, known: Known) -> None:
+def _raise_if_failed(services: Iterable[Service], tables: Tables, known: RecordLookup) -> None:
     for service in services:
         own = list(known.tasks(service.id))
         trouble = trouble_of(service, own, convergence_of(service, own, tables.nodes), known.wall)
@@ -95,7 +95,7 @@ def _raise_if_failed(services: Iterable[Service], tables: Tables, known: Known) 
             raise CommandFailed(str(trouble))
 
 
-def _tasks_not_looping(services: Iterable[Service], known: Known) -> list[Task]:
+def _tasks_not_looping(services: Iterable[Service], known: RecordLookup) -> list[Task]:
     """Return the services' live tasks, except those in a restart loop, whose changes are not progress."""
     tasks = (task for service in services for task in known.tasks(service.id))
-    return [task for task in tasks if not task.status.state.is_terminal and task.restarts < ENDS_MIN]
+    return [task for task in tasks if not task.status.state.is_terminal and task.restarts < EXITS_MIN]

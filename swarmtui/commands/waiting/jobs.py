@@ -10,11 +10,11 @@ from swarmtui.commands.framework.output import Note, Progress
 from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
-from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look
+from swarmtui.objects.crashing import crash_loop, ends_of, failure_hint
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.jobs import Run, is_run_ordered, run_of, status_of
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.schedules import local_time_words
+from swarmtui.objects.schedules import format_local_time
 from swarmtui.objects.states import TaskState
 
 
@@ -50,7 +50,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
 
 
 def next_run_text(service: Service) -> str:
-    when = local_time_words(status_of(service).next_at)
+    when = format_local_time(status_of(service).next_at)
     return f"{service.name} runs next at {when}; run it now with: swarmtui start {service.name}"
 
 
@@ -71,7 +71,7 @@ def _raise_if_failed(service: Service, run: Run, tables: Tables, wall: float, do
     if not service.spec.task_template.restart_policy.max_attempts and (
         loop := crash_loop(ends_of(service, tables.tasks), wall)
     ):
-        raise CommandFailed(f"{name} is {loop.text(wall)} and will be retried; {where_to_look(service, tables.tasks)}")
+        raise CommandFailed(f"{name} is {loop.text(wall)} and will be retried; {failure_hint(service, tables.tasks)}")
 
 
 def _why_waiting(run: Run, tables: Tables, wall: float) -> str:

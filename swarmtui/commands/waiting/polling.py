@@ -9,7 +9,7 @@ from collections.abc import Hashable, Iterable
 
 import trio
 
-from swarmtui.objects.health import Pace, check_of, is_unhealthy, pace_of
+from swarmtui.objects.health import HealthTiming, check_of, health_timing, is_unhealthy
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
@@ -76,13 +76,13 @@ def _start_allowance_s(task: Task) -> float:
     if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
         return 0.0
     if (check := check_of(container)) is not None:
-        return _unhealthy_after_s(pace_of(check))
+        return _unhealthy_after_s(health_timing(check))
     own = container.healthcheck
     if not task.spec.is_container or (own is not None and own.test):  # the task has no health check
         return 0.0
-    return IMAGE_CHECK_S if own is None else max(IMAGE_CHECK_S, _unhealthy_after_s(pace_of(own)))
+    return IMAGE_CHECK_S if own is None else max(IMAGE_CHECK_S, _unhealthy_after_s(health_timing(own)))
 
 
-def _unhealthy_after_s(pace: Pace) -> float:
+def _unhealthy_after_s(pace: HealthTiming) -> float:
     """Return the longest time that `agent.health` can take to declare a starting task unhealthy."""
     return pace.start_period_s + pace.retries * pace.interval_s + pace.start_interval_s + pace.timeout_s

@@ -21,7 +21,7 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
-from swarmtui.objects.crashing import crash_loop, ends_of, where_to_look
+from swarmtui.objects.crashing import crash_loop, ends_of, failure_hint
 from swarmtui.objects.dependencies import known_from, why_not_running
 from swarmtui.objects.health import check_of, fails_health_check
 from swarmtui.objects.matching import is_clean
@@ -29,7 +29,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import config_of, current_update, is_automatic_rollback, is_only_restarted
+from swarmtui.objects.updates import active_update_config, current_update, is_automatic_rollback, is_only_restarted
 
 STEADY_S = 1.0
 EMPTY_GLOBAL_S = 2.0  # a global service that has no task after this long matches no node
@@ -154,9 +154,9 @@ class _ServiceWait:
             raise CommandFailed(f"{service.name} is {unhealthy.status.error}; see: swarmtui logs {service.name}")
         if not ended <= self._ended_before:
             if (loop := crash_loop(ends, wall)) is not None and loop.failed:
-                raise CommandFailed(f"{service.name} is {loop.text(wall)}; {where_to_look(service, own)}")
+                raise CommandFailed(f"{service.name} is {loop.text(wall)}; {failure_hint(service, own)}")
             if standing.failures:
-                raise CommandFailed(f"{service.name}: {standing.what_failed}; {where_to_look(service, own)}")
+                raise CommandFailed(f"{service.name}: {standing.what_failed}; {failure_hint(service, own)}")
 
     def is_done(self, service: Service, standing: Convergence, is_stale: bool) -> bool:
         now = trio.current_time()
@@ -190,7 +190,9 @@ class _ServiceWait:
 
 def _expected_pause_s(service: Service) -> float:
     """Return how long the service's settings allow no visible progress: the stop grace period plus the update delay."""
-    return (service.spec.task_template.container_spec.stop_grace_period_ns + config_of(service).delay_ns) / SECOND_NS
+    return (
+        service.spec.task_template.container_spec.stop_grace_period_ns + active_update_config(service).delay_ns
+    ) / SECOND_NS
 
 
 def _replacement_verb(service: Service) -> str:

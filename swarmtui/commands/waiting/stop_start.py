@@ -20,7 +20,7 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import wait_for_written
 from swarmtui.objects.counting import down_nodes
-from swarmtui.objects.dependencies import in_order, names_of
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.matching import revived
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task
@@ -132,7 +132,7 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
     services = {
         one.name: one for one in (await fetch(context, "service")).services if one.name in names and one.stopped
     }
-    for group in in_order(services, names_of(one.spec for one in services.values())):
+    for group in topological_groups(services, dependency_graph(one.spec for one in services.values())):
         for name in group:
             await _change(context, services[name], started)
 
@@ -160,7 +160,7 @@ async def start_lost_services(context: Context, names: Collection[str]) -> set[s
         and not (one.stopped or one.schedule)
         and NODE_WAS_RESTARTED in convergence_of(one, tasks[one.id], tables.nodes).failures
     }
-    for group in in_order(lost, names_of(one.spec for one in lost.values())):
+    for group in topological_groups(lost, dependency_graph(one.spec for one in lost.values())):
         for name in group:
             await _change(context, lost[name], started)
             context.out.show(Line(f"started {name}"))

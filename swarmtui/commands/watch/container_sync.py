@@ -18,12 +18,12 @@ from swarmtui.commands.machine.docker_command import docker_for_engine, image_id
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.synced_files import Places, outside_binds, pack, read_synced, write_synced
+from swarmtui.objects.synced_files import SyncedFiles, outside_binds, pack, read_synced, write_synced
 from swarmtui.project.compose.watch import WatchRule
 from swarmtui.wire.task_calls import EnterTask
 
 
-def container_paths(files: Iterable[Path], rule: WatchRule, base: Path) -> Places:
+def container_paths(files: Iterable[Path], rule: WatchRule, base: Path) -> SyncedFiles:
     """Map container paths to local paths. As with COPY, a single file keeps its name if the target ends with a
     slash.
     """
@@ -35,11 +35,11 @@ def container_paths(files: Iterable[Path], rule: WatchRule, base: Path) -> Place
     return {str(PurePosixPath("/", rule.target, below(path))): str(path) for path in files}
 
 
-def existing_files(places: Places) -> Places:
+def existing_files(places: SyncedFiles) -> SyncedFiles:
     return {place: path for place, path in places.items() if os.path.lexists(path)}
 
 
-async def record_synced(context: Context, name: str, places: Places, *, replace: bool = False) -> Places:
+async def record_synced(context: Context, name: str, places: SyncedFiles, *, replace: bool = False) -> SyncedFiles:
     """Record the synced files for future containers of the current image, and return the previous list.
 
     `replace` replaces the list instead of extending it. Raises CommandFailed.
@@ -54,7 +54,7 @@ async def record_synced(context: Context, name: str, places: Places, *, replace:
     return before
 
 
-async def sync(context: Context, name: str, places: Places, rule: WatchRule) -> int:
+async def sync(context: Context, name: str, places: SyncedFiles, rule: WatchRule) -> int:
     """Copy the files into each running container, run the rule's command there, and return the number of containers."""
     before = await record_synced(context, name, places)
     view = await fetch_view(context, "node", "service", "task")
@@ -79,7 +79,7 @@ async def sync(context: Context, name: str, places: Places, rule: WatchRule) -> 
     return len(tasks)
 
 
-async def _copy(context: Context, docker: tuple[str, ...], container: str, places: Places) -> list[str]:
+async def _copy(context: Context, docker: tuple[str, ...], container: str, places: SyncedFiles) -> list[str]:
     """Copy the existing files into the container, and return the container paths of the deleted ones."""
     try:
         with tempfile.TemporaryFile() as archive:

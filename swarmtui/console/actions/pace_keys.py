@@ -6,7 +6,7 @@ from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.faults import pace_of
-from swarmtui.objects.slow_motion import stepped
+from swarmtui.objects.slow_motion import step_pace
 
 REPORT_DELAY_S = 2.0  # from the command's completion until the host's report shows the new pace
 
@@ -26,7 +26,7 @@ class PaceKeys:
             return
         if not self._is_sending and self._state.now() - self._answered_at > REPORT_DELAY_S:
             self._wanted = pace_of(self._state.model.host)
-        before, self._wanted = self._wanted, stepped(self._wanted, steps)
+        before, self._wanted = self._wanted, step_pace(self._wanted, steps)
         if self._wanted == before:
             self._app.notify(
                 "already at full speed; - slows down" if steps < 0 else "already at the slowest pace; + speeds up"

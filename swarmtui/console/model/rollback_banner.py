@@ -8,7 +8,7 @@ from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import shorten_error
 from swarmtui.objects.records import Service
 from swarmtui.objects.states import UpdateState
-from swarmtui.objects.versions import version_of
+from swarmtui.objects.versions import version_label
 
 SHOWN_S = 300.0  # after the rollback has completed
 
@@ -29,6 +29,6 @@ def _banner(service: Service, now: float) -> Banner | None:
     if not (is_done or status.state is UpdateState.ROLLBACK_STARTED):
         return None
     what = "rollback completed, back on" if is_done else "rolling back to"
-    text = f"{service.name}: {what} version {version_of(service.spec.task_template)}"
+    text = f"{service.name}: {what} version {version_label(service.spec.task_template)}"
     why = shorten_error(status.message.removeprefix("rollback completed").removeprefix(": "))
     return Banner((text,), is_done, "warn", status.started_at, (why,) if why else ())

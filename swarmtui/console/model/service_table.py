@@ -23,9 +23,9 @@ from swarmtui.console.model.services import (
     task_rows,
 )
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
-from swarmtui.objects.crashing import End, crash_loop, ends_of
+from swarmtui.objects.crashing import TaskExit, crash_loop, ends_of
 from swarmtui.objects.dependencies import known_from, why_not_running
-from swarmtui.objects.jobs import Run, job_words, run_of
+from swarmtui.objects.jobs import Run, describe_job, run_of
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.wire.host_calls import HostReport
 
@@ -62,7 +62,7 @@ class _Entry:
         return standings_of([self.service], self.tasks, self.context.nodes)[0]
 
     @cached_property
-    def _ends(self) -> list[End]:
+    def _ends(self) -> list[TaskExit]:
         return ends_of(*self._standing[:2])
 
     @cached_property
@@ -150,7 +150,7 @@ def _with_trouble(
         text = trouble.reason
         if service.is_job and trouble.kind is Kind.FAILED:
             run = run_of(service, own)
-            text = f"{run.error} ({job_words(service, run)})"
+            text = f"{run.error} ({describe_job(service, run)})"
         return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=shorten_error(text), trouble=trouble)
     if row.wanted and (loop := crash_loop_of(service, own, now)):  # its tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
@@ -164,7 +164,7 @@ def job_row(row: ServiceRow, service: Service, run: Run) -> ServiceRow:
 
 
 def _job_state_and_text(row: ServiceRow, service: Service, run: Run) -> tuple[ServiceState, str]:
-    words = job_words(service, run)
+    words = describe_job(service, run)
     if run.is_over:
         return ServiceState.SCHEDULED if service.schedule else ServiceState.COMPLETE, words
     if not row.running and row.state in (ServiceState.STARTING, ServiceState.RESTARTING):

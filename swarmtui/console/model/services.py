@@ -22,7 +22,7 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update
-from swarmtui.objects.versions import version_of
+from swarmtui.objects.versions import version_label
 
 HISTORY_SHOWN_MAX = 3  # past attempts shown per slot
 
@@ -235,7 +235,7 @@ def task_rows(
             elif past and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING:
                 since = 0.0  # the time of the stop request is not recorded
             if (made_of := (task.service_id, task.service_spec_version)) not in versions:
-                versions[made_of] = version_of(task.spec)
+                versions[made_of] = version_label(task.spec)
             rows.append(
                 TaskRow(
                     id=task.id,
@@ -289,8 +289,8 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
         restarts=sum({task.name: task.restarts for task in reversed(tasks)}.values()),
         created_at=service.created_at,
         stack=stack_of(spec.labels),
-        version=version_of(spec.task_template),
-        version_before=version_of(service.previous_spec.task_template) if service.previous_spec else "",
+        version=version_label(spec.task_template),
+        version_before=version_label(service.previous_spec.task_template) if service.previous_spec else "",
         address=next((f"{LOOPBACK}:{port}" for port in ports if port), ""),
     )
 

@@ -14,7 +14,7 @@ import attrs
 from swarmtui.host.network.containers import Container
 from swarmtui.host.network.task_index import TaskIndex
 from swarmtui.host.port_targets import is_forwarded
-from swarmtui.objects.fixed_ports import is_own
+from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.records import Task
 from swarmtui.objects.traffic import Place
 from swarmtui.platforms.connections import Ends, sockets_of
@@ -65,7 +65,7 @@ def _direct_connections(owners: dict[Ends, Task], containers: Sequence[Container
         port.published_port: (one.task, port.target_port)
         for one in containers
         if one.task
-        for port in (*one.task.status.ports, *filter(is_own, one.task.ports))
+        for port in (*one.task.status.ports, *filter(is_bound_directly, one.task.ports))
     }
     for (local, remote), task in owners.items():
         if remote is None:

@@ -9,8 +9,8 @@ from __future__ import annotations
 import enum
 from collections.abc import Collection
 
-from swarmtui.agent.launcher.task_labels import is_of, label_for, label_of
-from swarmtui.agent.launcher.trees import mark_of
+from swarmtui.agent.launcher.task_labels import label_belongs_to, label_for, read_label
+from swarmtui.agent.launcher.trees import read_mark
 from swarmtui.agent.task.sweep import mark_for
 from swarmtui.host.feed import View
 from swarmtui.objects.records import Task
@@ -69,8 +69,8 @@ class TaskIndex:
         return NoTask.OUTSIDER
 
     def _task_by_mark_or_label(self, pid: int) -> Task | NoTask | None:
-        mark = mark_of(pid)
+        mark = read_mark(pid)
         if mark.startswith(f"{self._cluster_id}/"):
             return self._by_mark.get(mark.removesuffix(".health"), NoTask.UNKNOWN)
-        label = label_of(pid)
-        return self._by_label.get(label, NoTask.UNKNOWN) if is_of(label, self._cluster_id) else None
+        label = read_label(pid)
+        return self._by_label.get(label, NoTask.UNKNOWN) if label_belongs_to(label, self._cluster_id) else None

@@ -10,7 +10,7 @@ from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler
 from swarmtui.manager.tasks import creation_order
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.updates import recorded
+from swarmtui.objects.updates import with_pending_status
 from swarmtui.store import Change
 
 
@@ -33,7 +33,7 @@ class ImagePinner(Reconciler):
         newest = max(reported, key=creation_order, default=None)
         if service is None or newest is None or not _runs_other_image(newest, service):
             return None
-        pinned = attrs.evolve(recorded(service), image_id=newest.status.image_id)
+        pinned = attrs.evolve(with_pending_status(service), image_id=newest.status.image_id)
         name = service.spec.task_template.container_spec.image
         text = f"service {service.name}: its image {service.image_id} is gone, so it runs the current {name}"
         narrations = (Narration("service", text, service.id, {"name": service.name}),) if service.image_id else ()

@@ -19,7 +19,7 @@ from swarmtui.manager.nodes import is_down
 from swarmtui.manager.orchestrator.restart import Cause, delay_s, restart_cause
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, is_stopped, slot_key, slot_tasks
-from swarmtui.objects.dependencies import Known, unmet, wait_s
+from swarmtui.objects.dependencies import RecordLookup, seconds_until_met, unmet
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.quantities import SECOND_NS
@@ -124,16 +124,16 @@ class Releaser(Reconciler):
         blocked_s, known = 0.0, self._dependency_view(moment)
         missing = unmet(service.spec.depends_on, known) if service is not None else ()
         if service is not None and missing:
-            blocked_s = max(wait_s(dependency, known) for dependency in missing)
+            blocked_s = max(seconds_until_met(dependency, known) for dependency in missing)
             for dependency in (*service.spec.depends_on, *missing):
                 self._blocked_by.setdefault(dependency.service, {})[task.id] = None
         if 0 < blocked_s < math.inf:
             self.requeue_at(task.id, moment.now + blocked_s)
         return blocked_s > 0
 
-    def _dependency_view(self, moment: Moment) -> Known:
+    def _dependency_view(self, moment: Moment) -> RecordLookup:
         store = self.store
-        return Known(
+        return RecordLookup(
             service=lambda name: store.by_name(Service, name),
             tasks=lambda service_id: store.tasks(service_id=service_id),
             node=lambda node_id: store.get(Node, node_id) if node_id else None,

@@ -25,7 +25,7 @@ from swarmtui.manager.tasks import (
     task_name,
     why_ended,
 )
-from swarmtui.objects.fixed_ports import runs_alone
+from swarmtui.objects.fixed_ports import has_one_task
 from swarmtui.objects.health import HEALTHY_AFTER_S, check_of
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Create, Operation
@@ -33,7 +33,13 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.specs import GlobalMode
 from swarmtui.objects.states import DataOwner, TaskState, UpdateOrder
-from swarmtui.objects.updates import awaits_update, config_of, has_open_update, is_only_restarted, tasks_digest
+from swarmtui.objects.updates import (
+    active_update_config,
+    awaits_update,
+    has_open_update,
+    is_only_restarted,
+    tasks_digest,
+)
 from swarmtui.store import Store
 
 MONITOR_MIN_S = 0.1  # with a health check; even with `monitor = 0` a task must become healthy
@@ -222,7 +228,7 @@ class Slots:
         spec = self.service.spec
         if spec.update_config.order is UpdateOrder.START_FIRST:  # the user allows two tasks to share a slot's data
             return DataOwner.ANYONE
-        return DataOwner.SERVICE if runs_alone(spec) else DataOwner.SLOT
+        return DataOwner.SERVICE if has_one_task(spec) else DataOwner.SLOT
 
     def _is_replaced_by_update(self, task: Task) -> bool:
         was_interrupted = task.by_update and not task.status.passed_monitor and not ended_by_itself(task)
@@ -252,7 +258,7 @@ class Slots:
     @cached_property
     def _monitor_s(self) -> float:
         least_s = MONITOR_MIN_S if check_of(self.service.spec.task_template.container_spec) else HEALTHY_AFTER_S
-        return max(least_s, config_of(self.service).monitor_ns / SECOND_NS)
+        return max(least_s, active_update_config(self.service).monitor_ns / SECOND_NS)
 
     def vacate(self, slot: Slot) -> Step:
         """Shut down the slot's tasks without replacement, because its node is Down, drained or no longer suitable."""

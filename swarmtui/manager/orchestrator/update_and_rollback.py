@@ -51,7 +51,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.specs import UpdateConfig
 from swarmtui.objects.states import FailureAction, TaskState, UpdateOrder
-from swarmtui.objects.updates import config_of, current_update, has_open_update, recorded
+from swarmtui.objects.updates import active_update_config, current_update, has_open_update, with_pending_status
 
 
 @attrs.frozen
@@ -71,7 +71,7 @@ class UpdatePlan:
 
 def idle_plan(service: Service) -> UpdatePlan:
     """Return the plan for a service that is stopped or scaled to 0."""
-    kept = recorded(service)
+    kept = with_pending_status(service)
     return UpdatePlan(service=None if kept is service else kept)
 
 
@@ -118,7 +118,7 @@ class _Rollout:
     def __init__(
         self, slots: Slots, present: Sequence[Slot], restarting: Sequence[Slot], finished_at: dict[str, float]
     ) -> None:
-        self.status, self.config = current_update(slots.service), config_of(slots.service)
+        self.status, self.config = current_update(slots.service), active_update_config(slots.service)
         self._slots, self._present, self._restarting, self._finished_at = slots, present, restarting, finished_at
         self._wanted = (*present, *restarting)
         stages = [(slot, stage_of(slots, slot)) for slot in present]

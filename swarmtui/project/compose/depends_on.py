@@ -7,7 +7,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.dependencies import cycle_from, names_of
+from swarmtui.objects.dependencies import dependency_graph, find_cycle
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, RestartCondition
@@ -56,7 +56,7 @@ def _parse_condition(value: Any) -> DependencyCondition:
 
 def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) -> None:
     """Report dependencies on unknown services, namespaces shared with a process, and cycles."""
-    depends_on = names_of(services.values())
+    depends_on = dependency_graph(services.values())
     reported: set[str] = set()
     for name, spec in services.items():
         key = f"services.{name}.depends_on"
@@ -68,7 +68,7 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
                     problems.add(place, f"no such service: {one.service}", nearest(one.service, services))
             elif one.service in shared and not services[one.service].task_template.is_container:
                 problems.add(place, f"{one.service} is a process, not a container")
-        cycle = cycle_from(name, depends_on)
+        cycle = find_cycle(name, depends_on)
         if cycle and reported.isdisjoint(cycle):
             problems.add(key, f"dependency cycle: {' -> '.join(cycle)}")
         reported.update(cycle)

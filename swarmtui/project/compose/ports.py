@@ -16,7 +16,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.fixed_ports import auto_port_hint, runs_alone, taken_by_program, why_stop_first
+from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port, has_one_task, why_stop_first
 from swarmtui.objects.specs import ANY_PORT, EPHEMERAL_PORTS, PORT_MAX, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, UpdateOrder
 from swarmtui.parsing.located import Located
@@ -247,7 +247,7 @@ def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:
     conflicts: dict[tuple[str, str], str] = {}
     for name, service in services.items():
         for port in service.endpoint_spec.ports:
-            for number in filter(None, (0 if port.published_range else port.published_port, taken_by_program(port))):
+            for number in filter(None, (0 if port.published_range else port.published_port, fixed_target_port(port))):
                 if (owner := owners.setdefault((number, port.protocol), name)) != name:
                     advice = _CONFLICT_HINT if number == port.published_port else auto_port_hint(port)
                     conflicts.setdefault((owner, name), f"both need port {number}; {advice}")
@@ -262,9 +262,9 @@ def shared_port_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
             f"{auto_port_hint(port)}"
         )
         for name, spec in services.items()
-        if not runs_alone(spec)
+        if not has_one_task(spec)
         for port in spec.endpoint_spec.ports
-        if taken_by_program(port)
+        if fixed_target_port(port)
     ]
 
 

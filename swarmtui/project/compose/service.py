@@ -15,7 +15,7 @@ from swarmtui.objects.image_label import image_label
 from swarmtui.objects.jobs import check_job
 from swarmtui.objects.notations import check_service_name, check_signal, merge_env
 from swarmtui.objects.quantities import parse_duration_ns
-from swarmtui.objects.secret_references import CONFIG, SECRET, reference_faults
+from swarmtui.objects.secret_references import CONFIG, SECRET, reference_errors
 from swarmtui.objects.specs import (
     ContainerSpec,
     EndpointSpec,
@@ -196,7 +196,7 @@ def _with_common_keys(table: Table, spec: ContainerSpec, *, is_container: bool) 
 def _with_secrets_and_configs(spec: ContainerSpec, table: Table, surroundings: Surroundings) -> ContainerSpec:
     secrets, configs = (read_references(table, kind, surroundings.sources) for kind in (SECRET, CONFIG))
     spec = attrs.evolve(spec, secrets=secrets, configs=configs)
-    for fault in reference_faults(spec):
+    for fault in reference_errors(spec):
         table.refuse("secrets" if secrets else "configs", fault)
     return spec
 

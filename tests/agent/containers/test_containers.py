@@ -15,7 +15,7 @@ import trio
 
 from swarmtui.agent.containers.executor import ContainerExecutor
 from swarmtui.agent.launcher.client import start_launcher
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, silent
 from swarmtui.agent.task.output import OutputReader
 from swarmtui.agent.task.ports import Ports
@@ -67,7 +67,7 @@ async def executor(root: Path, engine: OwnEngine) -> AsyncIterator[ContainerExec
     directory = root / ".swarmtui" / "nodes" / NODE.name
     directory.mkdir(parents=True, exist_ok=True)
     manifest = Manifest(id=f"{zlib.crc32(bytes(root)):08x}", name="dev", profile="fast", created_at=0.0, nodes=(NODE,))
-    around = Surroundings(manifest, NODE, directory, {**os.environ, "DOCKER_HOST": engine.address})
+    around = TaskEnvironment(manifest, NODE, directory, {**os.environ, "DOCKER_HOST": engine.address})
     link = start_launcher("test")
     async with trio.open_nursery() as nursery:
         await nursery.start(link.run, nothing)

@@ -11,7 +11,7 @@ import pytest
 import trio
 
 from swarmtui.agent.containers.volumes import check_volumes, confirm_volumes, engine_mount
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.commands.interactive.containers import _own_volumes
 from swarmtui.engine.api import EngineRefused
 from swarmtui.engine.labels import CLUSTER, COMPOSE_PROJECT
@@ -90,7 +90,7 @@ async def mounted(
     engine: Any, root: Path, manifest: Manifest, mount: Mount = DATA, meanwhile: Callable[[], object] = lambda: None
 ) -> str:
     """Return the name of the volume that a container gets. `meanwhile` runs while the container is being created."""
-    around = Surroundings(manifest, NODE, root / manifest.id / "nodes" / "n1", {})
+    around = TaskEnvironment(manifest, NODE, root / manifest.id / "nodes" / "n1", {})
     around.directory.mkdir(parents=True, exist_ok=True)
     task = make_task("t1", spec=TaskSpec(ContainerSpec("db", mounts=(mount,)), runtime=Runtime.CONTAINER))
     config = {"HostConfig": {"Mounts": [engine_mount(mount, around)]}}

@@ -17,7 +17,7 @@ import trio
 from swarmtui.agent.agent import Agent
 from swarmtui.agent.launcher.client import LauncherLink, start_launcher
 from swarmtui.agent.processes.executor import ProcessExecutor
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task
@@ -30,11 +30,11 @@ from tests.tiers import linux_only
 pytestmark = pytest.mark.cluster
 
 
-def surroundings(root: Path) -> Surroundings:
+def surroundings(root: Path) -> TaskEnvironment:
     directory = root / ".swarmtui" / "nodes" / NODE.name
     directory.mkdir(parents=True, exist_ok=True)
     manifest = Manifest(id=f"c{root.name}", name="dev", profile="fast", created_at=0.0, nodes=(NODE,))
-    return Surroundings(manifest, NODE, directory, os.environ)
+    return TaskEnvironment(manifest, NODE, directory, os.environ)
 
 
 def shell(program: str, id: str = "t1", grace_s: float = 10.0, desired: TaskState = TaskState.RUNNING) -> Task:

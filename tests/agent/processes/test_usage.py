@@ -5,7 +5,7 @@ from __future__ import annotations
 import subprocess
 import sys
 
-from swarmtui.agent.processes.usage import usage_of
+from swarmtui.agent.processes.usage import measure_usage
 from tests.tiers import linux_only
 
 MIB = 1024 * 1024
@@ -36,7 +36,7 @@ def test_a_task_is_all_its_processes() -> None:
             said = b""
             while len(said) < 3:
                 said += task.stdout.read(1)
-            usage = usage_of([task.pid, 2**22 + 1])
+            usage = measure_usage([task.pid, 2**22 + 1])
             assert set(usage) == {task.pid}
             (used,) = usage.values()
             assert used.processes >= 3

@@ -8,7 +8,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.agent.task.credentials import make_task_credentials
-from swarmtui.agent.task.environment import Surroundings
+from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.client.discovery import find_cluster, read_manifest
 from swarmtui.objects.codec import encode_json
 from swarmtui.objects.manifest import Manifest
@@ -17,14 +17,14 @@ from tests.agent.fakes import NODE
 MANIFEST = Manifest(id="c1", name="dev", profile="fast", created_at=0.0, nodes=(NODE,))
 
 
-def private(root: Path) -> tuple[Surroundings, Path]:
+def private(root: Path) -> tuple[TaskEnvironment, Path]:
     directory = root / ".swarmtui" / "nodes" / NODE.name
     place = directory / "tasks" / "t1" / "private"
     place.mkdir(parents=True)
     (directory / "task.pem").write_text("for tasks")
     (directory / "ca.pem").write_text("the authority")
     (root / ".swarmtui" / "admin.pem").write_text("for the admin")
-    return Surroundings(MANIFEST, NODE, directory, {}), place
+    return TaskEnvironment(MANIFEST, NODE, directory, {}), place
 
 
 def test_a_task_finds_the_managers_and_the_certificate_for_tasks(tmp_path: Path) -> None:

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from swarmtui.agent.task.environment import Program, Surroundings, make_program
+from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.ports import Ports, is_free
 from swarmtui.objects.health import has_own_port
@@ -22,11 +22,11 @@ from tests.agent.fakes import NODE, make_task
 from tests.ports import free_ports
 
 
-def surroundings(root: Path, **environment: str) -> Surroundings:
+def surroundings(root: Path, **environment: str) -> TaskEnvironment:
     directory = root / ".swarmtui" / "nodes" / NODE.name
     directory.mkdir(parents=True, exist_ok=True)
     manifest = Manifest(id="c1", name="dev", profile="fast", created_at=0.0, nodes=(NODE,), cluster_file="cluster.toml")
-    return Surroundings(manifest, NODE, directory, {"PATH": os.environ["PATH"], **environment})
+    return TaskEnvironment(manifest, NODE, directory, {"PATH": os.environ["PATH"], **environment})
 
 
 def task_of(*args: str, env: tuple[str, ...] = (), **more: Any) -> Task:
@@ -34,7 +34,7 @@ def task_of(*args: str, env: tuple[str, ...] = (), **more: Any) -> Task:
     return make_task("t1", spec=TaskSpec(container_spec=container), **more)
 
 
-def make(task: Task, around: Surroundings, port: int = 0, addresses: dict[str, str] | None = None) -> Program:
+def make(task: Task, around: TaskEnvironment, port: int = 0, addresses: dict[str, str] | None = None) -> Program:
     return make_program(task, around, port, around.directory / "tasks/t1/private", addresses or {})
 
 

@@ -11,23 +11,23 @@ import pytest
 
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.other_user import Account, account_of, account_variables, chown_volumes, run_as
+from swarmtui.agent.task.other_user import Account, account_variables, chown_volumes, find_account, run_as
 
 is_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can become somebody else")
 
 
 def test_users_are_written_as_for_docker() -> None:
-    nobody = account_of("nobody")
-    assert account_of(str(nobody.uid)) == nobody
-    assert account_of("nobody:0").gid == 0
-    assert account_of("54321") == Account(54321, 54321)
+    nobody = find_account("nobody")
+    assert find_account(str(nobody.uid)) == nobody
+    assert find_account("nobody:0").gid == 0
+    assert find_account("54321") == Account(54321, 54321)
     assert account_variables(nobody)["USER"] == "nobody"
     for text, said in (
         ("no-such-user", "user 'no-such-user' does not"),
         ("nobody:no-such", "group 'no-such' does not"),
     ):
         with pytest.raises(TaskRejected, match=said):
-            account_of(text)
+            find_account(text)
 
 
 @is_root
@@ -42,7 +42,7 @@ def test_the_program_is_that_user_and_can_write_in_its_volume() -> None:
         (cluster / "secret").chmod(0o600)
         for directory in (cluster, volume.parent):
             directory.chmod(0o700)
-        nobody = account_of("nobody")
+        nobody = find_account("nobody")
         chown_volumes([volume], nobody)
         command = f"id -u; echo 1 > {volume}/file; cat {cluster}/secret; ls {cluster}"
         done = subprocess.run(run_as(nobody, ["/bin/sh", "-c", command]), capture_output=True, text=True, check=False)
@@ -55,7 +55,7 @@ def test_the_program_is_that_user_and_can_write_in_its_volume() -> None:
 @is_root
 @pytest.mark.parametrize("entry", ["", "pipe", "terminal"])
 async def test_the_user_can_open_its_streams_by_name(link: LauncherLink, tmp_path: Path, entry: str) -> None:
-    nobody = account_of("nobody")
+    nobody = find_account("nobody")
     argv = run_as(nobody, ["/bin/sh", "-ec", ": </dev/stdin; echo a >/dev/stdout; echo b >/dev/stderr"])
     child = await link.spawn("t", list(argv), {}, "/", str(tmp_path), entry, owner=nobody.uid)
     assert (await child.ended()).status == 0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.health import laid_over
+from swarmtui.objects.health import merge_health_checks
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, Mount, PortConfig, TaskSpec
 from swarmtui.objects.states import MountType, PublishMode, Runtime
 from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file
@@ -191,8 +191,10 @@ def test_a_key_with_only_commented_out_lines_is_ignored(kind: str, key: str) -> 
 
 def test_a_health_check_without_a_test_adjusts_the_images_check() -> None:
     own = task("services: {db: {image: x, healthcheck: {retries: 9}}}").container_spec.healthcheck
-    assert laid_over(own, HealthConfig(("CMD", "ping"), 5, retries=2)) == HealthConfig(("CMD", "ping"), 5, retries=9)
-    assert laid_over(own, None) is None
+    assert merge_health_checks(own, HealthConfig(("CMD", "ping"), 5, retries=2)) == HealthConfig(
+        ("CMD", "ping"), 5, retries=9
+    )
+    assert merge_health_checks(own, None) is None
     assert "has no test" in refusal("services: {db: {command: x, healthcheck: {retries: 9}}}")
 
 

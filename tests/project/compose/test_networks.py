@@ -6,7 +6,7 @@ from swarmtui.commands.query.inspect_json import service_spec_to_engine
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import UpdateOrder
-from swarmtui.objects.updates import config_of
+from swarmtui.objects.updates import active_update_config
 from swarmtui.project.cluster_file import parse_cluster_file
 from swarmtui.project.export.cluster_toml import as_toml
 from tests.objects.project_files import project, refusal
@@ -41,7 +41,7 @@ def test_links_and_a_shared_network_are_dependencies() -> None:
 
 def test_a_fixed_address_makes_updates_stop_first() -> None:
     file = project(SHOP)
-    assert config_of(Service(id="db", spec=file.services["db"])).order is UpdateOrder.STOP_FIRST
+    assert active_update_config(Service(id="db", spec=file.services["db"])).order is UpdateOrder.STOP_FIRST
     assert "two tasks cannot have the address 10.9.0.5" in file.notes[0]
 
 
