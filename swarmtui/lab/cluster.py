@@ -106,14 +106,14 @@ class Cluster:
             case Write():
                 node.disk.waiting.append(effect)
                 with self.judge.checking(node) as observer:
-                    observer.writes(node, effect)
+                    observer.check_log_write(node, effect)
             case Apply(entries):
                 self._apply(node, entries)
             case RoleChanged(role=Role.LEADER):
                 node.elected_by = effect.votes
                 self.note(Kind.ELECTED, node.id, f"leads term {effect.term}")
                 with self.judge.checking(node) as observer:
-                    observer.leads(node, effect.term)
+                    observer.check_new_leader(node, effect.term)
             case Accepted(ticket):
                 self.client.note_entry(ticket, effect.first_index, effect.term)
             case Refused(ticket) | ReadRefused(ticket):
@@ -123,14 +123,14 @@ class Cluster:
                 request.value = node.value
                 self._answer(request, Outcome.ANSWERED)
                 with self.judge.checking(node, request) as observer:
-                    observer.reads(node, request.floor, node.value_index)
+                    observer.check_read(node, request.floor, node.value_index)
 
     def _apply(self, node: Node, entries: tuple[Entry, ...]) -> None:
         observer = self.judge.observer
         for entry in entries:
             node.apply(entry)
             try:  # `Judge.checking` is too slow here, since every restart applies the whole log again
-                observer.agrees(node, entry, node.machine.digest)
+                observer.check_applied_entry(node, entry, node.machine.digest)
             except InvariantViolation as error:
                 self.judge.record(error, node)
             for write in self.client.take_writes_at(node.id, entry.index):

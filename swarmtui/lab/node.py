@@ -11,7 +11,7 @@ from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.inputs import Input, Tick
 from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.reasons import Why
-from swarmtui.sim.disk import Ruin, SimulatedDisk
+from swarmtui.sim.disk import CrashKind, SimulatedDisk
 from swarmtui.sim.machine import StateMachine
 
 INITIAL_VALUE = "0"
@@ -51,7 +51,7 @@ class Node:
 
     def crash(self) -> None:
         self.core, self.is_stalled = None, False
-        self.disk.crash(Ruin.POWER)
+        self.disk.crash(CrashKind.POWER)
 
     @property
     def running(self) -> RaftCore:

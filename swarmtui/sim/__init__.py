@@ -7,8 +7,8 @@ networks, disks and clocks. It injects faults and checks invariants at every ste
     invariants  safety checks across all nodes and disks
     simulation  the event queue and the trace; `network`, `disk`, `files` and `clock` are the hardware
     testbed     the nodes (`node`) and the messages between them
-    trouble     random load and faults; `timed_faults` are triggered by rare states
-    scheduling  the manager (`leading`), `agents` and an operator (`orders`); `transitions` checks task states
+    faults      random load and faults; `timed_faults` are triggered by rare states
+    scheduling  the manager (`leader_manager`), `agents` and an `operator`; `transitions` checks task states
     clients     kv clients, whose `history` is checked by `linearizability`
     healing     clears all faults and checks that the cluster recovers; `epoch` recovers from a lost quorum
     cluster     one complete run

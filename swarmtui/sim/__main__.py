@@ -49,7 +49,7 @@ def main(arguments: list[str] | None = None) -> int:
 
 def run(seed: int, trace: bool) -> bool:
     try:
-        print(SimulatedCluster(seed, say=print if trace else None).run())
+        print(SimulatedCluster(seed, trace=print if trace else None).run())
     except SimulationFailure as failure:
         print(failure.reason if trace else failure, file=sys.stderr)
         return False
@@ -65,7 +65,7 @@ def run_soak(first: int | None, seconds: float, jobs: int | None) -> int:
 def run_quiet(nodes: int, trace: bool) -> int:
     """Run a cluster without load or faults, and print how fast simulated time passes."""
     began = time.perf_counter()
-    outcome = SimulatedCluster(1, Parameters(nodes=nodes, duration_s=600.0), say=print if trace else None).run()
+    outcome = SimulatedCluster(1, Parameters(nodes=nodes, duration_s=600.0), trace=print if trace else None).run()
     taken_s = time.perf_counter() - began
     print(f"{outcome}; {outcome.simulated_s / 60 / taken_s:.1f} cluster-minutes per second")
     return 0

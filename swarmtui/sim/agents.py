@@ -32,11 +32,11 @@ from swarmtui.sim.programs import Execution, Program, program_of
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.sim.testbed import Testbed
 
-ACTS_EVERY_S = 0.1
+POLL_INTERVAL_S = 0.1
 STEP_SHARE = 0.7  # chance that a poll advances a task by one state
 FAILURE_SHARE = 0.004  # chance that a poll finds a running task failed
-MISHAP_SHARE = 0.03  # chance that a poll finds any task ended, in a varied run
-PATIENCE_BEATS = 3.0
+EARLY_END_SHARE = 0.03  # chance that a poll finds any task ended, in a varied run
+TIMEOUT_BEATS = 3.0
 RESOURCES = Resources(4_000_000_000, 8 << 30)
 
 
@@ -50,48 +50,50 @@ class Process:
 
 @attrs.define(eq=False)
 class Session:
-    """An agent's session with a leader. `torn` is set once a frame is lost; nothing arrives after that."""
+    """An agent's session with a leader. `is_broken` is set once a frame is lost; nothing arrives after that."""
 
     name: str
     leader: str
     heard_at: float
     beat_at: float
     is_open: bool = False
-    torn: bool = False
+    is_broken: bool = False
     last_arrival: dict[tuple[str, str], float] = attrs.field(factory=dict)
 
 
 class SimulatedAgent:
-    """The agent of one node. `obeyed` is the highest (term, index) of any accepted assignment, and survives crashes."""
+    """The agent of one node. `last_assignment` is the highest (term, index) of any accepted assignment, and survives
+    crashes.
+    """
 
     def __init__(
         self,
         scheduling: SchedulingState,
-        to_leader: Callable[[SimulatedAgent, Session, DispatchMessage], None],
+        send_to_leader: Callable[[SimulatedAgent, Session, DispatchMessage], None],
         node: SimulatedNode,
     ) -> None:
         self.scheduling = scheduling
-        self.to_leader = to_leader
+        self.send_to_leader = send_to_leader
         self.cluster = scheduling.cluster
         self.id = node.id
         self.node = node
         self.rng = random.Random(f"agent {self.cluster.seed} {node.id}")
-        self.life = 0
-        self.obeyed = (0, 0)
+        self.incarnation = 0
+        self.last_assignment = (0, 0)
         self.processes: dict[str, Process] = {}
         self.session: Session | None = None
         self.sessions = 0
         self.serial = 0
-        self.unsaid: dict[str, None] = {}
+        self.unreported: dict[str, None] = {}
         self.unacknowledged: dict[int, list[str]] = {}
         self.beat_s = 1.0
 
     def begin(self) -> None:
-        self.cluster.after(self.rng.uniform(0, ACTS_EVERY_S), self._again)
+        self.cluster.after(self.rng.uniform(0, POLL_INTERVAL_S), self._poll)
 
     def move_to(self, node: SimulatedNode) -> None:
         """Attach the agent to the new Raft member that replaces its node, which counts as a restart."""
-        self.node, self.life = node, -1
+        self.node, self.incarnation = node, -1
 
     def running(self) -> list[Task]:
         """Return the tasks that are actually running on this node."""
@@ -102,34 +104,34 @@ class SimulatedAgent:
 
     def update_executions(self) -> None:
         """Advance the programs to the current time, since they also run between the agent's polls."""
-        for process in self.processes.values() if self.node.core and self.node.life == self.life else ():
+        for process in self.processes.values() if self.node.core and self.node.incarnation == self.incarnation else ():
             if process.execution is not None and not process.status.state.is_terminal:
                 process.execution.run_until(self.cluster.now)
 
     def stop_tasks(self) -> None:
         """Stop all tasks, as `down` does before the node exits."""
-        for process in self.processes.values() if self.node.runs and self.node.life == self.life else ():
+        for process in self.processes.values() if self.node.runs and self.node.incarnation == self.incarnation else ():
             if not process.status.state.is_terminal:
-                self._set(process, TaskState.SHUTDOWN)
+                self._set_state(process, TaskState.SHUTDOWN)
 
-    def _again(self) -> None:
-        if self.scheduling.goes_on:
-            self.cluster.after(ACTS_EVERY_S * self.rng.uniform(0.5, 1.5), self._again)
-        if self.node.life != self.life:
-            self._restarted()
+    def _poll(self) -> None:
+        if self.scheduling.is_active:
+            self.cluster.after(POLL_INTERVAL_S * self.rng.uniform(0.5, 1.5), self._poll)
+        if self.node.incarnation != self.incarnation:
+            self._on_node_restart()
         if self.node.runs:
-            self._act()
+            self._step()
 
-    def _restarted(self) -> None:
+    def _on_node_restart(self) -> None:
         """Drop the session and fail all tasks, because the node's process has ended since the last poll."""
-        self.life = self.node.life
+        self.incarnation = self.node.incarnation
         self.session = None
         for process in self.processes.values():
             if not process.status.state.is_terminal:
                 process.status = attrs.evolve(process.status, passed_monitor=False)  # the flag is not persisted
-                self._set(process, TaskState.FAILED, error=NODE_WAS_RESTARTED)
+                self._set_state(process, TaskState.FAILED, error=NODE_WAS_RESTARTED)
 
-    def _act(self) -> None:
+    def _step(self) -> None:
         now, session = self.cluster.now, self.session
         for process in list(self.processes.values()):
             if self.rng.random() < STEP_SHARE:
@@ -137,18 +139,18 @@ class SimulatedAgent:
         if session is None:
             self._connect()
             return
-        if now - session.heard_at > PATIENCE_BEATS * self.beat_s:
+        if now - session.heard_at > TIMEOUT_BEATS * self.beat_s:
             self.session = None
             return
         if session.is_open and now >= session.beat_at:
             session.beat_at = now + self.beat_s
-            self._say(Beat(session.name))
-        if session.is_open and self.unsaid:
+            self._send(Beat(session.name))
+        if session.is_open and self.unreported:
             self.serial += 1
-            self.unacknowledged[self.serial] = list(self.unsaid)
-            statuses = tuple((id, self.processes[id].status) for id in self.unsaid if id in self.processes)
-            self.unsaid.clear()
-            self._say(StatusReport(session.name, self.serial, statuses))
+            self.unacknowledged[self.serial] = list(self.unreported)
+            statuses = tuple((id, self.processes[id].status) for id in self.unreported if id in self.processes)
+            self.unreported.clear()
+            self._send(StatusReport(session.name, self.serial, statuses))
 
     # ---- the session ----
 
@@ -163,59 +165,59 @@ class SimulatedAgent:
         self.session = Session(name, leader, self.cluster.now, self.cluster.now)
         self.unacknowledged.clear()
         description = NodeDescription(hostname=self.id, os="sim", architecture="sim", resources=RESOURCES)
-        self._say(Register(self.id, name, description, f"sim:{self.id}"))
+        self._send(Register(self.id, name, description, f"sim:{self.id}"))
 
-    def _say(self, message: DispatchMessage) -> None:
+    def _send(self, message: DispatchMessage) -> None:
         session = self.session
         assert session is not None
-        self.to_leader(self, session, message)
+        self.send_to_leader(self, session, message)
 
-    def hear(self, session: Session, message: DispatchMessage) -> None:
+    def receive(self, session: Session, message: DispatchMessage) -> None:
         """Handle a message from the leader, unless it belongs to an earlier session."""
-        if session is not self.session or self.node.life != self.life:
+        if session is not self.session or self.node.incarnation != self.incarnation:
             return
         session.heard_at = self.cluster.now
         match message:
             case Registered(heartbeat_s=beat_s):
                 session.is_open, self.beat_s = True, beat_s
-                self.unsaid = dict.fromkeys(self.processes)
+                self.unreported = dict.fromkeys(self.processes)
             case SessionEnded():
                 self.session = None
             case ReportReceived(serial=serial):
                 self.unacknowledged.pop(serial, None)
             case Assignment():
-                self._obey(message)
+                self._apply_assignment(message)
 
     # ---- tasks ----
 
-    def _obey(self, order: Assignment) -> None:
-        if (order.term, order.index) < self.obeyed:
+    def _apply_assignment(self, assignment: Assignment) -> None:
+        if (assignment.term, assignment.index) < self.last_assignment:
             return
-        self.obeyed = (order.term, order.index)
-        for task in order.tasks:
+        self.last_assignment = (assignment.term, assignment.index)
+        for task in assignment.tasks:
             known = self.processes.get(task.id)
             if known is not None:
                 known.task = attrs.evolve(task, desired_state=max(task.desired_state, known.task.desired_state))
             elif not task.status.state.is_terminal:
                 require(task.node_id == self.id, "a node is given its own tasks", node=self.id, task=task)
                 self.processes[task.id] = Process(task, task.status)
-        gone = set(order.removed)
-        if order.complete:
-            gone |= set(self.processes) - {task.id for task in order.tasks}
+        gone = set(assignment.removed)
+        if assignment.complete:
+            gone |= set(self.processes) - {task.id for task in assignment.tasks}
         for id in gone:
             self.processes.pop(id, None)
-            self.unsaid.pop(id, None)
+            self.unreported.pop(id, None)
 
-    def _set(self, process: Process, state: TaskState, error: str = "") -> None:
+    def _set_state(self, process: Process, state: TaskState, error: str = "") -> None:
         wall = max(self.scheduling.wall, process.status.timestamp + 1e-6)
         process.status = attrs.evolve(process.status, state=state, timestamp=wall, error=error)
         process.state_since = self.cluster.now
-        self.unsaid[process.task.id] = None
+        self.unreported[process.task.id] = None
 
     def _varied_step(self, process: Process) -> TaskState | None:
         """Return the next state if it is one that only varied runs produce, else None."""
         state = process.status.state
-        if self.scheduling.trouble_goes_on and self.rng.random() < MISHAP_SHARE:
+        if self.scheduling.in_fault_phase and self.rng.random() < EARLY_END_SHARE:
             has_started = state >= TaskState.STARTING
             return self.rng.choice([TaskState.FAILED, TaskState.COMPLETE]) if has_started else TaskState.REJECTED
         if state is TaskState.RUNNING and process.task.job_iteration:
@@ -228,36 +230,36 @@ class SimulatedAgent:
         if state.is_terminal:
             return
         if desired >= TaskState.SHUTDOWN:
-            self._set(process, TaskState.SHUTDOWN)
+            self._set_state(process, TaskState.SHUTDOWN)
         elif process.execution is not None and process.execution.run_until(self.cluster.now):
-            self._go_wrong(process, program)
+            self._handle_failure(process, program)
         elif program is Program.MISSING:
-            self._set(process, TaskState.REJECTED, error="no such program")
+            self._set_state(process, TaskState.REJECTED, error="no such program")
         elif self.cluster.parameters.varied and (other := self._varied_step(process)) is not None:
-            self._set(process, other)
+            self._set_state(process, other)
         elif state < TaskState.READY:
-            self._set(process, TaskState.READY)
+            self._set_state(process, TaskState.READY)
         elif state is TaskState.READY and desired >= TaskState.RUNNING:
             watched = check_of(process.task.spec.container_spec) is not None
-            self._set(process, TaskState.STARTING if watched else TaskState.RUNNING)
+            self._set_state(process, TaskState.STARTING if watched else TaskState.RUNNING)
             self.cluster.counts["tasks started"] += 1
             process.execution = Execution(process.task, self.cluster.now)
             self.scheduling.executions.append(process.execution)
         elif state is TaskState.STARTING and program is not Program.NEVER_HEALTHY:
-            self._set(process, TaskState.RUNNING)
+            self._set_state(process, TaskState.RUNNING)
         elif state is TaskState.RUNNING:
             self._keep_running(process)
 
     def _keep_running(self, process: Process) -> None:
         status = process.status
-        may_fail = self.scheduling.trouble_goes_on and not self.cluster.parameters.updates
+        may_fail = self.scheduling.in_fault_phase and not self.cluster.parameters.updates
         if may_fail and self.rng.random() < FAILURE_SHARE:
-            self._set(process, TaskState.FAILED, error="it ended by itself")
+            self._set_state(process, TaskState.FAILED, error="it ended by itself")
         elif not status.passed_monitor and 0 < process.task.monitor_s <= self.cluster.now - process.state_since:
             process.status = attrs.evolve(status, timestamp=status.timestamp + 1e-6, passed_monitor=True)
-            self.unsaid[process.task.id] = None
+            self.unreported[process.task.id] = None
 
-    def _go_wrong(self, process: Process, program: Program) -> None:
+    def _handle_failure(self, process: Process, program: Program) -> None:
         """Fail a task whose program crashed or turned unhealthy. An unhealthy task stays if nothing would replace
         it.
         """
@@ -265,22 +267,22 @@ class SimulatedAgent:
             self.session is not None and process.task.spec.restart_policy.condition is not RestartCondition.NONE
         )
         if program is Program.CRASHES or is_replaced:
-            self._set(process, TaskState.FAILED, error=program.value)
+            self._set_state(process, TaskState.FAILED, error=program.value)
         elif not process.status.error:
             process.status = attrs.evolve(process.status, message=CHECK_FAILED)
-            self._set(process, process.status.state, error=f"{UNHEALTHY}{program}")
+            self._set_state(process, process.status.state, error=f"{UNHEALTHY}{program}")
 
 
-def carry(
+def send_frame(
     cluster: Testbed, source: SimulatedNode, target: SimulatedNode, session: Session, arrive: Callable[[], None]
 ) -> None:
     """Deliver a frame in order over the session's connection. Nothing is delivered after a lost frame."""
-    if session.torn:
+    if session.is_broken:
         return
     path = (source.id, target.id)
     if source is not target and path in cluster.network.cuts:
-        session.torn = True
+        session.is_broken = True
         return
     at = cluster.network.arrival(path, cluster.now)
     session.last_arrival[path] = at = max(at, session.last_arrival.get(path, 0.0))
-    cluster.at(at, cluster.hand_over, target, target.life, arrive)
+    cluster.at(at, cluster.deliver_if_alive, target, target.incarnation, arrive)

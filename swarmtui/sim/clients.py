@@ -26,8 +26,8 @@ from swarmtui.sim.testbed import Testbed
 from swarmtui.wire.node_calls import Fate, Outcome
 from swarmtui.wire.rules import NOT_LEADER
 
-WIRE_S = 0.0005  # mean delay between a client and a node
-REFUSED_S = 0.05  # extra wait after a refusal
+NETWORK_DELAY_S = 0.0005  # mean delay between a client and a node
+REFUSAL_BACKOFF_S = 0.05  # extra wait after a refusal
 RETRY_S = (0.03, 0.4)  # range of the delay before a client with a session resends a write
 LEADER_SHARE = 0.4  # chance that a request goes to the leader rather than to a random node
 KINDS = (Kind.GET, Kind.GET, Kind.GET, Kind.PUT, Kind.PUT, Kind.CAS, Kind.CAS, Kind.DELETE)
@@ -43,18 +43,18 @@ class Clients:
         parameters = cluster.parameters
         self.keys = [f"key-{n}" for n in range(1, parameters.keys + 1)]
         self.all = [Client(self, f"c{n}") for n in range(1, parameters.clients + 1)]
-        self.goes_on = True
+        self.is_active = True
 
     def begin(self) -> None:
         for client in self.all:
-            client.think()
+            client.schedule_next()
 
     def end(self) -> None:
         """Stop issuing new operations. Those in flight may still finish."""
-        self.goes_on = False
+        self.is_active = False
 
     def undecided(self) -> list[str]:
-        return [client.name for client in self.all if client.asked is not None]
+        return [client.name for client in self.all if client.operation is not None]
 
     def check(self) -> None:
         """Check the whole history for linearizability. Raises InvariantViolation with an explanation."""
@@ -80,8 +80,8 @@ class Session:
 class Client:
     """A client with at most one operation in flight.
 
-    `asked` is that operation and `copies` counts how often it was sent. `turn` numbers the operations, so that late
-    responses are ignored. `seen` holds the last known version of each key, which compare-and-swap expects, and
+    `operation` is that operation and `copies` counts how often it was sent. `number` numbers the operations, so that
+    late responses are ignored. `seen` holds the last known version of each key, which compare-and-swap expects, and
     `seen_index` is the highest index seen.
     """
 
@@ -90,8 +90,8 @@ class Client:
         self.cluster = clients.cluster
         self.name = name
         self.rng = random.Random(f"client {self.cluster.seed} {name}")
-        self.asked: Operation | None = None
-        self.turn = 0
+        self.operation: Operation | None = None
+        self.number = 0
         self.node: SimulatedNode | None = None  # the first recipient of the current operation
         self.copies = 0
         self.seen: dict[str, int] = {}
@@ -102,46 +102,50 @@ class Client:
     def _new_session(self) -> Session:
         return Session(self.rng.randrange(1, 1 << 62), self.seen_index)
 
-    def think(self) -> None:
+    def schedule_next(self) -> None:
         """Schedule the next operation after a random pause."""
         parameters = self.cluster.parameters
-        self.cluster.after(self.rng.expovariate(parameters.client_rate), self.ask)
+        self.cluster.after(self.rng.expovariate(parameters.client_rate), self.start_random_operation)
 
-    def ask(self) -> None:
-        if self.clients.goes_on:
-            self.begin(self.rng.choice(KINDS), self.rng.choice(self.clients.keys), self._node())
+    def start_random_operation(self) -> None:
+        if self.clients.is_active:
+            self.begin(self.rng.choice(KINDS), self.rng.choice(self.clients.keys), self._choose_node())
 
     def begin(self, kind: Kind, key: str, node: SimulatedNode) -> None:
         """Send an operation to `node`, and start its timeout."""
-        self.turn, self.node = self.turn + 1, node
+        self.number, self.node = self.number + 1, node
         expected: int | None = None
         if kind is Kind.CAS or (kind is Kind.DELETE and self.rng.random() < 0.5):
             expected = self.seen.get(key, 0)
             if kind is Kind.DELETE and not expected:
                 expected = None
-        self.asked = Operation(
+        self.operation = Operation(
             client=self.name,
             key=key,
             kind=kind,
             began=self.cluster.now,
-            value=f"{self.name}.{self.turn}".encode() if kind in (Kind.PUT, Kind.CAS) else None,
+            value=f"{self.name}.{self.number}".encode() if kind in (Kind.PUT, Kind.CAS) else None,
             expected=expected,
         )
-        self.cluster.note("", f"{self.name} asks {node.id}: {self.asked}", None)
+        self.cluster.note("", f"{self.name} asks {node.id}: {self.operation}", None)
         self.copies = 0
-        if kind is Kind.GET and self.attested.wanted():
-            self._read_attested(node, self.turn, self.asked)
+        if kind is Kind.GET and self.attested.should_use():
+            self._read_attested(node, self.number, self.operation)
         else:
-            self._send(node, self.turn, self.asked, None if kind is Kind.GET else self._transaction(self.asked))
+            self._send(
+                node, self.number, self.operation, None if kind is Kind.GET else self._new_transaction(self.operation)
+            )
         patience_s = self.cluster.parameters.client_patience_s
-        self.cluster.after(patience_s * self.rng.uniform(0.5, 1.5), self._give_up, self.turn)
+        self.cluster.after(patience_s * self.rng.uniform(0.5, 1.5), self._on_timeout, self.number)
 
-    def _read_attested(self, node: SimulatedNode, turn: int, asked: Operation) -> None:
+    def _read_attested(self, node: SimulatedNode, number: int, operation: Operation) -> None:
         """Start a quorum read that falls back to an ordinary read."""
-        self.attested.begin(node, asked.key, partial(self._found, turn), partial(self._send, node, turn, asked, None))
+        self.attested.begin(
+            node, operation.key, partial(self._on_value, number), partial(self._send, node, number, operation, None)
+        )
 
-    def _transaction(self, asked: Operation) -> Transaction:
-        transaction, session = transaction_of(asked), self.session
+    def _new_transaction(self, operation: Operation) -> Transaction:
+        transaction, session = transaction_of(operation), self.session
         if session is None:
             return transaction
         session.serial += 1
@@ -149,40 +153,40 @@ class Client:
             transaction, session=session.number, serial=session.serial, lowest=session.serial, since=session.since
         )
 
-    def _send(self, node: SimulatedNode, turn: int, asked: Operation, transaction: Transaction | None) -> None:
+    def _send(self, node: SimulatedNode, number: int, operation: Operation, transaction: Transaction | None) -> None:
         """Send the request. A client with a session keeps resending a write to random nodes until it gets a
         response.
         """
-        if turn != self.turn or self.asked is None:
+        if number != self.number or self.operation is None:
             return
         self.copies += 1
-        self._travel(self._arrive, node, turn, asked, transaction)
+        self._after_network_delay(self._arrive, node, number, operation, transaction)
         if self.session is not None and transaction is not None:
-            self.cluster.after(self.rng.uniform(*RETRY_S), self._send_again, turn, asked, transaction)
+            self.cluster.after(self.rng.uniform(*RETRY_S), self._send_again, number, operation, transaction)
 
-    def _send_again(self, turn: int, asked: Operation, transaction: Transaction) -> None:
-        self._send(self._node(), turn, asked, transaction)
+    def _send_again(self, number: int, operation: Operation, transaction: Transaction) -> None:
+        self._send(self._choose_node(), number, operation, transaction)
 
-    def _node(self) -> SimulatedNode:
+    def _choose_node(self) -> SimulatedNode:
         leader = self.cluster.leader
         if leader is not None and self.rng.random() < LEADER_SHARE:
             return leader
         return self.rng.choice(list(self.cluster.nodes.values()))
 
-    def _travel(self, then: Callable[..., None], *arguments: object) -> None:
-        self.cluster.after(self.rng.expovariate(1.0) * WIRE_S, then, *arguments)
+    def _after_network_delay(self, then: Callable[..., None], *arguments: object) -> None:
+        self.cluster.after(self.rng.expovariate(1.0) * NETWORK_DELAY_S, then, *arguments)
 
     # ---- at the node ----
 
-    def _arrive(self, node: SimulatedNode, turn: int, asked: Operation, transaction: Transaction | None) -> None:
+    def _arrive(self, node: SimulatedNode, number: int, operation: Operation, transaction: Transaction | None) -> None:
         if node.core is None:
-            self._travel(self._refused, turn, "nobody listens there")
+            self._after_network_delay(self._on_refused, number, "nobody listens there")
         elif transaction is None:
-            node.requests.read(lambda why: self._read(node, turn, asked, why))
+            node.requests.read(lambda why: self._serve_read(node, number, operation, why))
         else:
-            node.when_awake(lambda: self._write(node, turn, transaction, None))
+            node.when_awake(lambda: self._write(node, number, transaction, None))
 
-    def _write(self, node: SimulatedNode, turn: int, transaction: Transaction, via: SimulatedNode | None) -> None:
+    def _write(self, node: SimulatedNode, number: int, transaction: Transaction, via: SimulatedNode | None) -> None:
         """Propose the write if `node` is the leader. Otherwise forward it, at most once, to the leader that it
         knows.
         """
@@ -193,93 +197,99 @@ class Client:
         if leader == node.id:
             timeout_s = self.cluster.parameters.client_patience_s / 2  # expires before most clients give up
             node.requests.write(
-                transaction, lambda outcome: self._answered(node, turn, outcome, via), timeout_s=timeout_s
+                transaction, lambda outcome: self._send_outcome(node, number, outcome, via), timeout_s=timeout_s
             )
         elif via is not None or leader not in self.cluster.nodes:
-            self._answered(node, turn, Outcome(Fate.REFUSED, rule=NOT_LEADER), via)
+            self._send_outcome(node, number, Outcome(Fate.REFUSED, rule=NOT_LEADER), via)
         else:
             target = self.cluster.nodes[leader]
-            self.cluster.carry(node, target, lambda: self._write(target, turn, transaction, node))
+            self.cluster.send_request(node, target, lambda: self._write(target, number, transaction, node))
 
-    def _answered(self, node: SimulatedNode, turn: int, outcome: Outcome, via: SimulatedNode | None) -> None:
+    def _send_outcome(self, node: SimulatedNode, number: int, outcome: Outcome, via: SimulatedNode | None) -> None:
         """Send the outcome to the client, through the forwarding node `via` if there is one."""
         if via is None:
-            self._travel(self._told, turn, outcome)
+            self._after_network_delay(self._on_outcome, number, outcome)
         else:
-            self.cluster.carry(node, via, lambda: self._travel(self._told, turn, outcome))
+            self.cluster.send_request(node, via, lambda: self._after_network_delay(self._on_outcome, number, outcome))
 
-    def _read(self, node: SimulatedNode, turn: int, asked: Operation, why: str) -> None:
+    def _serve_read(self, node: SimulatedNode, number: int, operation: Operation, why: str) -> None:
         if why:
-            self._travel(self._refused, turn, why)
+            self._after_network_delay(self._on_refused, number, why)
         else:
-            self._travel(self._found, turn, node.machine.read(asked.key))
+            self._after_network_delay(self._on_value, number, node.machine.read(operation.key))
 
     # ---- at the client ----
 
-    def _told(self, turn: int, outcome: Outcome) -> None:
+    def _on_outcome(self, number: int, outcome: Outcome) -> None:
         result = outcome.result
         if outcome.fate is Fate.REFUSED and result is None:
-            self._refused(turn, outcome.rule)
-        if result is None or turn != self.turn or self.asked is None:
+            self._on_refused(number, outcome.rule)
+        if result is None or number != self.number or self.operation is None:
             return  # an unknown outcome is treated like a missing response
         self.seen_index = max(self.seen_index, result.index)
         if result.verdict is Verdict.EXPIRED and self.session is not None:
-            self._expired(turn)
+            self._on_session_expired(number)
             return
         ending = ENDINGS.get(result.verdict)
         if ending is None:
-            raise InvariantViolation("a client's write is done, in conflict or absent", told=result, asked=self.asked)
+            raise InvariantViolation(
+                "a client's write is done, in conflict or absent", told=result, operation=self.operation
+            )
         version = result.index if ending is Ending.DONE else result.found if ending is Ending.CONFLICT else None
-        self._ended(attrs.evolve(self.asked, ended=self.cluster.now, ending=ending, version=version))
+        self._finish(attrs.evolve(self.operation, ended=self.cluster.now, ending=ending, version=version))
 
-    def _found(self, turn: int, record: KeyValue | None) -> None:
-        if turn == self.turn and self.asked is not None:
+    def _on_value(self, number: int, record: KeyValue | None) -> None:
+        if number == self.number and self.operation is not None:
             value, version = (record.value, record.version) if record is not None else (None, 0)
-            self._ended(
-                attrs.evolve(self.asked, ended=self.cluster.now, ending=Ending.DONE, value=value, version=version)
+            self._finish(
+                attrs.evolve(self.operation, ended=self.cluster.now, ending=Ending.DONE, value=value, version=version)
             )
 
-    def _expired(self, turn: int) -> None:
+    def _on_session_expired(self, number: int) -> None:
         """Replace an expired session, and retry the write if it was sent only once.
 
         If it was sent more often, another copy may have been applied, so its outcome is unknown.
         """
-        assert self.asked is not None
+        assert self.operation is not None
         self.cluster.counts["sessions expired"] += 1
         self.session = self._new_session()
         if self.copies == 1:
             self.copies = 0
             assert self.node is not None
-            self._send(self.node, turn, self.asked, self._transaction(self.asked))
+            self._send(self.node, number, self.operation, self._new_transaction(self.operation))
         else:
-            self._ended(self.asked)
+            self._finish(self.operation)
 
-    def _refused(self, turn: int, why: str) -> None:
+    def _on_refused(self, number: int, why: str) -> None:
         """Drop a refused operation without recording it, unless another copy of the write may still be applied."""
-        if turn == self.turn and self.asked is not None and (self.copies == 1 or self.asked.kind is Kind.GET):
+        if (
+            number == self.number
+            and self.operation is not None
+            and (self.copies == 1 or self.operation.kind is Kind.GET)
+        ):
             self.cluster.note("", f"{self.name} is refused: {why}", None)
             self.cluster.counts["client refusals"] += 1
-            self.asked = None
-            self.cluster.after(REFUSED_S, self.think)
+            self.operation = None
+            self.cluster.after(REFUSAL_BACKOFF_S, self.schedule_next)
 
-    def _give_up(self, turn: int) -> None:
-        if turn == self.turn and self.asked is not None:
-            self._ended(self.asked)
+    def _on_timeout(self, number: int) -> None:
+        if number == self.number and self.operation is not None:
+            self._finish(self.operation)
 
-    def _ended(self, operation: Operation) -> None:
-        self.asked = None
-        self.cluster.note("", f"{self.name} was told: {operation}", None)
-        self.cluster.counts[f"{operation.kind} {operation.ending}"] += 1
-        if operation.kind is not Kind.GET or operation.ending is Ending.DONE:
-            self.clients.history.append(operation)
-        if operation.version is not None:
-            self.seen_index = max(self.seen_index, operation.version)
-            self.seen[operation.key] = 0 if operation.kind is Kind.DELETE else operation.version
-        self.think()
+    def _finish(self, finished: Operation) -> None:
+        self.operation = None
+        self.cluster.note("", f"{self.name} was told: {finished}", None)
+        self.cluster.counts[f"{finished.kind} {finished.ending}"] += 1
+        if finished.kind is not Kind.GET or finished.ending is Ending.DONE:
+            self.clients.history.append(finished)
+        if finished.version is not None:
+            self.seen_index = max(self.seen_index, finished.version)
+            self.seen[finished.key] = 0 if finished.kind is Kind.DELETE else finished.version
+        self.schedule_next()
 
 
-def transaction_of(asked: Operation) -> Transaction:
-    if asked.kind is Kind.DELETE:
-        return Transaction((Remove(KeyValue.TABLE, asked.key, version=asked.expected),))
-    assert asked.value is not None
-    return Transaction((Put(asked.key, asked.value, asked.expected),))
+def transaction_of(operation: Operation) -> Transaction:
+    if operation.kind is Kind.DELETE:
+        return Transaction((Remove(KeyValue.TABLE, operation.key, version=operation.expected),))
+    assert operation.value is not None
+    return Transaction((Put(operation.key, operation.value, operation.expected),))

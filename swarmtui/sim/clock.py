@@ -23,7 +23,7 @@ class NodeClock:
         self._offset = rng.uniform(0, OFFSET_MAX_S)
         self._floor = 0.0
 
-    def mend(self) -> None:
+    def remove_drift(self) -> None:
         """Remove the drift, keeping the current reading."""
         self._offset, self._rate = self.time - self._true_now(), 1.0
 
@@ -32,7 +32,7 @@ class NodeClock:
         time = self._offset + self._true_now() * self._rate
         return time if time > self._floor else self._floor
 
-    def has_come(self, deadline: float) -> bool:
+    def has_reached(self, deadline: float) -> bool:
         """Return whether the deadline has passed, allowing for rounding.
 
         If so, the clock never again reads less than the deadline, or a timer would appear to fire early.
@@ -45,6 +45,6 @@ class NodeClock:
     def true_time(self, time: float) -> float:
         return (time - self._offset) / self._rate
 
-    def wait_for(self, time: float) -> float:
+    def seconds_until(self, time: float) -> float:
         """Return the true seconds until this clock reads `time`, which are negative if it has passed."""
         return (time - self.time) / self._rate

@@ -12,13 +12,13 @@ import attrs
 from swarmtui.raft.inputs import CampaignAsked
 from swarmtui.sim.clients import Clients
 from swarmtui.sim.epoch import NewEpoch
+from swarmtui.sim.faults import Faults
 from swarmtui.sim.healing import Healing
 from swarmtui.sim.parameters import Parameters
 from swarmtui.sim.scenarios import parameters_of
 from swarmtui.sim.scheduling import Scheduling
 from swarmtui.sim.testbed import Testbed
 from swarmtui.sim.timed_faults import TimedFaults
-from swarmtui.sim.trouble import Trouble
 
 
 class SimulationFailure(Exception):
@@ -54,19 +54,19 @@ class SimulatedCluster(Testbed):
     """A cluster for one run. If `parameters` is omitted, they are derived from the seed."""
 
     def __init__(
-        self, seed: int, parameters: Parameters | None = None, say: Callable[[str], None] | None = None
+        self, seed: int, parameters: Parameters | None = None, trace: Callable[[str], None] | None = None
     ) -> None:
-        super().__init__(seed, parameters or parameters_of(seed), say)
-        self.trouble = Trouble(self)
+        super().__init__(seed, parameters or parameters_of(seed), trace)
+        self.faults = Faults(self)
         self.clients = Clients(self)
-        self.scheduling = Scheduling(self, self.trouble.power)
-        self.healing = Healing(self, self.trouble, self.clients, self.scheduling)
-        self.hooks.crash = self.trouble.power.crash
+        self.scheduling = Scheduling(self, self.faults.power)
+        self.healing = Healing(self, self.faults, self.clients, self.scheduling)
+        self.hooks.crash = self.faults.power.crash
         if self.parameters.services:
             self.hooks.first_applied = self.scheduling.applied
-            self.hooks.after_step.append(self.scheduling.turn)
+            self.hooks.after_step.append(self.scheduling.after_step)
         if self.parameters.timed_faults:
-            self.hooks.after_step.append(TimedFaults(self, self.trouble).look)
+            self.hooks.after_step.append(TimedFaults(self, self.faults).after_step)
 
     def run(self) -> Outcome:
         """Run the fault phase, the recovery and the final checks. Raises SimulationFailure."""
@@ -76,11 +76,11 @@ class SimulatedCluster(Testbed):
             self.healing.heal()
             self.scheduling.settle()
             self.healing.recover()
-            self.healing.stay_whole()
-            self.healing.serve_every_client()
+            self.healing.check_stable()
+            self.healing.check_clients_are_served()
             self.clients.check()
             if self.parameters.loses_majority:
-                NewEpoch(self, self.trouble, self.clients, self.healing).begin_anew()
+                NewEpoch(self, self.faults, self.clients, self.healing).run()
         except Exception as error:
             raise SimulationFailure(self.seed, self.now, f"{type(error).__name__}: {error}", self.recent()) from error
         return self.outcome()
@@ -91,7 +91,7 @@ class SimulatedCluster(Testbed):
             node.start()
         first = next(iter(self.nodes.values()))
         first.feed(CampaignAsked())
-        self.trouble.begin()
+        self.faults.begin()
         self.clients.begin()
         self.scheduling.begin()
 

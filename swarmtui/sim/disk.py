@@ -38,7 +38,7 @@ class DropLog:
     index: int
 
 
-class Ruin(enum.StrEnum):
+class CrashKind(enum.StrEnum):
     """The cause of a node's crash."""
 
     POWER = "power"  # unsynced writes may be lost
@@ -107,7 +107,7 @@ class SimulatedDisk:
                 reports.append(report)
         return reports
 
-    def crash(self, ruin: Ruin) -> None:
+    def crash(self, kind: CrashKind) -> None:
         """Keep a random prefix of the current batch, and lose the rest and the queue."""
         for operation in self.working[: self.rng.randint(0, len(self.working))]:
             self._perform(operation)
@@ -126,7 +126,7 @@ class SimulatedDisk:
         A snapshot that was fully received but not installed replaces the log, unless the log continues it.
         """
         newest = self.newest
-        if newest is not None and (newest.index > self.last or not self._agrees(newest)):
+        if newest is not None and (newest.index > self.last or not self._log_matches(newest)):
             self.base, self.entries = newest.index, []
         return Restored(
             hard_state=self.hard_state,
@@ -135,7 +135,7 @@ class SimulatedDisk:
             entries=tuple(self.entries),
         )
 
-    def _agrees(self, mark: SnapshotMark) -> bool:
+    def _log_matches(self, mark: SnapshotMark) -> bool:
         at = mark.index - self.base - 1
         return at < 0 or self.entries[at].term == mark.term
 
@@ -152,10 +152,10 @@ class SimulatedDisk:
         if type(operation) is InstallSnapshot:
             return self._install(operation)
         if type(operation) is SaveSnapshot:
-            self._keep(operation.mark, operation.data)
+            self._keep_snapshot(operation.mark, operation.data)
             return SnapshotTaken(operation.mark)
         assert isinstance(operation, DropLog)
-        self._drop(self.rng.randint(self.base, operation.index) if operation.index > self.base else self.base)
+        self._compact(self.rng.randint(self.base, operation.index) if operation.index > self.base else self.base)
         return None
 
     def _write(self, write: Write) -> None:
@@ -173,12 +173,12 @@ class SimulatedDisk:
         if write.hard_state is not None:
             self.hard_state = write.hard_state
 
-    def _drop(self, index: int) -> None:
+    def _compact(self, index: int) -> None:
         if index > self.base:
             del self.entries[: index - self.base]
             self.base = index
 
-    def _keep(self, mark: SnapshotMark, data: bytes) -> None:
+    def _keep_snapshot(self, mark: SnapshotMark, data: bytes) -> None:
         if self.newest is None or mark.index > self.newest.index:
             self.snapshots = {old: kept for old, kept in self.snapshots.items() if old == self.newest}
             self.snapshots[mark] = data
@@ -205,7 +205,7 @@ class SimulatedDisk:
         self.partial = {}
         if checksum(have) != mark.checksum:
             return ChunkWritten(mark, 0, ChunkOutcome.DAMAGED)
-        self._keep(mark, have)  # from now on a restart finds the snapshot
+        self._keep_snapshot(mark, have)  # from now on a restart finds the snapshot
         return ChunkWritten(mark, len(have), ChunkOutcome.COMPLETE)
 
     def _install(self, install: InstallSnapshot) -> Input:

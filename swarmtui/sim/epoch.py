@@ -18,14 +18,14 @@ from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.errors import require
 from swarmtui.raft.quorum import Quorum
 from swarmtui.sim.clients import Clients
-from swarmtui.sim.disk import Ruin
+from swarmtui.sim.disk import CrashKind
+from swarmtui.sim.faults import Faults
 from swarmtui.sim.files import StoredDisk
 from swarmtui.sim.healing import Healing
 from swarmtui.sim.invariants import Committed, Observer, ids_of
 from swarmtui.sim.machine import StoreMachine
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
-from swarmtui.sim.trouble import Trouble
 from swarmtui.storage.recovery import NoSurvivor, summarize_log
 
 LOAD_S = 0.3  # longest time of writes and random link cuts before the power fails
@@ -35,39 +35,39 @@ GHOSTS_LATE_S = 1.0  # longest delay before a ghost restarts
 
 
 class NewEpoch:
-    def __init__(self, cluster: Testbed, trouble: Trouble, clients: Clients, healing: Healing) -> None:
+    def __init__(self, cluster: Testbed, faults: Faults, clients: Clients, healing: Healing) -> None:
         self.cluster = cluster
-        self.trouble = trouble
+        self.faults = faults
         self.clients = clients
         self.healing = healing
         self.rng = random.Random(f"epoch {cluster.seed}")
         self.is_over = False  # whether the old epoch has ended
 
-    def begin_anew(self) -> None:
+    def run(self) -> None:
         """Crash a healthy cluster, start a new epoch from one survivor, and check that the cluster recovers."""
         cluster = self.cluster
-        self._end_in_the_middle()
-        survivor = self._survivor()
+        self._crash_all_under_load()
+        survivor = self._choose_survivor()
         if survivor is None:
             return
         cluster.counts["new epochs"] += 1
         self._write_epoch(survivor)
-        self._put_out(survivor)
+        self._retire_others(survivor)
         survivor.start()
         highest = max((one.version or 0 for one in self.clients.history), default=0)
         self.clients.history.clear()
         self._ask_others_to_join(survivor)
         cluster.run_until(cluster.now + GHOSTS_LATE_S)
         self.healing.recover()
-        self.healing.stay_whole()
-        self.healing.serve_every_client()
+        self.healing.check_stable()
+        self.healing.check_clients_are_served()
         for operation in self.clients.history:
             if operation.writes and operation.version is not None:
                 require(operation.version > highest, "a version never comes up twice", operation=operation, old=highest)
 
     # ---- the end of the old one ----
 
-    def _end_in_the_middle(self) -> None:
+    def _crash_all_under_load(self) -> None:
         """Cut the power to all nodes during a burst of writes, so that their logs end at different indexes."""
         cluster, leader = self.cluster, self.cluster.leader
         assert leader is not None
@@ -82,14 +82,14 @@ class NewEpoch:
         self.is_over = True
         for node in cluster.nodes.values():
             if node.core is not None:
-                node.crash(Ruin.POWER)
+                node.crash(CrashKind.POWER)
         cluster.network.heal()
 
     def _cut(self, paths: set[tuple[str, str]]) -> None:
         if not self.is_over:
             self.cluster.network.cuts |= paths
 
-    def _survivor(self) -> SimulatedNode | None:
+    def _choose_survivor(self) -> SimulatedNode | None:
         """Choose a random node that can still start and is a member according to its own log."""
         nodes = [node for node in self.cluster.nodes.values() if not node.is_out and isinstance(node.disk, StoredDisk)]
         self.rng.shuffle(nodes)
@@ -109,7 +109,7 @@ class NewEpoch:
         member = summarize_log(disk.restore()).configuration.member(survivor.id)
         assert member is not None
         knew = {id for known in disk.configurations() for id in (*known.removed, *ids_of(known.members))}
-        machine = self._replayed(disk)
+        machine = self._replay_log(disk)
         frozen = machine.store.freeze()
 
         def state(index: int, term: int) -> Iterable[bytes]:
@@ -128,7 +128,7 @@ class NewEpoch:
         observer.on_quorum = mark.index
 
     @staticmethod
-    def _replayed(disk: StoredDisk) -> StoreMachine:
+    def _replay_log(disk: StoredDisk) -> StoreMachine:
         """Return a state machine that has applied the disk's whole log, committed or not."""
         machine, restored = StoreMachine(), disk.restore()
         if restored.snapshot is not None:
@@ -138,7 +138,7 @@ class NewEpoch:
                 machine.apply(entry)
         return machine
 
-    def _put_out(self, survivor: SimulatedNode) -> None:
+    def _retire_others(self, survivor: SimulatedNode) -> None:
         """Retire all nodes but the survivor, except for a few that restart as ghosts.
 
         A ghost must know the survivor as a voter: it learns of its removal only by requesting the survivor's vote.
@@ -149,16 +149,16 @@ class NewEpoch:
         for node in others:
             wider = ghosts | {node.id}
             asks_survivor = all(survivor.id in known.voter_ids for known in node.disk.configurations())
-            if node.id in self.cluster.observer.removed and asks_survivor and not self._rules(others, wider):
+            if node.id in self.cluster.observer.removed and asks_survivor and not self._form_a_quorum(others, wider):
                 ghosts = wider
                 late_s = self.rng.uniform(0, GHOSTS_LATE_S)
-                self.cluster.after(late_s, self.trouble.power.start, node)
+                self.cluster.after(late_s, self.faults.power.start, node)
                 self.cluster.counts["ghosts"] += 1
             else:
                 node.retired = True
 
     @staticmethod
-    def _rules(others: list[SimulatedNode], ids: set[str]) -> bool:
+    def _form_a_quorum(others: list[SimulatedNode], ids: set[str]) -> bool:
         """Whether `ids` are a quorum of any configuration that one of `others` knows."""
         for node in others:
             for known in node.disk.configurations():
@@ -176,7 +176,7 @@ class NewEpoch:
         joining = {
             member.id: AddVoter(member)
             for member in (
-                self.trouble.members.newcomer(core.members.current) for _ in range(self.rng.randint(1, NEWCOMERS_MAX))
+                self.faults.members.newcomer(core.members.current) for _ in range(self.rng.randint(1, NEWCOMERS_MAX))
             )
         }
         survivor.requests.change(tuple(joining.values()))

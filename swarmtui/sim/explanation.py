@@ -44,13 +44,13 @@ def _first_stuck(judgement: Judgement) -> list[Operation]:
 
 def shrink(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> list[Operation]:
     """Reduce a non-linearizable history to a small part that is still non-linearizable."""
-    kept = _earliest(operations, steps_max)
+    kept = _shortest_violating_prefix(operations, steps_max)
     size = max(1, len(kept) // 2)
     while size:
         at = 0
         while at < len(kept):
             fewer = kept[:at] + [one for one in kept[at : at + size] if one.writes] + kept[at + size :]
-            if len(fewer) < len(kept) and _violated(fewer, steps_max):
+            if len(fewer) < len(kept) and _is_violated(fewer, steps_max):
                 kept = fewer
             else:
                 at += size
@@ -58,20 +58,20 @@ def shrink(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> list[
     return kept
 
 
-def _earliest(operations: Sequence[Operation], steps_max: int) -> list[Operation]:
+def _shortest_violating_prefix(operations: Sequence[Operation], steps_max: int) -> list[Operation]:
     """Return the shortest prefix of the history that is not linearizable."""
     ends = sorted({one.ended for one in operations if one.ended != NEVER})
     low, high = 0, len(ends) - 1
     while low < high:
         middle = (low + high) // 2
-        if _violated(until(operations, ends[middle]), steps_max):
+        if _is_violated(history_at(operations, ends[middle]), steps_max):
             high = middle
         else:
             low = middle + 1
-    return until(operations, ends[high])
+    return history_at(operations, ends[high])
 
 
-def until(operations: Sequence[Operation], end: float) -> list[Operation]:
+def history_at(operations: Sequence[Operation], end: float) -> list[Operation]:
     """Return the history as it was at time `end`."""
     seen: list[Operation] = []
     for one in operations:
@@ -84,5 +84,5 @@ def until(operations: Sequence[Operation], end: float) -> list[Operation]:
     return seen
 
 
-def _violated(operations: Sequence[Operation], steps_max: int) -> bool:
+def _is_violated(operations: Sequence[Operation], steps_max: int) -> bool:
     return judge_key(operations, steps_max).verdict is Verdict.VIOLATED

@@ -24,7 +24,7 @@ from swarmtui.raft.inputs import ChunkOutcome, ChunkWritten, Input
 from swarmtui.raft.log import Log, Restored
 from swarmtui.raft.messages import SnapshotMark
 from swarmtui.sim import simulated_files as simulated
-from swarmtui.sim.disk import DropLog, Operation, Ruin, SaveSnapshot, SimulatedDisk, checksum
+from swarmtui.sim.disk import CrashKind, DropLog, Operation, SaveSnapshot, SimulatedDisk, checksum
 from swarmtui.storage import recovery
 from swarmtui.storage.directory_age import Seen, progress_path, record_progress, record_start
 from swarmtui.storage.errors import DiskFailure, DiskRefuses, StorageError
@@ -66,8 +66,8 @@ class StoredDisk(SimulatedDisk):
         super().__init__(configuration, genesis, rng)
         self.node_id = node_id
         self.segment_bytes = segment_bytes
-        self._told: dict[int, tuple[ChunkOutcome, int]] = {}  # the storage's results, by id of the WriteChunk
-        self._log_in_hand = False  # true while log writes are being stored
+        self._chunk_results: dict[int, tuple[ChunkOutcome, int]] = {}  # the storage's results, by id of the WriteChunk
+        self._is_writing_log = False  # true while log writes are being stored
         self.files = simulated.SimulatedDisk()
         self.files.draw = rng.random
         first = None if genesis is None else configuration
@@ -86,25 +86,25 @@ class StoredDisk(SimulatedDisk):
     def finish_batch(self) -> list[Input]:
         self._store(self.working)
         reports = super().finish_batch()
-        self._told.clear()
+        self._chunk_results.clear()
         if self.counts_starts and self.rng.random() < NOTED_SHARE:
-            self._note_seen()
+            self._write_progress_note()
         return reports
 
     def _write_chunk(self, write: WriteChunk) -> Input:
         """Report the real storage's result for a chunk, and verify a snapshot that it reports as complete."""
-        told = self._told.get(id(write))
-        if told is None:
+        result = self._chunk_results.get(id(write))
+        if result is None:
             return super()._write_chunk(write)
-        outcome, next_offset = told
-        self._read_parts([write.mark])
+        outcome, next_offset = result
+        self._load_partial_snapshots([write.mark])
         if outcome is ChunkOutcome.COMPLETE:
             data = self.storage.snapshots.read(write.mark, 0, write.mark.size_bytes) or b""
             require(checksum(data) == write.mark.checksum, "a complete snapshot is whole", mark=write.mark)
-            self._keep(write.mark, data)
+            self._keep_snapshot(write.mark, data)
         return ChunkWritten(write.mark, next_offset, outcome)
 
-    def _patiently(self, action: Callable[[], None]) -> None:
+    def _retry_while_refused(self, action: Callable[[], None]) -> None:
         """Retry an operation that the disk refuses, as a node's disk task does, or occasionally crash instead."""
         while True:
             try:
@@ -121,17 +121,17 @@ class StoredDisk(SimulatedDisk):
                 writes.append(operation)
                 continue
             if writes:
-                self._log_in_hand = True
-                self._patiently(partial(self.storage.write_many, writes))
-                self._log_in_hand = False
+                self._is_writing_log = True
+                self._retry_while_refused(partial(self.storage.write_many, writes))
+                self._is_writing_log = False
                 writes = []
             if operation is not None:
-                self._patiently(partial(self._store_one, operation))
+                self._retry_while_refused(partial(self._store_one, operation))
 
     def _store_one(self, operation: Operation) -> None:
         snapshots = self.storage.snapshots
         if isinstance(operation, WriteChunk):
-            self._told[id(operation)] = snapshots.receive(operation.mark, operation.offset, operation.data)
+            self._chunk_results[id(operation)] = snapshots.receive(operation.mark, operation.offset, operation.data)
         elif isinstance(operation, InstallSnapshot):
             self.storage.install(operation.mark, operation.kept)
         elif isinstance(operation, SaveSnapshot):
@@ -146,41 +146,41 @@ class StoredDisk(SimulatedDisk):
             assert isinstance(operation, ReadChunk)
             snapshots.read(operation.mark, operation.offset, operation.bytes_max)
 
-    def crash(self, ruin: Ruin) -> None:
+    def crash(self, kind: CrashKind) -> None:
         """Crash partway through the batch, and check that the recovered storage holds a prefix of it."""
         batch = self.working
         if self.counts_starts and self.rng.random() < NOTED_AT_LAST_SHARE:
-            self._note_seen()
-        self._ruin_during(batch, ruin)
-        if ruin is Ruin.POWER:
+            self._write_progress_note()
+        self._fail_during(batch, kind)
+        if kind is CrashKind.POWER:
             self.files.lose_power(self.rng.random)
         else:
             self.files.lose_process()
-        self._told.clear()
+        self._chunk_results.clear()
         self.storage = self._open()
-        found = _essence(self.storage.restored)
-        seen = [self._as_found()]
+        found = _comparable_state(self.storage.restored)
+        seen = [self._model_state()]
         for operation in batch:
             if found == seen[-1]:
                 break
             self._perform(operation)
-            seen.append(self._as_found())
+            seen.append(self._model_state())
         require(found == seen[-1], "the disk holds some first part of what was written", found=found, known=seen)
         marks = [*self.partial, *[operation.mark for operation in batch if isinstance(operation, WriteChunk)]]
-        self._believe_storage(marks)
+        self._sync_model_from_storage(marks)
         self.working, self.waiting = [], []
 
-    def _as_found(self) -> object:
+    def _model_state(self) -> object:
         """Return what a restart would find in the model, without changing the model.
 
         `restore` may replace the log with a snapshot, but the rest of the batch must still apply to the old log.
         """
         base, entries = self.base, self.entries
-        found = _essence(super().restore())
+        found = _comparable_state(super().restore())
         self.base, self.entries = base, entries
         return found
 
-    def _believe_storage(self, marks: list[SnapshotMark]) -> None:
+    def _sync_model_from_storage(self, marks: list[SnapshotMark]) -> None:
         """Update the model from the real storage where the model cannot predict it.
 
         That is how much of the log was compacted and which snapshot chunks survived. A torn chunk is caught later by
@@ -192,21 +192,21 @@ class StoredDisk(SimulatedDisk):
             self.entries = list(restored.entries)
         elif self.newest is not None:
             self.base, self.entries = self.newest.index, []
-        self._read_parts(marks)
+        self._load_partial_snapshots(marks)
         for mark in [*self.snapshots]:
             if self.storage.snapshots.read(mark, 0, 1) is None:
                 del self.snapshots[mark]
 
-    def _read_parts(self, marks: list[SnapshotMark]) -> None:
+    def _load_partial_snapshots(self, marks: list[SnapshotMark]) -> None:
         """Load the partly received snapshots from the files into the model."""
         parts = {f"{mark.index:016d}-{mark.term}-{mark.checksum}.part": mark for mark in marks}
         found = [name for name in self.files.names(PATH) if name in parts]
         self.partial = {parts[name]: self.files.read(PATH / name)[: parts[name].size_bytes] for name in found}
 
-    def _ruin_during(self, batch: list[Operation], ruin: Ruin) -> None:
+    def _fail_during(self, batch: list[Operation], kind: CrashKind) -> None:
         """Store the batch, failing at a random file operation."""
         steps_left = self.rng.randint(0, 12 * len(batch))
-        if ruin is Ruin.IO_ERROR:
+        if kind is CrashKind.IO_ERROR:
             steps_left %= STEPS_OF_A_WRITE  # otherwise most batches would finish before the error
 
         def on_step(what: str, path: Path, length: int) -> None:
@@ -214,11 +214,11 @@ class StoredDisk(SimulatedDisk):
             steps_left -= 1
             if steps_left >= 0:
                 return
-            if ruin in (Ruin.POWER, Ruin.KILLED):
+            if kind in (CrashKind.POWER, CrashKind.KILLED):
                 raise PowerCut
             if what in WRITING:
                 self.files.on_step = None  # fail only once: a retried fsync falsely succeeds (fsyncgate)
-                number = errno.EIO if ruin is Ruin.IO_ERROR else errno.ENOSPC
+                number = errno.EIO if kind is CrashKind.IO_ERROR else errno.ENOSPC
                 raise OSError(number, os.strerror(number), str(path))
 
         self.files.on_step = on_step
@@ -227,14 +227,14 @@ class StoredDisk(SimulatedDisk):
         except PowerCut:
             pass
         except StorageError as error:
-            if self._log_in_hand:
-                self._refuses_for_good(error)
+            if self._is_writing_log:
+                self._check_writes_are_refused(error)
         finally:
             self.files.on_step = None
 
-    def _refuses_for_good(self, failure: StorageError) -> None:
+    def _check_writes_are_refused(self, failure: StorageError) -> None:
         """Check that the storage refuses further writes after a log failure, even though the disk works again."""
-        self._log_in_hand = False
+        self._is_writing_log = False
         try:
             self.storage.write(Write(0, None, None, ()))
         except DiskFailure:
@@ -257,9 +257,9 @@ class StoredDisk(SimulatedDisk):
         if newest is not None:
             for _ in self.storage.snapshots.open_chunks(newest):
                 continue
-        found, known = _essence(self.storage.restored), _essence(super().restore())
+        found, known = _comparable_state(self.storage.restored), _comparable_state(super().restore())
         require(found == known, "damage on a disk is noticed", found=found, known=known)
-        self._believe_storage([*self.partial])
+        self._sync_model_from_storage([*self.partial])
 
     # ---- a new epoch ----
 
@@ -268,16 +268,16 @@ class StoredDisk(SimulatedDisk):
 
         The power may fail meanwhile. The storage must then be either finished, or unchanged and able to start over.
         """
-        before = _essence(self.storage.restored)
+        before = _comparable_state(self.storage.restored)
 
         def in_pieces(index: int, term: int) -> Iterable[bytes]:
             data = b"".join(state(index, term))
             return [data[at : at + PIECE_BYTES] for at in range(0, len(data), PIECE_BYTES)]
 
-        self._until_cut(lambda: recovery.begin_epoch(self.storage, member, in_pieces), EPOCH_STEPS)
+        self._run_with_power_cut(lambda: recovery.begin_epoch(self.storage, member, in_pieces), EPOCH_STEPS)
         mark = self.storage.restored.snapshot
         if mark is None or mark.index < recovery.INDEXES_SKIPPED:
-            found = _essence(self.storage.restored)
+            found = _comparable_state(self.storage.restored)
             require(found == before, "an epoch is begun or not", found=found, before=before)
             mark = recovery.begin_epoch(self.storage, member, in_pieces)
             self.storage = self._open()
@@ -287,7 +287,7 @@ class StoredDisk(SimulatedDisk):
         self.base, self.entries, self.hard_state = mark.index, [], self.storage.restored.hard_state
         return mark
 
-    def _until_cut(self, action: Callable[[], object], steps_max: int) -> None:
+    def _run_with_power_cut(self, action: Callable[[], object], steps_max: int) -> None:
         """Run `action`, cut the power at a random file operation or after the last one, and reopen the storage."""
         steps_left = self.rng.randint(0, steps_max)
 
@@ -312,7 +312,7 @@ class StoredDisk(SimulatedDisk):
     def _count_start(self) -> None:
         """Record a start, sometimes after a first attempt that loses power. Raises OlderDirectory."""
         if self.rng.random() < CUT_START_SHARE:
-            self._until_cut(self._begin_start, START_STEPS)
+            self._run_with_power_cut(self._begin_start, START_STEPS)
         self._begin_start()
 
     def _begin_start(self) -> None:
@@ -323,7 +323,7 @@ class StoredDisk(SimulatedDisk):
         now = Seen(member=self.node_id, term=restored.hard_state.term, commit=commit)
         self.seen = self.started = record_start(PATH.parent, PATH, now, last, self.files)
 
-    def _note_seen(self) -> None:
+    def _write_progress_note(self) -> None:
         """Write the progress note. Unless it is synced, a power cut may lose both it and the previous note."""
         far = attrs.evolve(self.started, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last))
         self.seen = self.started
@@ -333,11 +333,11 @@ class StoredDisk(SimulatedDisk):
             self.files.sync_directory(PATH.parent.parent)
             self.seen = far
 
-    def copy_directory(self) -> None:
+    def take_backup(self) -> None:
         """Take a backup copy of the node's directory."""
         self.copy = (attrs.evolve(self.seen, term=self.hard_state.term), self.last, self.files.copy())
 
-    def put_copy_back(self) -> bool:
+    def restore_backup(self) -> bool:
         """Restore the backup on a stopped node, if the node is certain to detect that. Return whether it was restored.
 
         A copy is detectable if it predates the last start or a durable progress note.
@@ -355,7 +355,7 @@ class StoredDisk(SimulatedDisk):
         return self.storage.restored if not self.working else super().restore()
 
 
-def _essence(restored: Restored) -> tuple[object, ...]:
+def _comparable_state(restored: Restored) -> tuple[object, ...]:
     """Return the restored state in a form that does not depend on how far the log was compacted."""
     log = Log.restore(restored)
     after = restored.snapshot.index if restored.snapshot else 0

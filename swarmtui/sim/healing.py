@@ -15,25 +15,25 @@ from swarmtui.raft.changes import AddVoter, Change, Remove
 from swarmtui.raft.configuration import Configuration
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.sim.clients import Clients
+from swarmtui.sim.faults import Faults
 from swarmtui.sim.history import Ending, Kind
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.parameters import DiskParameters
 from swarmtui.sim.scheduling import Scheduling
 from swarmtui.sim.testbed import Testbed
-from swarmtui.sim.trouble import Trouble
 
 HEALING_TIMEOUTS = 40  # time allowed for recovery, in election timeouts, but at least `HEALING_S`
 HEALING_S = 10.0
 REPLACING_S = 10.0  # extra time for each member that must be replaced
 STEADY_TIMEOUTS = 3  # how long a recovered cluster is watched, in election timeouts
 MESSAGES_PER_HEARTBEAT = 2  # a request and a reply per follower
-MESSAGES_ELSE_MAX = 20  # other messages allowed while the cluster is watched
+OTHER_MESSAGES_MAX = 20  # other messages allowed while the cluster is watched
 
 
 class Healing:
-    def __init__(self, cluster: Testbed, trouble: Trouble, clients: Clients, scheduling: Scheduling) -> None:
+    def __init__(self, cluster: Testbed, faults: Faults, clients: Clients, scheduling: Scheduling) -> None:
         self.cluster = cluster
-        self.trouble = trouble
+        self.faults = faults
         self.clients = clients
         self.scheduling = scheduling
 
@@ -41,7 +41,7 @@ class Healing:
         """Stop all faults: restart and resume the nodes, and repair every link, disk and clock."""
         cluster = self.cluster
         cluster.note("", "heal", None)
-        self.trouble.end()
+        self.faults.end()
         self.clients.end()
         self.scheduling.heal()
         cluster.network.heal()
@@ -52,15 +52,15 @@ class Healing:
         for node in list(cluster.nodes.values()):
             node.effects_left = 0
             if node.hung:
-                self.trouble.power.crash(node)
+                self.faults.power.crash(node)
             if node.core is not None:
-                node.mend_clock()
+                node.remove_clock_drift()
                 if node.paused_until is not None:
                     node.resume()
             elif not node.is_out:
                 node.start()
         for one, other in combinations(cluster.nodes.values(), 2):
-            self.trouble.links.connect(one, other)
+            self.faults.links.connect(one, other)
 
     # ---- whole ----
 
@@ -83,11 +83,11 @@ class Healing:
                 leader.requests.propose((b"after healing",))
                 if leader.core is not None and leader.core.log.last > committed:
                     target = leader.core.log.last
-            elif self._is_whole(leader, target):
+            elif self._has_recovered(leader, target):
                 return
-        raise InvariantViolation("a healed cluster recovers", within_s=limit - began, members=self._members())
+        raise InvariantViolation("a healed cluster recovers", within_s=limit - began, members=self._describe_members())
 
-    def _members(self) -> str:
+    def _describe_members(self) -> str:
         leader = self.cluster.leader
         return str(leader.core.members.current) if leader and leader.core else "no leader"
 
@@ -104,35 +104,35 @@ class Healing:
         leaving: tuple[Change, ...] = (Remove(lost[0]),)
         waits = any(promotion.instead_of == lost[0] for promotion in current.promotions)
         if lost[0] in core.members.voters and not waits:
-            newcomer = self.trouble.members.newcomer(current)
+            newcomer = self.faults.members.newcomer(current)
             leaving = (AddVoter(newcomer), Remove(lost[0]))
         elif waits:
             return True  # the member leaves once its replacement has caught up
         leader.requests.change(leaving)
         return True
 
-    def _is_whole(self, leader: SimulatedNode, target: int) -> bool:
+    def _has_recovered(self, leader: SimulatedNode, target: int) -> bool:
         """Whether the membership is settled and all members have applied the same log, at least up to `target`."""
         assert leader.core is not None
         current = leader.core.members.current
         if leader.core.members.index > leader.core.log.commit or current.is_joint or current.promotions:
             return False
-        members = self.of(current)
+        members = self.member_nodes(current)
         if any(
             node.core is None or node.core.applied < target or node.core.log.commit != node.core.log.last
             for node in members
         ):
             return False
         for node in members:
-            self.cluster.observer.snapshots(node)
+            self.cluster.observer.check_state(node)
         return len({node.machine.index for node in members}) == 1
 
-    def of(self, configuration: Configuration) -> list[SimulatedNode]:
+    def member_nodes(self, configuration: Configuration) -> list[SimulatedNode]:
         return [self.cluster.nodes[member.id] for member in configuration.members]
 
     # ---- quiet, and of service ----
 
-    def stay_whole(self) -> None:
+    def check_stable(self) -> None:
         """Check that the cluster is stable: it keeps its leader and sends little but heartbeats.
 
         The check begins after pending requests, leadership transfers and replayed messages have had time to finish. A
@@ -142,7 +142,7 @@ class Healing:
         cluster, options = self.cluster, self.cluster.parameters.options
         seconds = STEADY_TIMEOUTS * options.election_timeout_s
         cluster.run_until(cluster.now + 2 * cluster.parameters.client_patience_s, lambda: not self.clients.undecided())
-        cluster.run_until(max(cluster.now, cluster.echoes_until) + seconds)
+        cluster.run_until(max(cluster.now, cluster.last_replay_at) + seconds)
         leader, sent = cluster.leader, cluster.messages
         term = leader.core.term if leader is not None and leader.core is not None else 0
         cluster.run_until(cluster.now + seconds)
@@ -150,24 +150,24 @@ class Healing:
             raise InvariantViolation("a healed cluster keeps its leader", leader=leader and leader.id, term=term)
         peers = len(leader.core.members.current.members) - 1
         heartbeats = (seconds / options.heartbeat_s + 2) * peers
-        if cluster.messages - sent > MESSAGES_PER_HEARTBEAT * heartbeats + MESSAGES_ELSE_MAX:
+        if cluster.messages - sent > MESSAGES_PER_HEARTBEAT * heartbeats + OTHER_MESSAGES_MAX:
             raise InvariantViolation("a healed cluster is quiet", sent=cluster.messages - sent, heartbeats=heartbeats)
         for id in sorted(cluster.observer.removed & cluster.nodes.keys()):
             core = cluster.nodes[id].core
             if core is not None and core.is_voter and set(core.members.voters) & set(leader.core.members.ids):
                 raise InvariantViolation("removed members are notified", node=id)
 
-    def serve_every_client(self) -> None:
+    def check_clients_are_served(self) -> None:
         """Check that each client is served on its first attempt, using the members in turn."""
         cluster, clients = self.cluster, self.clients
         assert cluster.leader is not None
         assert cluster.leader.core is not None
-        members = self.of(cluster.leader.core.members.current)
-        patience_s = 2 * cluster.parameters.client_patience_s
+        members = self.member_nodes(cluster.leader.core.members.current)
+        timeout_s = 2 * cluster.parameters.client_patience_s
         for number, client in enumerate(clients.all):
             node = members[number % len(members)]
             asked = len(clients.history)
             client.begin(Kind.GET if number % 2 else Kind.PUT, clients.keys[number % len(clients.keys)], node)
-            cluster.run_until(cluster.now + patience_s, lambda: not clients.undecided())
+            cluster.run_until(cluster.now + timeout_s, lambda: not clients.undecided())
             if [one.ending for one in clients.history[asked:]] != [Ending.DONE]:
                 raise InvariantViolation("a healed cluster serves every client", client=client.name, by=node.id)

@@ -73,7 +73,7 @@ class Observer:
 
     # ---- elections ----
 
-    def leads(self, node: ObservedNode, term: int) -> None:
+    def check_new_leader(self, node: ObservedNode, term: int) -> None:
         """Check election safety, and leader completeness: a new leader has every entry committed in earlier terms.
 
         Completeness is skipped if the node has already moved on to a later term within the same batch of inputs.
@@ -101,7 +101,7 @@ class Observer:
 
     # ---- the log ----
 
-    def writes(self, node: ObservedNode, write: Write) -> None:
+    def check_log_write(self, node: ObservedNode, write: Write) -> None:
         """Check log matching: entries with the same index and term have the same data and predecessor on every node."""
         core = node.core
         assert core is not None
@@ -120,7 +120,7 @@ class Observer:
             )
             previous = entry.term
 
-    def commits(self, node: ObservedNode, commit: int) -> None:
+    def check_commit(self, node: ObservedNode, commit: int) -> None:
         """Check that every newly committed entry is durable on a quorum of disks.
 
         The previous configuration's quorum also counts while the latest one is uncommitted. Lost disks count too, since
@@ -159,7 +159,7 @@ class Observer:
 
     # ---- members ----
 
-    def members_changed(self, node: ObservedNode, effect: MembersChanged) -> None:
+    def check_member_change(self, node: ObservedNode, effect: MembersChanged) -> None:
         """Check that a leader appends a configuration only after committing the previous one and an entry of its
         term.
         """
@@ -181,13 +181,13 @@ class Observer:
                 commit=core.log.commit,
             )
 
-    def expels(self, node: ObservedNode) -> None:
+    def check_expulsion(self, node: ObservedNode) -> None:
         """Check that a node is expelled only after its removal is committed."""
         require(node.id in self.removed, "only removed members are expelled", node=node.id)
 
     # ---- promises ----
 
-    def sends(self, node: ObservedNode, message: AnyMessage) -> None:
+    def check_sent_message(self, node: ObservedNode, message: AnyMessage) -> None:
         """Check that a vote or an acknowledgement is durable on the sender's disk before it is sent."""
         disk = node.disk
         kind = type(message)
@@ -205,11 +205,11 @@ class Observer:
                     disk=disk.last,
                 )
         elif kind is VoteReply and message.granted and not message.pre:  # type: ignore[union-attr]
-            self._promises_vote(node, message.term, message.target)
+            self._check_vote_is_durable(node, message.term, message.target)
         elif kind is VoteRequest and not message.pre:  # type: ignore[union-attr]
-            self._promises_vote(node, message.term, node.id)
+            self._check_vote_is_durable(node, message.term, node.id)
 
-    def _promises_vote(self, node: ObservedNode, term: int, candidate: str) -> None:
+    def _check_vote_is_durable(self, node: ObservedNode, term: int, candidate: str) -> None:
         state = node.disk.hard_state
         require(
             state.term == term and state.vote == candidate,
@@ -222,12 +222,12 @@ class Observer:
 
     # ---- the state machine ----
 
-    def applies(self, node: ObservedNode, entry: Entry, digest: int) -> bool:
+    def check_durable_apply(self, node: ObservedNode, entry: Entry, digest: int) -> bool:
         """Check that an applied entry is durable on the node's own disk. Return True if no node applied it before."""
         require(node.disk.holds(entry.index, entry.term), "applied is durable", node=node.id, entry=entry)
-        return self.agrees(node, entry, digest)
+        return self.check_applied_entry(node, entry, digest)
 
-    def agrees(self, node: ObservedNode, entry: Entry, digest: int) -> bool:
+    def check_applied_entry(self, node: ObservedNode, entry: Entry, digest: int) -> bool:
         """Check that all nodes apply the same entry at each index. Return True if no node applied it before."""
         core = node.core
         assert core is not None
@@ -247,7 +247,7 @@ class Observer:
         )
         return False
 
-    def restores(self, node: ObservedNode, index: int, digest: int) -> None:
+    def check_restored_snapshot(self, node: ObservedNode, index: int, digest: int) -> None:
         """Check that a restored snapshot equals the committed state at its index."""
         committed = self.committed.get(index)
         require(
@@ -257,19 +257,19 @@ class Observer:
             index=index,
             digest=digest,
         )
-        self.snapshots(node)
+        self.check_state(node)
 
-    def snapshots(self, node: ObservedNode) -> None:
+    def check_state(self, node: ObservedNode) -> None:
         """Check that the state machine's content is the same on every node at the same index."""
         state = node.machine.state()
         known = self.states.setdefault(node.machine.index, state)
         require(known == state, "equal index means equal state", node=node.id, index=node.machine.index)
 
-    def truncates(self, node: ObservedNode, term: int) -> None:
+    def record_truncation(self, node: ObservedNode, term: int) -> None:
         """Record the term in which a node truncates its log. A delayed message can make this an outdated term."""
         self.truncating.setdefault(node.id, term)
 
-    def truncates_disk(self, node: ObservedNode, dropped: list[Entry]) -> None:
+    def check_disk_truncation(self, node: ObservedNode, dropped: list[Entry]) -> None:
         """Check that a truncation drops no entry that was committed in or before the term that caused it.
 
         An entry committed in a later term may be dropped, because that commit did not count this disk.
@@ -290,7 +290,7 @@ class Observer:
 
     # ---- clients ----
 
-    def acknowledges(self, node: ObservedNode, index: int, term: int) -> None:
+    def check_acknowledged_write(self, node: ObservedNode, index: int, term: int) -> None:
         """Check that an acknowledged write is committed, and that no quorum of disks lacks it."""
         core = node.core
         assert core is not None
@@ -311,12 +311,12 @@ class Observer:
         )
         self.acknowledged = max(self.acknowledged, index)
 
-    def reads_attested(self, floor: int, applied: int) -> None:
+    def check_quorum_read(self, floor: int, applied: int) -> None:
         """Check that a client's quorum read, served at index `applied`, is not stale."""
         require(applied >= floor, "an attested read is not stale", applied=applied, acknowledged_before=floor)
         self.acknowledged = max(self.acknowledged, applied)
 
-    def reads(self, node: ObservedNode, floor: int, index: int) -> None:
+    def check_read(self, node: ObservedNode, floor: int, index: int) -> None:
         """Check that a read sees everything that any client had observed before the read began (`floor`)."""
         require(index >= floor, "a read is not stale", node=node.id, index=index, acknowledged_before=floor)
         assert node.core is not None

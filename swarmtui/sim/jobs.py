@@ -37,7 +37,7 @@ class Jobs:
         self._done: set[tuple[str, int, int | str]] = set()  # (service, run, slot or node)
         self._ran_since_healing: set[str] = set()
 
-    def changed(self, job: Service) -> Service:
+    def random_change(self, job: Service) -> Service:
         """Return the job rerun, scaled, rolled back, stopped or started. Sometimes also change the leader's clock."""
         leader, chance = self.scheduling.cluster.leader, self.rng.random()
         if job.schedule and leader is not None and self.rng.random() < 0.5:
@@ -52,7 +52,7 @@ class Jobs:
             return respecified(job, attrs.evolve(job.spec, mode=mode))
         return respecified(job, with_tasks_anew(job.spec))
 
-    def mended(self, job: Service) -> Service:
+    def for_recovery(self, job: Service) -> Service:
         """Return the job as the recovery phase wants it: started, and unscheduled after one more scheduled run."""
         if job.stopped:
             return started(job)
@@ -76,7 +76,7 @@ class Jobs:
             require(is_once, "a time gives one run, and not before it has come", before=before, now=now)
             require(not before.is_running, "a schedule never cuts a run short", before=before, now=now)
             self.counts["runs by schedule"] += 1
-            if not self.scheduling.trouble_goes_on:
+            if not self.scheduling.in_fault_phase:
                 self._ran_since_healing.add(job.id)
 
     def _check_tasks(self, job: Service, tasks: list[Task], index: int) -> None:
@@ -95,7 +95,7 @@ class Jobs:
                 self._done.add(slot)
 
 
-def unfinished(job: Service, places: int) -> str:
+def why_unfinished(job: Service, places: int) -> str:
     """Describe what the job has yet to do, or return "". `places` is the number of nodes that accept tasks."""
     status = status_of(job)
     wanted = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else places

@@ -134,10 +134,10 @@ class _Search:
         self.best_register = Register()
         self.stuck: list[Operation] = []
         self._read = {one.value for one in self.closed if one.kind is Kind.GET}
-        self._met: set[tuple[int, int, Register]] = set()
+        self._visited: set[tuple[int, int, Register]] = set()
 
     def run(self) -> Verdict:
-        first = self._arrive(0, 0, 0, Register(), 0)
+        first = self._advance(0, 0, 0, Register(), 0)
         stack = [] if first is None else [first]
         while stack:
             frame = stack[-1]
@@ -154,12 +154,12 @@ class _Search:
             self.order.append((self.open if is_open else self.closed)[at])
             placed_closed = frame.placed_closed | (0 if is_open else 1 << at)
             placed_open = frame.placed_open | (1 << at if is_open else 0)
-            arrived = self._arrive(placed_closed, placed_open, frame.low, register, frame.depth + 1)
+            arrived = self._advance(placed_closed, placed_open, frame.low, register, frame.depth + 1)
             if arrived is not None:
                 stack.append(arrived)
         return Verdict.VIOLATED
 
-    def _arrive(self, placed_closed: int, placed_open: int, low: int, register: Register, depth: int) -> _Frame | None:
+    def _advance(self, placed_closed: int, placed_open: int, low: int, register: Register, depth: int) -> _Frame | None:
         """Place all operations that change nothing and return the resulting frame, or None if it was visited before."""
         closed = self.closed
         while True:
@@ -175,9 +175,9 @@ class _Search:
                 self.order.append(closed[at])
             depth += len(idle)
         met = (placed_closed, placed_open, register)
-        if met in self._met:
+        if met in self._visited:
             return None
-        self._met.add(met)
+        self._visited.add(met)
         if depth > len(self.best_order) or not self.stuck:
             self.best_order, self.best_register = list(self.order), register
             self.stuck = [closed[at] for at in candidates]
@@ -207,7 +207,7 @@ class _Search:
             after = step(register, one)
             if after is not None:
                 choices.append((_rank(one), False, one.ended, at, after))
-        for at in self._useful(candidates, limit, placed_open, register):
+        for at in self._useful_open_writes(candidates, limit, placed_open, register):
             one = self.open[at]
             after = step(register, one)
             assert after is not None
@@ -216,7 +216,9 @@ class _Search:
         choices.sort(key=lambda choice: choice[:4], reverse=True)
         return [(is_open, at, after) for _, is_open, _, at, after in choices]
 
-    def _useful(self, candidates: list[int], limit: float, placed_open: int, register: Register) -> Iterator[int]:
+    def _useful_open_writes(
+        self, candidates: list[int], limit: float, placed_open: int, register: Register
+    ) -> Iterator[int]:
         """Yield the open writes that enable a next operation, or that compete for a version not yet attributed."""
         began = [(at, one) for at, one in enumerate(self.open) if not placed_open >> at & 1 and one.began <= limit]
         tells = register.version is None
@@ -224,8 +226,8 @@ class _Search:
         blocked += [one for _, one in began if one.expected is not None and (tells or step(register, one) is None)]
         alike: set[tuple[object, ...]] = set()
         for at, one in began if blocked else ():
-            told = one.value if one.value in self._read else None
-            same = (one.kind is Kind.DELETE, told, one.expected, one.version)
+            observed_value = one.value if one.value in self._read else None
+            same = (one.kind is Kind.DELETE, observed_value, one.expected, one.version)
             after = None if same in alike else step(register, one)
             alike.add(same)
             if after is not None:

@@ -64,11 +64,11 @@ class StoreMachine(StateMachine):
     def __init__(self) -> None:
         super().__init__()
         self.store = Store()
-        self._written: bytes | None = None  # cached snapshot of the current state
+        self._cached_snapshot: bytes | None = None  # cached snapshot of the current state
 
     def apply(self, entry: Entry) -> Sequence[Result]:
         super().apply(entry)
-        self._written = None
+        self._cached_snapshot = None
         if entry.kind is EntryKind.TRANSACTIONS:
             return self.store.apply(entry.index, entry.term, entry.data)
         self.store.skip(entry.index, entry.term)
@@ -82,13 +82,13 @@ class StoreMachine(StateMachine):
         return hashlib.sha256(self.snapshot()).hexdigest()
 
     def snapshot(self) -> bytes:
-        if self._written is None:
-            self._written = self.head() + b"".join(self.store.freeze().chunks())
-        return self._written
+        if self._cached_snapshot is None:
+            self._cached_snapshot = self.head() + b"".join(self.store.freeze().chunks())
+        return self._cached_snapshot
 
     def load(self, data: bytes) -> None:
         super().load(data)
-        self._written = None
+        self._cached_snapshot = None
         self.store.restore([data[HEAD_BYTES:]])
 
     def payload(self, rng: random.Random, bytes_max: int) -> bytes:

@@ -16,7 +16,7 @@ Path = tuple[str, str]  # directed: (source, target)
 REPLAYED_AFTER_S = (0.2, 8.0)  # range of the delay after which a message is replayed
 
 
-class Parcel:
+class Packet:
     """A message in flight. With `through_wire` it also carries its encoded frame."""
 
     def __init__(self, message: AnyMessage, path: Path, connection: int, through_wire: bool) -> None:
@@ -62,9 +62,9 @@ class SimulatedNetwork:
         self.clogs.clear()
         self.parameters = NetworkParameters(through_wire=self.parameters.through_wire)
 
-    def pack(self, message: AnyMessage) -> Parcel:
+    def pack(self, message: AnyMessage) -> Packet:
         path = (message.source, message.target)
-        return Parcel(message, path, self.connections[path], self.parameters.through_wire)
+        return Packet(message, path, self.connections[path], self.parameters.through_wire)
 
     def reset(self, one: str, other: str) -> None:
         """Break the connection between two nodes, which loses the messages in flight."""

@@ -35,7 +35,7 @@ from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import Applied, Gap, Input, SnapshotInstalled, SnapshotTaken, Tick
 from swarmtui.raft.messages import AnyMessage, SnapshotMark
 from swarmtui.sim.clock import NodeClock
-from swarmtui.sim.disk import DropLog, Ruin, SaveSnapshot, SimulatedDisk, checksum
+from swarmtui.sim.disk import CrashKind, DropLog, SaveSnapshot, SimulatedDisk, checksum
 from swarmtui.sim.files import StoredDisk
 from swarmtui.sim.machine import StateMachine, StoreMachine
 from swarmtui.sim.requests import Requests
@@ -49,7 +49,7 @@ class Hooks:
     """Callbacks from the nodes to the layers built on top of them."""
 
     transmit: Callable[[SimulatedNode, AnyMessage], None]
-    crash: Callable[[SimulatedNode], None] = lambda node: node.crash(Ruin.POWER)  # called between two effects
+    crash: Callable[[SimulatedNode], None] = lambda node: node.crash(CrashKind.POWER)  # called between two effects
     # Called after an entry is applied for the first time on any node.
     first_applied: Callable[[Store], None] = lambda store: None
     after_step: list[Callable[[SimulatedNode], None]] = attrs.Factory(list)
@@ -74,7 +74,7 @@ class SimulatedNode:
         )
         self.core: RaftCore | None = None
         self.machine = self._new_machine()
-        self.life = 0  # incremented on each start and crash, to invalidate stale callbacks
+        self.incarnation = 0  # incremented on each start and crash, to invalidate stale callbacks
         self.paused_until: float | None = None
         self.hung = False  # the disk completes nothing until the next crash
         self.suspect = False  # its disk is damaged, but the damage is not yet detected
@@ -105,7 +105,7 @@ class SimulatedNode:
 
     def start(self) -> None:
         sim = self.sim
-        self.life += 1
+        self.incarnation += 1
         if not self._open_disk():
             return
         self.clock.begin(sim.parameters.clock_drift, sim.rng)
@@ -118,7 +118,7 @@ class SimulatedNode:
             cluster="sim",
             options=sim.parameters.options,
             restored=restored,
-            draw=random.Random(f"core {sim.seed} {self.id} {self.life}").random,
+            draw=random.Random(f"core {sim.seed} {self.id} {self.incarnation}").random,
             now=self.clock.time,
         )
         self.commit_seen = self.core.log.commit
@@ -147,22 +147,22 @@ class SimulatedNode:
         self.sim.note(self.id, f"lost: {why}", None)
         self.sim.counts["disks lost"] += 1
 
-    def crash(self, ruin: Ruin) -> None:
+    def crash(self, kind: CrashKind) -> None:
         """Lose the node's memory, and some or all of the writes that the disk has not yet reported."""
-        self.sim.note(self.id, f"crash ({ruin})", None)
+        self.sim.note(self.id, f"crash ({kind})", None)
         self.core = None
-        self.life += 1
-        self.disk.crash(ruin)
+        self.incarnation += 1
+        self.disk.crash(kind)
         self.paused_until = None
         self.effects_left = 0
         self.held_back.clear()
         self.to_apply.clear()
-        self.requests.forget()
+        self.requests.reset()
 
-    def _retire(self, life: int) -> None:
+    def _retire(self, incarnation: int) -> None:
         """Stop the node for good after it learned of its removal."""
-        if self.life == life and self.core is not None:
-            self.crash(Ruin.KILLED)
+        if self.incarnation == incarnation and self.core is not None:
+            self.crash(CrashKind.KILLED)
             self.retired = True
             self.sim.counts["retired"] += 1
 
@@ -178,9 +178,9 @@ class SimulatedNode:
             action()
         self.schedule_tick()
 
-    def mend_clock(self) -> None:
+    def remove_clock_drift(self) -> None:
         """Remove the clock's drift and reschedule the tick."""
-        self.clock.mend()
+        self.clock.remove_drift()
         self.tick_at = None
         if self.core is not None:
             self.schedule_tick()
@@ -214,12 +214,12 @@ class SimulatedNode:
         sim = self.sim
         batching = sim.parameters.batching
         if batching and sim.rng.random() < batching:
-            sim.after(sim.rng.uniform(0, 0.002), self.pump_life, self.life)
+            sim.after(sim.rng.uniform(0, 0.002), self.pump_if_alive, self.incarnation)
         else:
             self.pump()
 
-    def pump_life(self, life: int) -> None:
-        if life == self.life and self.runs:
+    def pump_if_alive(self, incarnation: int) -> None:
+        if incarnation == self.incarnation and self.runs:
             self.pump()
 
     def pump(self) -> None:
@@ -232,7 +232,7 @@ class SimulatedNode:
             effects = core.drain()
             self.requests.reads.drained()
             if core.log.commit > self.commit_seen:
-                sim.observer.commits(self, core.log.commit)
+                sim.observer.check_commit(self, core.log.commit)
                 self.commit_seen = core.log.commit
             applied = 0
             for effect in effects:
@@ -254,22 +254,22 @@ class SimulatedNode:
             core.feed(Applied(applied), self.clock.time)
             sim.note(self.id, "<", Applied(applied))
         self.schedule_tick()
-        self._perhaps_snapshot()
-        for look in self.hooks.after_step:
-            look(self)
+        self._snapshot_if_due()
+        for hook in self.hooks.after_step:
+            hook(self)
 
     def _carry_out(self, effect: Effect) -> None:
         sim, core = self.sim, self.core
         assert core is not None
         if isinstance(effect, Write | InstallSnapshot | WriteChunk | ReadChunk):
             if isinstance(effect, Write):
-                sim.observer.writes(self, effect)
-            self._to_disk(effect)
+                sim.observer.check_log_write(self, effect)
+            self._submit_to_disk(effect)
         elif isinstance(effect, Compact):
-            self._to_disk(DropLog(effect.index))
+            self._submit_to_disk(DropLog(effect.index))
         elif isinstance(effect, RoleChanged):
             if effect.role is Role.LEADER:
-                sim.observer.leads(self, effect.term)
+                sim.observer.check_new_leader(self, effect.term)
                 self.requests.terms_led.add(effect.term)
         elif isinstance(effect, Accepted):
             self.requests.accepted(effect)
@@ -277,12 +277,12 @@ class SimulatedNode:
             self.requests.settle_read(effect)
         elif isinstance(effect, MembersChanged):
             sim.counts["configurations"] += 1
-            sim.observer.members_changed(self, effect)
+            sim.observer.check_member_change(self, effect)
         elif isinstance(effect, Expelled):
-            sim.observer.expels(self)
-            sim.after(sim.rng.expovariate(100.0), self._retire, self.life)
+            sim.observer.check_expulsion(self)
+            sim.after(sim.rng.expovariate(100.0), self._retire, self.incarnation)
         elif isinstance(effect, Narrate) and effect.what == "truncated":
-            sim.observer.truncates(self, effect.term)
+            sim.observer.record_truncation(self, effect.term)
         elif isinstance(effect, Refused):
             sim.counts[f"refused {effect.rule}"] += 1
             self.requests.refused(effect)
@@ -293,28 +293,28 @@ class SimulatedNode:
         if not late_s and not self.to_apply:
             return self._apply(entries)
         if not self.to_apply:
-            self.sim.after(self.sim.rng.uniform(0, late_s), self._apply_some, self.life)
+            self.sim.after(self.sim.rng.uniform(0, late_s), self._apply_some, self.incarnation)
         self.to_apply.extend(entries)
         return 0
 
-    def _apply_some(self, life: int) -> None:
-        if life != self.life or not self.to_apply:
+    def _apply_some(self, incarnation: int) -> None:
+        if incarnation != self.incarnation or not self.to_apply:
             return
         if self.paused_until is not None:
-            self.held_back.append(partial(self._apply_some, life))
+            self.held_back.append(partial(self._apply_some, incarnation))
             return
         count = self.sim.rng.randint(1, len(self.to_apply))
         index = self._apply(tuple(self.to_apply.popleft() for _ in range(count)))
         if self.to_apply:
             late_s = self.sim.parameters.apply_late_s
-            self.sim.after(self.sim.rng.uniform(0, late_s), self._apply_some, life)
+            self.sim.after(self.sim.rng.uniform(0, late_s), self._apply_some, incarnation)
         self.feed(Applied(index))
 
     def _apply(self, entries: Sequence[Entry]) -> int:
         observer = self.sim.observer
         for entry in entries:
             results = self.machine.apply(entry)
-            is_first = observer.applies(self, entry, self.machine.digest)
+            is_first = observer.check_durable_apply(self, entry, self.machine.digest)
             if is_first and isinstance(self.machine, StoreMachine):
                 self.hooks.first_applied(self.machine.store)
             self.requests.applied(entry, results)
@@ -330,53 +330,55 @@ class SimulatedNode:
             late = self.sim.parameters.tick_late_s
             at = max(at, self.sim.now) + (self.sim.rng.uniform(0, late) if late else 0.0)
             self.tick_at = at
-            self.sim.at(at, self._alarm, self.life, at)
+            self.sim.at(at, self._on_timer, self.incarnation, at)
 
-    def _alarm(self, life: int, at: float) -> None:
-        if life != self.life or self.tick_at != at:
+    def _on_timer(self, incarnation: int, at: float) -> None:
+        if incarnation != self.incarnation or self.tick_at != at:
             return
         self.tick_at = None
         if not self.runs:
             return
         assert self.core is not None
         deadline = self.core.deadline
-        if deadline is not None and self.clock.has_come(deadline):
+        if deadline is not None and self.clock.has_reached(deadline):
             self.feed(Tick())
         self.requests.expire_writes()
         self.schedule_tick()
 
     # ---- the disk ----
 
-    def _to_disk(self, operation: Write | InstallSnapshot | WriteChunk | ReadChunk | SaveSnapshot | DropLog) -> None:
+    def _submit_to_disk(
+        self, operation: Write | InstallSnapshot | WriteChunk | ReadChunk | SaveSnapshot | DropLog
+    ) -> None:
         self.disk.waiting.append(operation)
-        self._work()
+        self._start_disk_batch()
 
-    def _work(self) -> None:
+    def _start_disk_batch(self) -> None:
         if not self.hung and self.disk.take_batch():
-            self.sim.after(self.sim.sync_time(), self._synced, self.life)
+            self.sim.after(self.sim.sync_time(), self._on_disk_synced, self.incarnation)
 
-    def _synced(self, life: int) -> None:
+    def _on_disk_synced(self, incarnation: int) -> None:
         """Finish the disk's batch and report it. The disk keeps working during a pause, but its reports are held
         back.
         """
-        if life != self.life or self.hung:
+        if incarnation != self.incarnation or self.hung:
             return
         before, base = list(self.disk.entries), self.disk.base
         truncates = any(isinstance(op, Write) and op.truncate_after is not None for op in self.disk.working)
         reports = self.disk.finish_batch()
         if truncates:
-            self.sim.observer.truncates_disk(
+            self.sim.observer.check_disk_truncation(
                 self, [entry for entry in before if entry.index > base and not self.disk.holds(entry.index, entry.term)]
             )
         for report in reports:
-            if self.life != life:
+            if self.incarnation != incarnation:
                 return  # the node crashed while handling the previous report
             if isinstance(report, SnapshotTaken):
                 self.saving = False
             elif isinstance(report, SnapshotInstalled):
                 self._restore_machine(report.mark)
             self.feed(report)
-        self._work()
+        self._start_disk_batch()
 
     def _restore_machine(self, mark: SnapshotMark) -> None:
         self.to_apply.clear()
@@ -384,10 +386,10 @@ class SimulatedNode:
         self.machine.load(self.disk.snapshots[mark])
         self.snapshot_due_after = mark.index + self.sim.parameters.snapshot_entries
         self.requests.proposals.passed_over(mark.index)
-        self.sim.observer.restores(self, self.machine.index, self.machine.digest)
+        self.sim.observer.check_restored_snapshot(self, self.machine.index, self.machine.digest)
         self.sim.counts["snapshots installed"] += 1
 
-    def _perhaps_snapshot(self) -> None:
+    def _snapshot_if_due(self) -> None:
         core = self.core
         if core is None or self.saving or self.machine.index < self.snapshot_due_after or core.incoming.is_installing:
             return
@@ -398,7 +400,7 @@ class SimulatedNode:
         self.saving = True
         self.snapshot_due_after = index + self.sim.parameters.snapshot_entries
         data = self.machine.snapshot()
-        self.sim.observer.snapshots(self)
+        self.sim.observer.check_state(self)
         mark = SnapshotMark(index, term, core.configuration_at(index), len(data), checksum(data))
-        self._to_disk(SaveSnapshot(mark, data))
+        self._submit_to_disk(SaveSnapshot(mark, data))
         self.sim.counts["snapshots taken"] += 1

@@ -3,7 +3,7 @@
 Never add, remove or reorder a draw in `draw_parameters`, or change its number of choices. All draws share one random
 stream, so the regression seeds in tests/sim/seeds.txt would still pass but no longer test anything. Draws happen in the
 order of the lines, and `sometimes` always draws twice. Leave a new parameter at its default here, and draw it in
-`scenarios` from its own stream, for seeds from `THEMED_FROM` on.
+`scenarios` from its own stream, for seeds from `SCENARIOS_FROM` on.
 """
 
 from __future__ import annotations
@@ -171,10 +171,10 @@ def draw_parameters(seed: int) -> Parameters:
         changes_rate=sometimes(0.4, 0.2, 4.0),
     )
     services = rng.choice([0, 0, 0, 0, 1, 2])
-    return scheduled(drawn, services) if services else drawn
+    return with_services(drawn, services) if services else drawn
 
 
-def scheduled(drawn: Parameters, services: int) -> Parameters:
+def with_services(drawn: Parameters, services: int) -> Parameters:
     """Adapt parameters to a run with services, which needs more time, fixed members and undamaged disks."""
     return attrs.evolve(
         drawn,

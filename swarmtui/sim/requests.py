@@ -30,11 +30,11 @@ TIMEOUT_S = 30.0  # timeout of a write, as for the real manager's writes
 NOT_WAITED_FOR = 0  # a ticket that neither `Proposals` nor `LeaderRequests` issues
 
 
-class AskedNode(ObservedNode, Protocol):
+class RequestTarget(ObservedNode, Protocol):
     """The parts of a node that `Requests` uses."""
 
     clock: NodeClock
-    life: int
+    incarnation: int
 
     def feed(self, event: Input) -> None: ...
     def take(self, event: Input) -> None: ...
@@ -43,12 +43,12 @@ class AskedNode(ObservedNode, Protocol):
 
 
 class Requests:
-    def __init__(self, sim: Simulation, node: AskedNode) -> None:
+    def __init__(self, sim: Simulation, node: RequestTarget) -> None:
         self.sim = sim
         self.node = node
-        self.forget()
+        self.reset()
 
-    def forget(self) -> None:
+    def reset(self) -> None:
         """Drop all pending requests, as a crash does."""
         self.proposals = Proposals(
             self.node.take, self.node.pump_soon, wall=self._wall, entry_bytes_max=ENTRY_BYTES_MAX
@@ -73,17 +73,17 @@ class Requests:
     def write(
         self,
         transaction: Transaction,
-        told: Callable[[Outcome], None],
+        callback: Callable[[Outcome], None],
         *,
         term: int | None = None,
         timeout_s: float = TIMEOUT_S,
     ) -> None:
-        """Propose a transaction in `term` (default: the current one), and pass its outcome to `told`."""
+        """Propose a transaction in `term` (default: the current one), and pass its outcome to `callback`."""
         core = self.node.core
         if core is not None:
             bundle = Bundle.of([codec.encode(transaction)])
             timeouts = self._timeouts  # the node may crash in `begin`, which replaces this dictionary
-            call = self.proposals.begin(bundle, term or core.term, lambda outcomes: told(outcomes[0]))
+            call = self.proposals.begin(bundle, term or core.term, lambda outcomes: callback(outcomes[0]))
             timeouts[call] = (self.node.clock.time + timeout_s, timeout_s)
 
     def expire_writes(self) -> None:
@@ -112,27 +112,31 @@ class Requests:
         since.
         """
         if entry.kind is EntryKind.TRANSACTIONS and entry.term in self.terms_led:
-            self.sim.observer.acknowledges(self.node, entry.index, entry.term)
+            self.sim.observer.check_acknowledged_write(self.node, entry.index, entry.term)
             self.sim.counts["writes"] += 1
         self.proposals.applied(entry.index, entry.term, results)
 
     # ---- changes of the members, transfers of leadership ----
 
-    def change(self, changes: tuple[Change, ...], told: Told = lambda refused: None) -> None:
-        """Request a membership change in the current term. `told` receives the refusal, or None if it was accepted."""
+    def change(self, changes: tuple[Change, ...], callback: Told = lambda refused: None) -> None:
+        """Request a membership change in the current term. `callback` receives the refusal, or None if it was
+        accepted.
+        """
         if self.node.core is not None:
-            self.leader_requests.change_members(self.node.core.term, changes, told)
+            self.leader_requests.change_members(self.node.core.term, changes, callback)
 
     def transfer(self, target: str) -> None:
         self.leader_requests.transfer(target, lambda refused: None)
 
     # ---- reads ----
 
-    def read(self, told: Callable[[str], None]) -> None:
-        """Confirm a read, and call `told` with "" once the local state may be read, or with the reason for refusal."""
+    def read(self, callback: Callable[[str], None]) -> None:
+        """Confirm a read, and call `callback` with "" once the local state may be read, or with the reason for
+        refusal.
+        """
         if self.node.core is not None:
             floor = self.sim.observer.acknowledged
-            self.node.when_awake(lambda: self.reads.begin(partial(self._read, floor, told)))
+            self.node.when_awake(lambda: self.reads.begin(partial(self._read, floor, callback)))
 
     def _ask_read(self, asked: ReadAsked, _is_alone: bool) -> None:
         self.node.feed(asked)
@@ -142,16 +146,16 @@ class Requests:
             self.read_index = effect.index
         self.reads.settle(effect)
 
-    def _read(self, floor: int, told: Callable[[str], None], why: str) -> None:
+    def _read(self, floor: int, callback: Callable[[str], None], why: str) -> None:
         sim = self.sim
         if why:
             sim.counts["reads refused"] += 1
-            told(why)
+            callback(why)
             return
-        sim.observer.reads(self.node, floor, self.read_index)
+        sim.observer.check_read(self.node, floor, self.read_index)
         sim.counts["reads"] += 1
-        sim.after(sim.rng.uniform(0, SERVED_LATE_S), self._serve, self.node.life, told)
+        sim.after(sim.rng.uniform(0, SERVED_LATE_S), self._serve, self.node.incarnation, callback)
 
-    def _serve(self, life: int, told: Callable[[str], None]) -> None:
-        if self.node.life == life:
-            told("")
+    def _serve(self, incarnation: int, callback: Callable[[str], None]) -> None:
+        if self.node.incarnation == incarnation:
+            callback("")

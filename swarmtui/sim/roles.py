@@ -20,10 +20,10 @@ from swarmtui.objects.states import NodeRole
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.core import RaftCore
 from swarmtui.sim.agents import SimulatedAgent
-from swarmtui.sim.disk import Ruin
+from swarmtui.sim.disk import CrashKind
 from swarmtui.sim.machine import StoreMachine
 from swarmtui.sim.node import SimulatedNode
-from swarmtui.sim.power_trouble import PowerTrouble
+from swarmtui.sim.node_faults import NodeFaults
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.store import Store
 
@@ -35,7 +35,7 @@ DEMOTIONS_SHARE = 0.6  # chance that a request is a demotion, if another manager
 class Roles:
     """Plays the operator and the host in role changes. Does nothing if `roles_rate` is 0."""
 
-    def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: PowerTrouble) -> None:
+    def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: NodeFaults) -> None:
         self.scheduling = scheduling
         self.agents = agents
         self.power = power
@@ -43,33 +43,33 @@ class Roles:
         self.rate = self.cluster.parameters.roles_rate
         self.rng = random.Random(f"roles {self.cluster.seed}")
         self._corrected: set[tuple[str, int]] = set()
-        self._written_down: dict[str, tuple[NodeRole, int]] = {}
+        self._recorded_roles: dict[str, tuple[NodeRole, int]] = {}
 
     def begin(self) -> None:
         if self.rate:
-            self.cluster.after(self.rng.expovariate(self.rate), self._order)
+            self.cluster.after(self.rng.expovariate(self.rate), self._change_a_role)
 
     # ---- the operator ----
 
-    def _order(self) -> None:
+    def _change_a_role(self) -> None:
         """Request the promotion or demotion of a random node, always keeping one manager."""
-        if not self.scheduling.trouble_goes_on:
+        if not self.scheduling.in_fault_phase:
             return
-        self.cluster.after(self.rng.expovariate(self.rate), self._order)
+        self.cluster.after(self.rng.expovariate(self.rate), self._change_a_role)
         store = self._leaders_store()
         nodes = [] if store is None else store.all(Node)
         managers = [node for node in nodes if node.spec.role is NodeRole.MANAGER]
         workers = [node for node in nodes if node.spec.role is NodeRole.WORKER]
         if len(managers) > 1 and self.rng.random() < DEMOTIONS_SHARE:
-            self._want(self.rng.choice(managers), NodeRole.WORKER)
+            self._request_role(self.rng.choice(managers), NodeRole.WORKER)
         elif workers and len(self.cluster.nodes) < MEMBERS_MAX:
-            self._want(self.rng.choice(workers), NodeRole.MANAGER)
+            self._request_role(self.rng.choice(workers), NodeRole.MANAGER)
 
     def _leaders_store(self) -> Store | None:
         leader = self.cluster.leader
         return leader.machine.store if leader and leader.runs and isinstance(leader.machine, StoreMachine) else None
 
-    def _want(self, node: Node, role: NodeRole) -> None:
+    def _request_role(self, node: Node, role: NodeRole) -> None:
         leader = self.cluster.leader
         assert leader is not None
         assert leader.core is not None
@@ -85,9 +85,9 @@ class Roles:
         if not self.rate:
             return
         for record in store.all(Node):
-            says = (record.role, record.promotions)
-            if self._written_down.setdefault(record.id, says) != says:
-                self._written_down[record.id] = says
+            recorded = (record.role, record.promotions)
+            if self._recorded_roles.setdefault(record.id, recorded) != recorded:
+                self._recorded_roles[record.id] = recorded
                 known = Configuration(
                     tuple(
                         Member(other.member_id, other.name, other.status.address)
@@ -96,22 +96,22 @@ class Roles:
                     )
                 )
                 late_s = self.rng.expovariate(1 / HOST_LATE_S)
-                self.cluster.after(late_s, self._write_down, record, known)
+                self.cluster.after(late_s, self._apply_role, record, known)
 
-    def _write_down(self, record: Node, introduction: Configuration) -> None:
+    def _apply_role(self, record: Node, introduction: Configuration) -> None:
         agent = self.agents[record.id]
-        if (record.role, record.promotions) != self._written_down[record.id]:
+        if (record.role, record.promotions) != self._recorded_roles[record.id]:
             return  # the role has changed again
         if record.role is NodeRole.WORKER:
-            self._forget(agent.node)
+            self._retire(agent.node)
         elif agent.node.id != record.member_id:
-            self._forget(agent.node)
+            self._retire(agent.node)
             agent.move_to(self._new_member(record, introduction))
 
-    def _forget(self, node: SimulatedNode) -> None:
+    def _retire(self, node: SimulatedNode) -> None:
         """Stop a member for good, as if its log and vote were deleted."""
         if node.core is not None:
-            self.power.crash(node, Ruin.KILLED)
+            self.power.crash(node, CrashKind.KILLED)
         node.retired = True
 
     def _new_member(self, record: Node, introduction: Configuration) -> SimulatedNode:
@@ -125,14 +125,14 @@ class Roles:
 
     # ---- what must come about ----
 
-    def unsettled(self, core: RaftCore, store: Store) -> str:
+    def why_unsettled(self, core: RaftCore, store: Store) -> str:
         """Describe a node whose desired role, recorded role and membership disagree on this leader, or return ""."""
         if not self.rate:
             return ""
         if store.index < core.log.last:
             return "pending log entries, which may change a role"
         nodes, memberships, agents = store.all(Node), memberships_of(core), self.agents
-        if nodes and self._corrects(nodes, memberships):
+        if nodes and self._correct_if_needed(nodes, memberships):
             return "unfulfilled role changes"
         for node in nodes:
             own = [one for one in memberships.of_node(node.id) if one.id == node.member_id and one.votes]
@@ -144,7 +144,7 @@ class Roles:
                 return f"{node.name}: runs as {agents[node.id].node.id}, its membership is that of {node.member_id}"
         return ""
 
-    def _corrects(self, nodes: Sequence[Node], memberships: Memberships) -> bool:
+    def _correct_if_needed(self, nodes: Sequence[Node], memberships: Memberships) -> bool:
         """Request a correction that only an operator can make, and return whether one was needed.
 
         That is demoting a node whose member was removed although it is wanted as a manager again, as the manager
@@ -152,16 +152,16 @@ class Roles:
         """
         for node in nodes:
             if NodeRole.MANAGER is node.spec.role is node.role and node.member_id in memberships.removed:
-                self._correct(node, NodeRole.WORKER)
+                self._request_correction(node, NodeRole.WORKER)
                 return True
         if all(node.spec.role is NodeRole.WORKER for node in nodes):
-            self._correct(next(node for node in nodes if memberships.of_node(node.id)), NodeRole.MANAGER)
+            self._request_correction(next(node for node in nodes if memberships.of_node(node.id)), NodeRole.MANAGER)
             return True
         return False
 
-    def _correct(self, node: Node, role: NodeRole) -> None:
+    def _request_correction(self, node: Node, role: NodeRole) -> None:
         """Request a role at most once per second. It is repeated because a request can be refused or lost."""
         key = (node.id, int(self.cluster.now))
         if key not in self._corrected:
             self._corrected.add(key)
-            self._want(node, role)
+            self._request_role(node, role)

@@ -1,8 +1,8 @@
 """Scenarios that bias a run's parameters toward otherwise rare situations.
 
-Seeds below `THEMED_FROM` use unbiased parameters, so that regression seeds keep their runs. For higher seeds a second
-random stream picks a scenario and enables `timed_faults`. From `ATTESTED_FROM` on, more runs have clients, and some of
-their reads are quorum reads.
+Seeds below `SCENARIOS_FROM` use unbiased parameters, so that regression seeds keep their runs. For higher seeds a
+second random stream picks a scenario and enables `timed_faults`. From `ATTESTED_FROM` on, more runs have clients, and
+some of their reads are quorum reads.
 """
 
 from __future__ import annotations
@@ -12,9 +12,9 @@ from collections.abc import Callable
 
 import attrs
 
-from swarmtui.sim.parameters import Parameters, draw_parameters, scheduled
+from swarmtui.sim.parameters import Parameters, draw_parameters, with_services
 
-THEMED_FROM = 10**9
+SCENARIOS_FROM = 10**9
 ATTESTED_FROM = 2 * 10**9
 VARIED_FROM = 25 * 10**8  # 30 % of new seeds give varied runs
 UPDATES_FROM = 28 * 10**8  # 20 % of new seeds give update runs, if they have services
@@ -24,32 +24,32 @@ LOST_MAJORITY_SHARE = 0.1  # chance that a run without services ends with quorum
 def parameters_of(seed: int) -> Parameters:
     """Return the seed's parameters, with its scenario applied."""
     drawn = draw_parameters(seed)
-    if seed < THEMED_FROM:
+    if seed < SCENARIOS_FROM:
         return drawn
     rng = random.Random(f"theme {seed}")
-    theme = rng.choice(THEMES)
-    themed = drawn if theme is None else theme(attrs.evolve(drawn, services=0), rng)
-    themed = attrs.evolve(themed, timed_faults=rng.choice([0.1, 0.3, 0.6, 1.0]))
+    scenario = rng.choice(SCENARIOS)
+    biased = drawn if scenario is None else scenario(attrs.evolve(drawn, services=0), rng)
+    biased = attrs.evolve(biased, timed_faults=rng.choice([0.1, 0.3, 0.6, 1.0]))
     if seed >= ATTESTED_FROM:
-        themed = _attested(themed, random.Random(f"attested {seed}"))
-    themed = attrs.evolve(themed, varied=VARIED_FROM <= seed < UPDATES_FROM, updates=seed >= UPDATES_FROM)
+        biased = _with_quorum_reads(biased, random.Random(f"attested {seed}"))
+    biased = attrs.evolve(biased, varied=VARIED_FROM <= seed < UPDATES_FROM, updates=seed >= UPDATES_FROM)
     end = random.Random(f"end {seed}")
-    if themed.services or end.random() > LOST_MAJORITY_SHARE:
-        return themed
+    if biased.services or end.random() > LOST_MAJORITY_SHARE:
+        return biased
     return attrs.evolve(
-        themed, loses_majority=True, with_store=True, segment_bytes=themed.segment_bytes or end.choice([4096, 65536])
+        biased, loses_majority=True, with_store=True, segment_bytes=biased.segment_bytes or end.choice([4096, 65536])
     )
 
 
-def _attested(themed: Parameters, rng: random.Random) -> Parameters:
+def _with_quorum_reads(biased: Parameters, rng: random.Random) -> Parameters:
     """Enable quorum reads, and add clients to a third of the runs that have none."""
     share = rng.choice([0.2, 0.5, 0.9])
-    if not themed.clients and rng.random() < 1 / 3:
-        themed = attrs.evolve(themed, clients=rng.choice([2, 4]), with_store=True)
-    return attrs.evolve(themed, attested=share)
+    if not biased.clients and rng.random() < 1 / 3:
+        biased = attrs.evolve(biased, clients=rng.choice([2, 4]), with_store=True)
+    return attrs.evolve(biased, attested=share)
 
 
-def _members(drawn: Parameters, rng: random.Random) -> Parameters:
+def _membership_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
     """Change the membership constantly, often several members at once, with catch-up by snapshot or by log."""
     return attrs.evolve(
         drawn,
@@ -61,10 +61,10 @@ def _members(drawn: Parameters, rng: random.Random) -> Parameters:
     )
 
 
-def _joint(drawn: Parameters, rng: random.Random) -> Parameters:
+def _joint_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
     """Make every change a joint one, and prolong it with slow disks, slow links and frequent crashes."""
     return attrs.evolve(
-        _members(drawn, rng),
+        _membership_scenario(drawn, rng),
         changes_together=1.0,
         options=attrs.evolve(drawn.options, keep_entries=rng.choice([0, 0, 50]), keep_bytes_max=0),
         snapshot_entries=rng.choice([10, 1000, 1000]),
@@ -74,7 +74,7 @@ def _joint(drawn: Parameters, rng: random.Random) -> Parameters:
     )
 
 
-def _snapshots(drawn: Parameters, rng: random.Random) -> Parameters:
+def _snapshot_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
     """Make even briefly absent followers need a snapshot, sent in many chunks under a heavy read load."""
     options = attrs.evolve(
         drawn.options,
@@ -99,7 +99,7 @@ def _snapshots(drawn: Parameters, rng: random.Random) -> Parameters:
     )
 
 
-def _stale_leaders(drawn: Parameters, rng: random.Random) -> Parameters:
+def _stale_leader_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
     """Cut off or pause leaders that hold unreplicated entries, including configurations."""
     return attrs.evolve(
         drawn,
@@ -113,17 +113,17 @@ def _stale_leaders(drawn: Parameters, rng: random.Random) -> Parameters:
     )
 
 
-def _roles(drawn: Parameters, rng: random.Random) -> Parameters:
+def _role_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
     """Promote and demote nodes through the manager's role loop."""
     return attrs.evolve(
-        scheduled(drawn, 1),
+        with_services(drawn, 1),
         nodes=rng.choice([3, 3, 4, 5]),
         roles_rate=rng.uniform(0.3, 2.0),
         snapshot_entries=rng.choice([10, 40, 1000]),
     )
 
 
-def _copies(drawn: Parameters, rng: random.Random) -> Parameters:
+def _backup_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
     """Back up node directories and restore them some restarts later."""
     return attrs.evolve(
         drawn,
@@ -136,16 +136,16 @@ def _copies(drawn: Parameters, rng: random.Random) -> Parameters:
     )
 
 
-Theme = Callable[[Parameters, random.Random], Parameters]
-THEMES: tuple[Theme | None, ...] = (
+Scenario = Callable[[Parameters, random.Random], Parameters]
+SCENARIOS: tuple[Scenario | None, ...] = (
     None,
     None,
     None,
-    _members,
-    _joint,
-    _snapshots,
-    _stale_leaders,
-    _stale_leaders,
-    _roles,
-    _copies,
+    _membership_scenario,
+    _joint_scenario,
+    _snapshot_scenario,
+    _stale_leader_scenario,
+    _stale_leader_scenario,
+    _role_scenario,
+    _backup_scenario,
 )

@@ -1,6 +1,6 @@
 """Runs the manager on simulated leaders, with simulated agents and an operator.
 
-A leader runs the manager (`leading`) once it has applied the first entry of its term. Checked after every entry:
+A leader runs the manager (`leader_manager`) once it has applied the first entry of its term. Checked after every entry:
 - Task states change according to the table in `transitions`.
 - A slot has at most one task that is meant to run, or two with start-first updates.
 - No task is placed on a node that is known to be down.
@@ -25,13 +25,13 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.raft.effects import Role
 from swarmtui.raft.errors import require
-from swarmtui.sim.agents import Session, SimulatedAgent, carry
-from swarmtui.sim.jobs import Jobs, unfinished
-from swarmtui.sim.leading import Leading
+from swarmtui.sim.agents import Session, SimulatedAgent, send_frame
+from swarmtui.sim.jobs import Jobs, why_unfinished
+from swarmtui.sim.leader_manager import LeaderManager
 from swarmtui.sim.machine import StoreMachine
 from swarmtui.sim.node import SimulatedNode
-from swarmtui.sim.orders import Operator
-from swarmtui.sim.power_trouble import PowerTrouble
+from swarmtui.sim.node_faults import NodeFaults
+from swarmtui.sim.operator import Operator
 from swarmtui.sim.roles import Roles
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.sim.testbed import Testbed
@@ -45,10 +45,10 @@ SETTLED_S = 40.0  # time allowed for all services to converge after recovery
 class Scheduling:
     """The managers, agents, operator and task checks of one run. Does nothing in a run without services."""
 
-    def __init__(self, cluster: Testbed, power: PowerTrouble) -> None:
+    def __init__(self, cluster: Testbed, power: NodeFaults) -> None:
         self.cluster = cluster
         self.state = SchedulingState(cluster)
-        self.leading: dict[str, Leading] = {}
+        self.leading: dict[str, LeaderManager] = {}
         self.agents: dict[str, SimulatedAgent] = {}
         self.roles = Roles(self.state, self.agents, power)
         self.jobs = Jobs(self.state)
@@ -59,43 +59,43 @@ class Scheduling:
         self._placed: set[str] = set()  # tasks whose assignment was already checked
 
     def begin(self) -> None:
-        if not self.state.goes_on:
+        if not self.state.is_active:
             return
         for id, node in self.cluster.nodes.items():
-            self.agents[id] = SimulatedAgent(self.state, self.to_leader, node)
+            self.agents[id] = SimulatedAgent(self.state, self.send_to_leader, node)
         for agent in self.agents.values():
             agent.begin()
-        self.operator.order()
+        self.operator.submit_command()
         self.roles.begin()
 
     # ---- leaders ----
 
-    def turn(self, node: SimulatedNode) -> None:
+    def after_step(self, node: SimulatedNode) -> None:
         """Start or stop the node's manager to match its leadership. Called after every step of the node."""
         leading, core = self.leading.get(node.id), node.core
-        if leading is not None and not leading.goes_on:
+        if leading is not None and not leading.is_active:
             leading.manager.close()
             del self.leading[node.id]
             leading = None
         if leading is not None:
-            leading.meet()
-        if leading is None and self.state.goes_on and core is not None and core.role.kind is Role.LEADER:
+            leading.check_members()
+        if leading is None and self.state.is_active and core is not None and core.role.kind is Role.LEADER:
             first = getattr(core.role, "first_index", 0)
             if isinstance(node.machine, StoreMachine) and node.machine.index >= first:
-                self.leading[node.id] = Leading(
+                self.leading[node.id] = LeaderManager(
                     self.state, self.agents, self.jobs, self.transitions, node, node.machine.store
                 )
                 self.cluster.counts["leaderships"] += 1
 
-    def to_leader(self, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
+    def send_to_leader(self, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
         """Send an agent's message to the leader of its session."""
         leader = self.cluster.nodes[session.leader]
-        carry(self.cluster, agent.node, leader, session, partial(self._arrive, leader, agent, session, message))
+        send_frame(self.cluster, agent.node, leader, session, partial(self._arrive, leader, agent, session, message))
 
     def _arrive(self, leader: SimulatedNode, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
         leading = self.leading.get(leader.id)
         if leading is not None:
-            leading.hear(agent, session, message)
+            leading.receive(agent, session, message)
 
     # ---- what must hold ----
 
@@ -123,42 +123,46 @@ class Scheduling:
                 )
         for service in store.all(Service):
             status = service.update_status
-            if service.version == store.index and status is not None and self._is_news(service.id, status):
+            if service.version == store.index and status is not None and self._is_newly_completed(service.id, status):
                 self.cluster.counts["updates over"] += 1
-                old = _outdated(store, service, status.since)
+                old = _outdated_tasks(store, service, status.since)
                 require(not old, "an update is over when no old task is meant to run", service=service.name, old=old)
         for slot, count in slots.items():
             most = 2 if self.verdicts or slot[0] in self.operator.overlapping else 1
             require(count <= most, "one task that is meant to run in a slot", slot=slot, count=count)
 
-    def _is_news(self, service_id: str, status: UpdateStatus) -> bool:
+    def _is_newly_completed(self, service_id: str, status: UpdateStatus) -> bool:
         """Return True only the first time that a completed update is seen, since its status outlives later writes."""
         before, self._completed_at[service_id] = self._completed_at.get(service_id), status.completed_at
         return bool(status.completed_at) and status.completed_at != before
 
     def heal(self) -> None:
         """Stop the operator's random changes and the random task failures."""
-        self.state.trouble_goes_on = False
+        self.state.in_fault_phase = False
 
     def settle(self) -> None:
         """Run until all services have converged. Raises InvariantViolation if that takes too long."""
-        if not self.state.goes_on:
+        if not self.state.is_active:
             return
         cluster = self.cluster
-        cluster.run_until(cluster.now + SETTLED_S, lambda: not self._missing())
-        require(not self._missing(), "every service of a healed cluster runs at its count", missing=self._missing())
-        self.state.goes_on = False
+        cluster.run_until(cluster.now + SETTLED_S, lambda: not self._why_not_converged())
+        require(
+            not self._why_not_converged(),
+            "every service of a healed cluster runs at its count",
+            missing=self._why_not_converged(),
+        )
+        self.state.is_active = False
 
-    def _missing(self) -> str:
+    def _why_not_converged(self) -> str:
         """Describe what the services still lack to have converged, or return ""."""
         leader = self.cluster.leader
         if leader is None or leader.core is None or not isinstance(leader.machine, StoreMachine):
             return "a leader"
         store = leader.machine.store
-        if unsettled := self.roles.unsettled(leader.core, store):
-            return unsettled
+        if why_unsettled := self.roles.why_unsettled(leader.core, store):
+            return why_unsettled
         if self.verdicts:
-            return self.verdicts.missing(store)
+            return self.verdicts.why_not_converged(store)
         running = Counter(slot_key(task) for agent in self.agents.values() for task in agent.running())
         if twice := [slot for slot, count in running.items() if count > 1]:
             return f"one too many of {twice}"
@@ -171,16 +175,18 @@ class Scheduling:
             found = sum(1 for id, _, _ in running if id == service.id)
             if found != wanted:
                 return f"{service.name}: {found} of {wanted}"
-            if service.is_job and places and (owed := unfinished(service, len(places))):
+            if service.is_job and places and (owed := why_unfinished(service, len(places))):
                 return owed
-            if places and (old := _outdated(store, service, store.index)):  # an update cannot finish without a node
+            if places and (
+                old := _outdated_tasks(store, service, store.index)
+            ):  # an update cannot finish without a node
                 return f"{service.name}: {old} replaced"
-        if self.operator.is_varied and (left := _unreaped(store)):
+        if self.operator.is_varied and (left := _why_not_reaped(store)):
             return left
         return "" if store.count(Service) or not store.count(Cluster) else "services"
 
 
-def _outdated(store: Store, service: Service, since: int) -> list[str]:
+def _outdated_tasks(store: Store, service: Service, since: int) -> list[str]:
     """Return the IDs of the service's outdated tasks that are meant to run.
 
     A global service does not update tasks on paused nodes, so those are skipped. So are nodes changed after index
@@ -197,7 +203,7 @@ def _outdated(store: Store, service: Service, since: int) -> list[str]:
     ]
 
 
-def _unreaped(store: Store) -> str:
+def _why_not_reaped(store: Store) -> str:
     """Describe what the reaper has yet to delete, or return ""."""
     lengths: Counter[SlotKey] = Counter()
     for task in store.all(Task):

@@ -12,7 +12,7 @@ class SchedulingState:
     def __init__(self, cluster: Testbed) -> None:
         self.cluster = cluster
         self.rng = cluster.rng
-        self.goes_on = self.trouble_goes_on = cluster.parameters.services > 0
+        self.is_active = self.in_fault_phase = cluster.parameters.services > 0
         self.ids = 0
         self.executions: list[Execution] = []
 

@@ -74,7 +74,7 @@ class SimulatedFile:
 
     def __init__(self, disk: SimulatedDisk, path: Path, content: Content) -> None:
         self._disk, self._path, self._content = disk, path, content
-        self._life = disk.lives
+        self._generation = disk.generation
 
     def write_at(self, data: bytes, offset: int) -> None:
         self._step("write", len(data))
@@ -113,7 +113,7 @@ class SimulatedFile:
         """Do nothing: closing a file does not sync it."""
 
     def _step(self, what: str, length: int) -> None:
-        if self._life != self._disk.lives:
+        if self._generation != self._disk.generation:
             raise OSError(errno.EBADF, os.strerror(errno.EBADF), str(self._path))
         self._disk.step(what, self._path, length)
 
@@ -130,7 +130,7 @@ class SimulatedDisk:
         self.on_step: Callable[[str, Path, int], None] | None = None
         self.draw: Callable[[], float] = lambda: 1.0
         self.steps = 0
-        self.lives = 0  # incremented to invalidate all open files
+        self.generation = 0  # incremented to invalidate all open files
         self._seen: dict[Path, Content] = {}
         self._durable: dict[Path, Content] = {}
         self._unsynced: list[NameChange] = []
@@ -192,7 +192,7 @@ class SimulatedDisk:
 
     def lose_power(self, draw: Callable[[], float]) -> None:
         """Keep a random part of the unsynced changes, and invalidate open files. `draw` returns values in [0, 1)."""
-        self.lives += 1
+        self.generation += 1
         for path, content in self._unsynced[: int(draw() * (len(self._unsynced) + 1))]:
             _rename(self._durable, path, content)
         self._unsynced.clear()
@@ -202,7 +202,7 @@ class SimulatedDisk:
 
     def lose_process(self) -> None:
         """Simulate a killed process: invalidate open files, but keep all writes visible."""
-        self.lives += 1
+        self.generation += 1
 
     def flip(self, path: Path, offset: int, bit: int) -> None:
         self.damage(path, offset, bytes([self._find(path).seen[offset] ^ (1 << bit)]))
@@ -232,7 +232,7 @@ class SimulatedDisk:
 
     def put_back(self, copy: SimulatedDisk, directory: Path) -> None:
         """Durably replace everything below `directory` with the copy's visible state, and invalidate open files."""
-        self.lives += 1
+        self.generation += 1
         for names in (self._seen, self._durable):
             for path in [path for path in names if path.is_relative_to(directory)]:
                 del names[path]

@@ -21,14 +21,14 @@ EVENTS_MAX = 250_000  # over ten times what the busiest run needs; more indicate
 
 
 class Simulation:
-    """The state of a run. `now` is the simulated time in seconds; `say`, if given, receives every trace line."""
+    """The state of a run. `now` is the simulated time in seconds; `trace`, if given, receives every trace line."""
 
     def __init__(
-        self, seed: int, parameters: Parameters, say: Callable[[str], None] | None, nodes: Mapping[str, ObservedNode]
+        self, seed: int, parameters: Parameters, trace: Callable[[str], None] | None, nodes: Mapping[str, ObservedNode]
     ) -> None:
         self.seed = seed
         self.parameters = parameters
-        self.say = say
+        self.trace = trace
         self.now = 0.0
         self.rng = random.Random(f"cluster {seed}")
         self.network = SimulatedNetwork(self.parameters.network, random.Random(f"network {seed}"))
@@ -76,8 +76,8 @@ class Simulation:
     def note(self, id: str, mark: str, what: Input | Effect | None) -> None:
         """Add a line to the trace. `id` is the node concerned, or ""."""
         self._recent.append((self.now, id, mark, what))
-        if self.say is not None:
-            self.say(_line(self.now, id, mark, what))
+        if self.trace is not None:
+            self.trace(_line(self.now, id, mark, what))
 
     def recent(self) -> list[str]:
         return [_line(*item) for item in self._recent]

@@ -17,15 +17,15 @@ from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.scenarios import ATTESTED_FROM
 
 REPORT_EVERY_S = 10.0
-LOOK_S = 0.5
+POLL_INTERVAL_S = 0.5
 FRESH_SEEDS = 10**9  # size of the range of new seeds, which starts at `ATTESTED_FROM`
 GARBAGE_OBJECTS = 50_000  # allocations between collections; a run creates few reference cycles
 
-Say = Callable[[str], None]
+Log = Callable[[str], None]
 
 
 @attrs.frozen
-class Ran:
+class SeedResult:
     """The result of one seed. `failure` is "" if it passed."""
 
     seed: int
@@ -41,7 +41,7 @@ class Report:
     ran: int = 0
     simulated_s: float = 0.0
     real_s: float = 0.0
-    failures: list[Ran] = attrs.field(factory=list)
+    failures: list[SeedResult] = attrs.field(factory=list)
 
     def __str__(self) -> str:
         failed = " ".join(str(one.seed) for one in self.failures)
@@ -56,33 +56,33 @@ def fresh_seed() -> int:
 
 
 def soak(
-    first: int, seconds: float, say: Say, jobs: int | None = None, failures_max: int = 5, runs: int | None = None
+    first: int, seconds: float, log: Log, jobs: int | None = None, failures_max: int = 5, runs: int | None = None
 ) -> Report:
     """Run seeds from `first` on, until `seconds` have passed, `failures_max` have failed or `runs` have finished.
 
-    Each failure is passed to `say` at once, with the command that replays it.
+    Each failure is passed to `log` at once, with the command that replays it.
     """
     jobs = jobs or os.cpu_count() or 1
     began = time.monotonic()
     report = Report(first)
     end = None if runs is None else first + runs
     spawning = multiprocessing.get_context("spawn")
-    results: Queue[Ran] = spawning.Queue()
+    results: Queue[SeedResult] = spawning.Queue()
     workers = [
-        spawning.Process(target=_work, args=(first + job, end, jobs, seconds, results), daemon=True)
+        spawning.Process(target=_run_worker, args=(first + job, end, jobs, seconds, results), daemon=True)
         for job in range(jobs)
     ]
     for worker in workers:
         worker.start()
     try:
-        said_at = began
+        logged_at = began
         while any(worker.is_alive() for worker in workers) or not results.empty():
-            _take(results, report, say)
+            _collect_result(results, report, log)
             now = time.monotonic()
             report.real_s = now - began
-            if now - said_at > REPORT_EVERY_S:
-                said_at = now
-                say(str(report))
+            if now - logged_at > REPORT_EVERY_S:
+                logged_at = now
+                log(str(report))
             if len(report.failures) >= failures_max:
                 break
     finally:
@@ -95,19 +95,19 @@ def soak(
     return report
 
 
-def _take(results: Queue[Ran], report: Report, say: Say) -> None:
+def _collect_result(results: Queue[SeedResult], report: Report, log: Log) -> None:
     try:
-        ran = results.get(timeout=LOOK_S)
+        ran = results.get(timeout=POLL_INTERVAL_S)
     except queue.Empty:
         return
     report.ran += 1
     report.simulated_s += ran.simulated_s
     if ran.failure:
         report.failures.append(ran)
-        say(f"{ran.failure}\nagain: python -m swarmtui.sim --seed {ran.seed}")
+        log(f"{ran.failure}\nagain: python -m swarmtui.sim --seed {ran.seed}")
 
 
-def _work(seed: int, end: int | None, stride: int, seconds: float, results: Queue[Ran]) -> None:
+def _run_worker(seed: int, end: int | None, stride: int, seconds: float, results: Queue[SeedResult]) -> None:
     gc.freeze()
     gc.set_threshold(GARBAGE_OBJECTS)
     ends_at = time.monotonic() + seconds
@@ -118,9 +118,9 @@ def _work(seed: int, end: int | None, stride: int, seconds: float, results: Queu
         seed += stride
 
 
-def run_seed(seed: int) -> Ran:
+def run_seed(seed: int) -> SeedResult:
     cluster = SimulatedCluster(seed)
     try:
-        return Ran(seed, cluster.run().simulated_s)
+        return SeedResult(seed, cluster.run().simulated_s)
     except SimulationFailure as failure:
-        return Ran(seed, cluster.now, str(failure))
+        return SeedResult(seed, cluster.now, str(failure))

@@ -9,19 +9,19 @@ from swarmtui.raft.effects import Role
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.inputs import Received
 from swarmtui.raft.messages import AnyMessage
-from swarmtui.sim.network import Parcel
+from swarmtui.sim.network import Packet
 from swarmtui.sim.node import Hooks, SimulatedNode
 from swarmtui.sim.parameters import Parameters
 from swarmtui.sim.simulation import Simulation
 
 
 class Testbed(Simulation):
-    def __init__(self, seed: int, parameters: Parameters, say: Callable[[str], None] | None) -> None:
+    def __init__(self, seed: int, parameters: Parameters, trace: Callable[[str], None] | None) -> None:
         self.nodes: dict[str, SimulatedNode] = {}
-        super().__init__(seed, parameters, say, self.nodes)
+        super().__init__(seed, parameters, trace, self.nodes)
         self.hooks = Hooks(self.transmit)
         self.messages = 0  # Raft messages sent, except between removed nodes
-        self.echoes_until = 0.0  # when the last replayed message arrives
+        self.last_replay_at = 0.0  # when the last replayed message arrives
         members = Configuration(
             tuple(Member(f"n{i}", f"n{i}", f"sim:{i}") for i in range(1, self.parameters.nodes + 1))
         )
@@ -47,36 +47,36 @@ class Testbed(Simulation):
     def transmit(self, node: SimulatedNode, message: AnyMessage) -> None:
         if not {node.id, message.target} <= self.observer.removed:
             self.messages += 1
-        self.observer.sends(node, message)
+        self.observer.check_sent_message(node, message)
         network, target = self.network, self.nodes.get(message.target)
         if target is None:
             return  # the member was added before the host created its node
-        parcel = network.pack(message)
+        packet = network.pack(message)
         for at in network.arrivals(node.id, message.target, self.now):
-            self.at(at, self._deliver, target, parcel)
+            self.at(at, self._deliver, target, packet)
         again_at = network.replayed_at(self.now)
         if again_at is not None:
-            self.echoes_until = max(self.echoes_until, again_at)
+            self.last_replay_at = max(self.last_replay_at, again_at)
             self.at(again_at, self._deliver_again, target, message)
 
-    def carry(self, source: SimulatedNode, target: SimulatedNode, arrive: Callable[[], None]) -> None:
+    def send_request(self, source: SimulatedNode, target: SimulatedNode, arrive: Callable[[], None]) -> None:
         """Deliver a non-Raft message over the network, at most once and never after the target has restarted."""
         for at in self.network.arrivals(source.id, target.id, self.now)[:1]:
-            self.at(at, self.hand_over, target, target.life, arrive)
+            self.at(at, self.deliver_if_alive, target, target.incarnation, arrive)
 
     @staticmethod
-    def hand_over(target: SimulatedNode, life: int, arrive: Callable[[], None]) -> None:
-        """Call `arrive` once the target is not paused, unless it has crashed since `life`."""
-        if target.core is not None and target.life == life:
+    def deliver_if_alive(target: SimulatedNode, incarnation: int, arrive: Callable[[], None]) -> None:
+        """Call `arrive` once the target is not paused, unless it has crashed since `incarnation`."""
+        if target.core is not None and target.incarnation == incarnation:
             target.when_awake(arrive)
 
-    def _deliver(self, target: SimulatedNode, parcel: Parcel) -> None:
+    def _deliver(self, target: SimulatedNode, packet: Packet) -> None:
         if target.core is None:
             return
-        if parcel.connection == self.network.connections[parcel.path]:
-            target.feed(Received(parcel.unpack()))
+        if packet.connection == self.network.connections[packet.path]:
+            target.feed(Received(packet.unpack()))
         else:
-            parcel.tear(self.rng)
+            packet.tear(self.rng)
 
     def _deliver_again(self, target: SimulatedNode, message: AnyMessage) -> None:
         """Deliver a replayed message, without counting its immediate replies in `messages`."""

@@ -13,28 +13,28 @@ from collections.abc import Callable, Iterator
 from swarmtui.raft.effects import Role
 from swarmtui.raft.inputs import LeaderLost
 from swarmtui.raft.leader import Leader
-from swarmtui.sim.disk import Ruin
+from swarmtui.sim.disk import CrashKind
+from swarmtui.sim.faults import Faults
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
-from swarmtui.sim.trouble import Trouble
 
 STEPS_UNTIL_STRIKE = (0.0, 0.5, 1.0, 3.0)  # mean delays, in units of one message plus one sync
 STRIKES_MAX = 2  # faults per trigger
 READS_AT_ONCE = 3
 STRIKES_PER_RUN_MAX = 200
 
-Moment = tuple[str, int]
+RareState = tuple[str, int]
 """The name of a rare state, and the index or term that identifies this occurrence of it."""
 
 
 class TimedFaults:
     """Triggers faults on rare states. `met` holds the occurrences already seen on each node."""
 
-    def __init__(self, cluster: Testbed, trouble: Trouble) -> None:
+    def __init__(self, cluster: Testbed, faults: Faults) -> None:
         self.cluster = cluster
-        self.trouble = trouble
+        self.faults = faults
         self.rng = random.Random(f"timed_faults {cluster.seed}")
-        self.met: set[tuple[str, Moment]] = set()
+        self.met: set[tuple[str, RareState]] = set()
         self.struck = 0
         parameters = cluster.parameters
         self.step_s = parameters.network.delay_min_s + parameters.network.delay_mean_s + parameters.disk.sync_mean_s
@@ -55,42 +55,42 @@ class TimedFaults:
             self._change,
         )
 
-    def look(self, node: SimulatedNode) -> None:
+    def after_step(self, node: SimulatedNode) -> None:
         """Possibly schedule faults for each rare state that the node has just entered. Called after every step."""
-        for moment in moments(node):
-            if (node.id, moment) in self.met:
+        for state in rare_states(node):
+            if (node.id, state) in self.met:
                 continue
-            self.met.add((node.id, moment))
+            self.met.add((node.id, state))
             if self.rng.random() < self.cluster.parameters.timed_faults and self.struck < STRIKES_PER_RUN_MAX:
                 self.struck += 1
                 for _ in range(self.rng.randint(1, STRIKES_MAX)):
                     delay_s = self.rng.expovariate(1.0) * self.rng.choice(STEPS_UNTIL_STRIKE) * self.step_s
-                    self.cluster.after(delay_s, self._strike, node, moment)
+                    self.cluster.after(delay_s, self._strike, node, state)
 
-    def _strike(self, node: SimulatedNode, moment: Moment) -> None:
-        if self.trouble.goes_on and node.core is not None:
+    def _strike(self, node: SimulatedNode, state: RareState) -> None:
+        if self.faults.is_active and node.core is not None:
             strike = self.rng.choice(self.strikes)
-            self.cluster.note("", f"timed_faults at {node.id} {moment[0]} {moment[1]}: {strike.__name__}", None)
+            self.cluster.note("", f"timed_faults at {node.id} {state[0]} {state[1]}: {strike.__name__}", None)
             self.cluster.counts["timed_faults"] += 1
             strike(node)
 
     # ---- what strikes ----
 
     def _crash(self, node: SimulatedNode) -> None:
-        self.trouble.power.crash(node)
+        self.faults.power.crash(node)
 
     def _kill(self, node: SimulatedNode) -> None:
-        self.trouble.power.crash(node, Ruin.KILLED)
+        self.faults.power.crash(node, CrashKind.KILLED)
 
     def _crash_leader(self, node: SimulatedNode) -> None:
-        self.trouble.power.crash(self.cluster.leader or node)
+        self.faults.power.crash(self.cluster.leader or node)
 
     def _cut_off(self, node: SimulatedNode) -> None:
         others = [other for other in self.cluster.nodes if other != node.id and self.rng.random() < 0.8]
-        self.trouble.links.cut({path for other in others for path in ((node.id, other), (other, node.id))})
+        self.faults.links.cut({path for other in others for path in ((node.id, other), (other, node.id))})
 
     def _make_leader_stale(self, node: SimulatedNode) -> None:
-        self.trouble.make_leader_stale()
+        self.faults.make_leader_stale()
 
     def _transfer(self, node: SimulatedNode) -> None:
         """Transfer leadership, usually to this node and otherwise to the best candidate."""
@@ -116,14 +116,14 @@ class TimedFaults:
                 other.feed(LeaderLost(other.core.role.leader, other.core.term))
 
     def _pause(self, node: SimulatedNode) -> None:
-        self.trouble.power.pause(node)
+        self.faults.power.pause(node)
 
     def _change(self, node: SimulatedNode) -> None:
         if self.cluster.parameters.changes_rate:
-            self.trouble.members.change()
+            self.faults.members.change()
 
 
-def moments(node: SimulatedNode) -> Iterator[Moment]:
+def rare_states(node: SimulatedNode) -> Iterator[RareState]:
     """Yield the rare states that the node is in."""
     core = node.core
     if core is None:

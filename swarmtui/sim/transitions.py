@@ -64,22 +64,22 @@ class Transitions:
         for task in self._tasks.values():
             before = earlier.pop(task.id, None)
             if before is None or before.version != task.version:
-                self._written(before, task)
+                self._check_write(before, task)
         for task in earlier.values():
-            self._moved(task, task.status.state, None)
+            self._check_transition(task, task.status.state, None)
             is_given_up = task.desired_state >= TaskState.SHUTDOWN or task.status.state is TaskState.ORPHANED
             require(is_given_up, "no task is deleted that is still wanted", task=task)
             self._deleted.add(task.id)
         self._services = {service.id for service in store.all(Service)}
 
-    def _written(self, before: Task | None, task: Task) -> None:
+    def _check_write(self, before: Task | None, task: Task) -> None:
         state = task.status.state
         require(task.desired_state in DESIRED, "only five states are ever desired", task=task)
         require(state in UNPLACED or bool(task.node_id), "an assigned task has a node", task=task)
         if before is None:
             require(task.id not in self._deleted, "no id comes twice", task=task)
             require(task.service_id in self._services, "a task is made for a service that exists", task=task)
-            self._moved(task, None, task.status)
+            self._check_transition(task, None, task.status)
             return
         rises = state >= before.status.state and task.desired_state >= before.desired_state
         require(rises, "states only rise", before=before, task=task)
@@ -88,9 +88,9 @@ class Transitions:
         if state in (TaskState.STARTING, TaskState.RUNNING):
             require(task.desired_state > TaskState.READY, "a task that is held does not start", task=task)
         if state is not before.status.state:
-            self._moved(task, before.status.state, task.status)
+            self._check_transition(task, before.status.state, task.status)
 
-    def _moved(self, task: Task, source: State, status: TaskStatus | None) -> None:
+    def _check_transition(self, task: Task, source: State, status: TaskStatus | None) -> None:
         loop, target = self._authors.get((task.id, status), "nobody"), status.state if status else None
         is_listed = any(
             loop in loops and source in sources and target in targets for loops, sources, targets in TRANSITIONS

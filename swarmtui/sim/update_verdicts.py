@@ -19,7 +19,7 @@ from swarmtui.objects.updates import BY_HAND
 from swarmtui.raft.errors import require
 from swarmtui.sim.programs import Program, program_of
 from swarmtui.sim.scheduling_state import SchedulingState
-from swarmtui.sim.update_orders import FORCED_LABEL, MONITOR_S
+from swarmtui.sim.update_operator import FORCED_LABEL, MONITOR_S
 from swarmtui.store import Store
 
 
@@ -94,7 +94,7 @@ class UpdateVerdicts:
             unproven=sorted(unproven),
         )
 
-    def missing(self, store: Store) -> str:
+    def why_not_converged(self, store: Store) -> str:
         """Describe what the services still lack after recovery, or return ""."""
         for service in store.all(Service):
             status = service.update_status

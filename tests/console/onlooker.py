@@ -95,7 +95,7 @@ class Connection:
         self.onlooker, self.node = onlooker, node
         self.number = 0  # incremented on each connect and break, which discards items in flight
         self.is_open = self.is_closed = False
-        self.life = 0
+        self.incarnation = 0
         self.arrives = 0.0
         self.previous: Mark | None = None
         self.voters: tuple[object, ...] = ()
@@ -127,7 +127,7 @@ class Connection:
         elif node.paused_until is not None:
             later(REDIAL_S, self.dial)
         else:
-            self.is_open, self.life, self.previous = True, node.life, None
+            self.is_open, self.incarnation, self.previous = True, node.incarnation, None
             self.number += 1
             self.send(NodeLinked(node.id, self.report()))
             self.send_mark()
@@ -153,7 +153,7 @@ class Connection:
 
     def send_mark(self) -> None:
         self.is_due = False
-        if not self.is_open or not self.node.runs or self.node.life != self.life:
+        if not self.is_open or not self.node.runs or self.node.incarnation != self.incarnation:
             return
         mark = attrs.evolve(self.observing.mark(self.previous), time=self.onlooker.wall)
         self.previous, self.sent_at = mark, self.onlooker.cluster.now
@@ -174,7 +174,7 @@ class Connection:
         assert status is not None
         mark = self.observing.mark()
         return NodeReport(
-            node_id=self.node.id, name=self.node.id, address="", pid=self.life, role="manager", vote="",
+            node_id=self.node.id, name=self.node.id, address="", pid=self.incarnation, role="manager", vote="",
             raft_role=mark.raft_role, term=mark.term, leader_id=mark.leader_id, first=mark.first, last=mark.last,
             commit=mark.commit, applied=mark.applied, snapshot=0,
             voters=tuple((v.id, v.name) for v in status.configuration.voters),
@@ -280,7 +280,7 @@ class Onlooker:
         lives = frozenset(name for name, node in nodes.items() if node.core is not None)
         self.history.append(Truth(self.cluster.now, runs, lives, leads, reaches, writes, doubts, tasks))
         for connection in self.connections.values():
-            if connection.is_open and connection.life != connection.node.life:
+            if connection.is_open and connection.incarnation != connection.node.incarnation:
                 connection.break_()
 
     def _gap(self) -> None:
@@ -294,7 +294,7 @@ class Onlooker:
             power = (
                 Power.EXITED if node.core is None else Power.PAUSED if node.paused_until is not None else Power.RUNNING
             )
-            powers.append(NodePower(node.id, node.id, "manager", "", node.life, power, "", self.wall))
+            powers.append(NodePower(node.id, node.id, "manager", "", node.incarnation, power, "", self.wall))
         links = {
             node.id: tuple(
                 LinkFault(target, cut_out=True) for source, target in self.cluster.network.cuts if source == node.id

@@ -72,7 +72,7 @@ from swarmtui.raft.inputs import (
 from swarmtui.raft.messages import AnyMessage, SnapshotMark
 from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.text import effect_line
-from swarmtui.sim.disk import DropLog, Ruin, SaveSnapshot, SimulatedDisk, checksum
+from swarmtui.sim.disk import CrashKind, DropLog, SaveSnapshot, SimulatedDisk, checksum
 from swarmtui.sim.machine import StateMachine
 from tests.raft.script_messages import Messages
 from tests.raft.script_status import status_line
@@ -170,7 +170,7 @@ class Script(Messages):
 
     def do_crash(self, id: str) -> None:
         self.cores[id] = None
-        self.disks[id].crash(Ruin.POWER)
+        self.disks[id].crash(CrashKind.POWER)
 
     def core(self, id: str) -> RaftCore:
         core = self.cores[id]

@@ -53,13 +53,13 @@ def test_batched_and_timed_out_writes_get_correct_responses(seed):
 
 
 def test_reads_of_local_state_are_noticed(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(Requests, "read", lambda requests, told: told(""))
+    monkeypatch.setattr(Requests, "read", lambda requests, callback: callback(""))
     assert "histories are linearizable" in first_failure()
 
 
 def test_reporting_a_timeout_as_a_refusal_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """A write that timed out may still be applied, so reporting it as failed is eventually wrong."""
-    monkeypatch.setattr(Client, "_give_up", lambda client, turn: client._refused(turn, "timeout"))
+    monkeypatch.setattr(Client, "_on_timeout", lambda client, number: client._on_refused(number, "timeout"))
     assert "histories are linearizable" in first_failure()
 
 
@@ -67,9 +67,9 @@ def test_a_retry_without_a_session_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """Without a session, a retry after a timeout may be applied twice."""
     arrive = Client._arrive
 
-    def twice(client, node, turn, asked, transaction):
-        arrive(client, node, turn, asked, transaction)
-        client.cluster.after(0.3, arrive, client, node, turn, asked, transaction)
+    def twice(client, node, number, asked, transaction):
+        arrive(client, node, number, asked, transaction)
+        client.cluster.after(0.3, arrive, client, node, number, asked, transaction)
 
     monkeypatch.setattr(Client, "_arrive", twice)
     assert "histories are linearizable" in first_failure()

@@ -17,7 +17,7 @@ WILD = Parameters(
 
 @pytest.fixture(autouse=True)
 def only_jobs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("swarmtui.sim.orders.MODES", JOB_MODES)
+    monkeypatch.setattr("swarmtui.sim.operator.MODES", JOB_MODES)
 
 
 def run(seeds: range) -> Counter[str]:

@@ -20,7 +20,7 @@ import pytest
 
 from swarmtui.sim.cluster import SimulatedCluster
 from swarmtui.sim.parameters import Parameters, draw_parameters
-from swarmtui.sim.scenarios import ATTESTED_FROM, THEMED_FROM, parameters_of
+from swarmtui.sim.scenarios import ATTESTED_FROM, SCENARIOS_FROM, parameters_of
 from swarmtui.sim.soak import fresh_seed, soak
 
 FRESH_RUNS = int(os.environ.get("SWARMTUI_SIM_SEEDS", "2000"))
@@ -61,7 +61,7 @@ def test_fresh_seeds():
 def test_no_worker_outlives_a_soak_that_is_killed():
     """The workers keep the soak's standard output open for as long as they live."""
     code = (
-        "from swarmtui.sim import soak; soak.REPORT_EVERY_S = 0; soak.soak(1, 60, lambda said: print(said, "
+        "from swarmtui.sim import soak; soak.REPORT_EVERY_S = 0; soak.soak(1, 60, lambda line: print(line, "
         "flush=True), 2)"
     )
     with subprocess.Popen([sys.executable, "-c", code], stdout=subprocess.PIPE) as soaking:
@@ -83,12 +83,12 @@ def test_a_regression_seed_passes(seed):
 def trace_hash(seed: int) -> tuple[str, int]:
     sha, lines = hashlib.sha256(), 0
 
-    def say(line: str) -> None:
+    def trace(line: str) -> None:
         nonlocal lines
         sha.update(line.encode() + b"\n")
         lines += 1
 
-    SimulatedCluster(seed, say=say).run()
+    SimulatedCluster(seed, trace=trace).run()
     return sha.hexdigest(), lines
 
 
@@ -111,8 +111,8 @@ def test_a_run_does_not_depend_on_the_hash_seed():
 
 
 def test_seeds_below_the_scenario_range_get_unbiased_parameters():
-    assert all(parameters_of(seed) == draw_parameters(seed) for seed in KNOWN if seed < THEMED_FROM)
-    assert any(parameters_of(THEMED_FROM + n) != draw_parameters(THEMED_FROM + n) for n in range(3))
+    assert all(parameters_of(seed) == draw_parameters(seed) for seed in KNOWN if seed < SCENARIOS_FROM)
+    assert any(parameters_of(SCENARIOS_FROM + n) != draw_parameters(SCENARIOS_FROM + n) for n in range(3))
 
 
 def drawn_parameters(seed: int) -> list[str]:
@@ -139,7 +139,7 @@ def test_a_regression_seed_keeps_its_parameters(seed, digest):
 
 def test_tracing_does_not_change_a_run():
     seed = 16
-    assert SimulatedCluster(seed).run() == SimulatedCluster(seed, say=lambda line: None).run()
+    assert SimulatedCluster(seed).run() == SimulatedCluster(seed, trace=lambda line: None).run()
 
 
 def test_quiet_cluster_elects_once_and_sends_heartbeats_only():

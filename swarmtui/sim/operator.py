@@ -29,65 +29,67 @@ from swarmtui.objects.updates import forced, respecified, resumed, rolled_back
 from swarmtui.sim.agents import SimulatedAgent
 from swarmtui.sim.jobs import JOB_MODES, Jobs
 from swarmtui.sim.machine import StoreMachine
-from swarmtui.sim.power_trouble import PowerTrouble
+from swarmtui.sim.node_faults import NodeFaults
 from swarmtui.sim.scheduling_state import SchedulingState
-from swarmtui.sim.update_orders import UpdateOrders
+from swarmtui.sim.update_operator import UpdateOperator
 from swarmtui.store import Store
 
 REPLICAS_MAX = 4
-ORDERS_EVERY_S = 1.0  # mean time between the operator's commands
-VARIED_EVERY_S = 0.4
+COMMAND_INTERVAL_S = 1.0  # mean time between the operator's commands
+VARIED_INTERVAL_S = 0.4
 SERVICES_MAX = 4
 MODES: tuple[ServiceMode, ...] = (ReplicatedMode(3), GlobalMode()) * 2 + JOB_MODES
 
 
 class Operator:
     def __init__(
-        self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], jobs: Jobs, power: PowerTrouble
+        self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], jobs: Jobs, power: NodeFaults
     ) -> None:
         self.scheduling = scheduling
         self.agents = agents
         self.jobs = jobs
         self.cluster, self.rng = scheduling.cluster, scheduling.rng
         self.is_varied = self.cluster.parameters.varied
-        self.updates = UpdateOrders(scheduling, agents, power) if self.cluster.parameters.updates else None
+        self.updates = UpdateOperator(scheduling, agents, power) if self.cluster.parameters.updates else None
         self.overlapping: set[str] = set()  # services that have ever had a start-first update
 
-    def order(self) -> None:
+    def submit_command(self) -> None:
         """Submit one command to the leader and schedule the next: a random change, or in the recovery phase a
         repair.
         """
-        if not self.scheduling.goes_on:
+        if not self.scheduling.is_active:
             return
-        every_s = VARIED_EVERY_S if self.is_varied or self.updates else ORDERS_EVERY_S
-        self.cluster.after(self.rng.expovariate(1 / every_s), self.order)
+        every_s = VARIED_INTERVAL_S if self.is_varied or self.updates else COMMAND_INTERVAL_S
+        self.cluster.after(self.rng.expovariate(1 / every_s), self.submit_command)
         leader = self.cluster.leader
         if leader is None or not isinstance(leader.machine, StoreMachine) or not leader.runs or leader.core is None:
             return
         store = leader.machine.store
-        operations = self._wanted(store) if self.scheduling.trouble_goes_on else self._mending(store)
+        operations = (
+            self._random_operations(store) if self.scheduling.in_fault_phase else self._recovery_operations(store)
+        )
         if operations:
             self.cluster.counts["orders"] += 1
             leader.requests.write(Transaction(operations), lambda outcome: None)
 
-    def _wanted(self, store: Store) -> tuple[Operation, ...]:
+    def _random_operations(self, store: Store) -> tuple[Operation, ...]:
         if not store.count(Cluster):
-            return self._birth()
+            return self._initial_operations()
         if self.updates:
-            return self.updates.wanted(store)
+            return self.updates.random_operations(store)
         if self.is_varied and self.rng.random() < 0.5:
-            return (self._varied(store),)
+            return (self._varied_operation(store),)
         if self.rng.random() < 0.7:
-            return (self._changed(self.rng.choice(store.all(Service))),)
+            return (self._random_service_change(self.rng.choice(store.all(Service))),)
         node = self.rng.choice(store.all(Node))
         availability = self.rng.choice([Availability.ACTIVE, Availability.ACTIVE, Availability.DRAIN])
         spec_of_node = attrs.evolve(node.spec, availability=availability)
         return (Update(attrs.evolve(node, spec=spec_of_node), spec_version=node.spec_version),)
 
-    def _changed(self, service: Service) -> Update:
+    def _random_service_change(self, service: Service) -> Update:
         """Return an operation that scales, updates or rolls back the service."""
         if service.is_job:
-            return Update(self.jobs.changed(service), version=service.version)
+            return Update(self.jobs.random_change(service), version=service.version)
         chance = self.rng.random()
         if chance < 0.1 and service.previous_spec is not None:
             return Update(rolled_back(service, self.scheduling.wall), version=service.version)
@@ -106,7 +108,7 @@ class Operator:
             return Update(respecified(service, spec), version=service.version)
         return Update(respecified(service, spec), spec_version=service.spec_version)
 
-    def _birth(self) -> tuple[Operation, ...]:
+    def _initial_operations(self) -> tuple[Operation, ...]:
         """Return the operations that create the cluster record, the nodes and the first services."""
         nodes = [
             Create(
@@ -142,7 +144,7 @@ class Operator:
             *(self.updates.services() if self.updates else services),
         )
 
-    def _varied(self, store: Store) -> Operation:
+    def _varied_operation(self, store: Store) -> Operation:
         """Return an operation that creates or removes a service of any mode, or pauses or relabels a node."""
         chance = self.rng.random()
         if chance < 0.5:
@@ -157,14 +159,16 @@ class Operator:
         id = self.scheduling.new_id()
         return Create(Service(id=id, spec=ServiceSpec(id, task_template=template, mode=self.rng.choice(MODES))))
 
-    def _mending(self, store: Store) -> tuple[Operation, ...]:
+    def _recovery_operations(self, store: Store) -> tuple[Operation, ...]:
         """Return the operations that let the cluster settle.
 
         They resume paused updates, except in an update run, and reactivate all nodes in update runs and varied runs.
         """
-        services = [(service, self.jobs.mended(resumed(service))) for service in store.all(Service) if not self.updates]
+        services = [
+            (service, self.jobs.for_recovery(resumed(service))) for service in store.all(Service) if not self.updates
+        ]
         updates = [Update(after, version=service.version) for service, after in services if after != service]
-        updates += self.updates.mending(store) if self.updates else ()
+        updates += self.updates.recovery_operations(store) if self.updates else ()
         if (settings := cluster_of(store)).shutting_down:
             updates.append(Update(attrs.evolve(settings, shutting_down=False), version=settings.version))
         for node in store.all(Node) if self.is_varied or self.updates else ():

@@ -15,19 +15,19 @@ REDIAL_S = 0.01  # mean time to reconnect
 Paths = set[tuple[str, str]]
 
 
-class LinkTrouble:
+class LinkFaults:
     """Network faults: partitions, one-way cuts, congestion and broken connections."""
 
     def __init__(self, cluster: Testbed) -> None:
         self.cluster = cluster
         self.rng = cluster.rng
 
-    def _ids(self) -> list[str]:
+    def _shuffled_ids(self) -> list[str]:
         ids = list(self.cluster.nodes)
         self.rng.shuffle(ids)
         return ids
 
-    def _for_a_while(self) -> float:
+    def _fault_duration(self) -> float:
         return self.rng.expovariate(1.0) * self.cluster.parameters.fault_s
 
     # ---- cuts ----
@@ -36,7 +36,7 @@ class LinkTrouble:
         """Split the nodes into two groups, isolate each, or form a ring in which each node reaches only its
         neighbors.
         """
-        ids = self._ids()
+        ids = self._shuffled_ids()
         shape = self.rng.choice(["halves", "halves", "ring", "all alone"])
         if shape == "halves":
             some = set(ids[: self.rng.randint(1, len(ids))])
@@ -55,7 +55,7 @@ class LinkTrouble:
 
     def one_way(self) -> None:
         """Cut one node off from some others, in one direction only."""
-        one, *others = self._ids()
+        one, *others = self._shuffled_ids()
         outward = self.rng.random() < 0.5
         chosen = [other for other in others if self.rng.random() < 0.7]
         self.cut({(one, other) if outward else (other, one) for other in chosen})
@@ -71,14 +71,14 @@ class LinkTrouble:
         if self.rng.random() < NOTICED_SHARE:
             for source, target in sorted(paths):
                 cluster.nodes[source].feed(Unreachable(target))
-        cluster.after(self._for_a_while(), self._uncut, paths)
+        cluster.after(self._fault_duration(), self._uncut, paths)
 
     def _uncut(self, paths: Paths) -> None:
         self.cluster.network.cuts -= paths
         if self.rng.random() < 0.5:
-            self._tell_reachable(sorted(paths))
+            self._report_reachable(sorted(paths))
 
-    def _tell_reachable(self, paths: Iterable[tuple[str, str]]) -> None:
+    def _report_reachable(self, paths: Iterable[tuple[str, str]]) -> None:
         for source, target in paths:
             node = self.cluster.nodes.get(source)
             if node is not None and (source, target) not in self.cluster.network.cuts:
@@ -89,8 +89,8 @@ class LinkTrouble:
     def clog(self) -> None:
         """Hold back the messages on some paths for a while, then deliver them all at once."""
         network = self.cluster.network
-        until = min(self.cluster.now + self._for_a_while(), self.cluster.parameters.duration_s)
-        one, *others = self._ids()
+        until = min(self.cluster.now + self._fault_duration(), self.cluster.parameters.duration_s)
+        one, *others = self._shuffled_ids()
         chosen = [other for other in others if self.rng.random() < 0.5]
         self.cluster.counts["clogs"] += 1
         self.cluster.note("", f"clog {one} and {' '.join(chosen)} until {until:.6f}", None)
@@ -102,14 +102,14 @@ class LinkTrouble:
         """Break one connection and lose its messages in flight. Both ends notice and reconnect."""
         if len(self.cluster.nodes) < 2:
             return
-        one, other, *_ = self._ids()
+        one, other, *_ = self._shuffled_ids()
         self.cluster.counts["resets"] += 1
         self.cluster.note("", f"reset {one} {other}", None)
         self.cluster.network.reset(one, other)
         self.cluster.nodes[one].feed(Unreachable(other))
         self.cluster.nodes[other].feed(Unreachable(one))
         redialled = self.rng.expovariate(1 / REDIAL_S)
-        self.cluster.after(redialled, self._tell_reachable, [(one, other), (other, one)])
+        self.cluster.after(redialled, self._report_reachable, [(one, other), (other, one)])
 
     def connect_to_all(self, node: SimulatedNode) -> None:
         for peer in self.cluster.nodes.values():
@@ -120,4 +120,4 @@ class LinkTrouble:
         """Report two running nodes as reachable to each other, in each direction that is not cut."""
         for here, there in ((one, other), (other, one)):
             if here.core is not None and there.core is not None:
-                self._tell_reachable([(here.id, there.id)])
+                self._report_reachable([(here.id, there.id)])

@@ -22,18 +22,18 @@ from swarmtui.raft.changes import (
 )
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.quorum import majority
-from swarmtui.sim.link_trouble import LinkTrouble
+from swarmtui.sim.link_faults import LinkFaults
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
 NODES_MAX = 12  # total created in one run
-NODES_OF_A_THEME_MAX = 20  # the same, in scenarios that focus on membership
+SCENARIO_NODES_MAX = 20  # the same, in scenarios that focus on membership
 VOTERS_MAX = 7
 START_LATE_SHARE = 0.3  # chance that a new node is added before it starts
 
 
-class MemberTrouble:
-    def __init__(self, cluster: Testbed, links: LinkTrouble) -> None:
+class MemberChanges:
+    def __init__(self, cluster: Testbed, links: LinkFaults) -> None:
         self.cluster = cluster
         self.links = links
         self.rng = cluster.rng
@@ -46,15 +46,19 @@ class MemberTrouble:
             return
         current = leader.core.members.current
         together = cluster.parameters.changes_together
-        changes = self._together(current) if together and self.rng.random() < together else self._some(current)
-        if not changes or not self._bearable(current, tuple(changes.values())):
+        changes = (
+            self._draw_joint_change(current)
+            if together and self.rng.random() < together
+            else self._draw_changes(current)
+        )
+        if not changes or not self._keeps_quorum(current, tuple(changes.values())):
             return
         asked = leader if self.rng.random() < 0.9 else self.rng.choice(list(cluster.nodes.values()))
         if asked.core is not None:
             cluster.counts["changes asked"] += 1
             asked.requests.change(tuple(changes.values()))
 
-    def _some(self, current: Configuration) -> dict[str, Change]:
+    def _draw_changes(self, current: Configuration) -> dict[str, Change]:
         changes: dict[str, Change] = {}
         for _ in range(self.rng.choice([1, 1, 1, 2, 3])):
             change = self._draw(current)
@@ -62,7 +66,7 @@ class MemberTrouble:
                 changes[subject(change)] = change
         return changes
 
-    def _together(self, current: Configuration) -> dict[str, Change]:
+    def _draw_joint_change(self, current: Configuration) -> dict[str, Change]:
         """Draw a joint change that replaces, demotes, removes or promotes several members at once."""
         changes: dict[str, Change] = {}
         for voter in self.rng.sample(current.voters, min(self.rng.randint(1, 3), len(current.voters))):
@@ -79,7 +83,7 @@ class MemberTrouble:
     @property
     def _has_room(self) -> bool:
         """Whether the run may create another node."""
-        limit = NODES_OF_A_THEME_MAX if self.cluster.parameters.changes_together else NODES_MAX
+        limit = SCENARIO_NODES_MAX if self.cluster.parameters.changes_together else NODES_MAX
         return len(self.cluster.nodes) < limit
 
     def _draw(self, current: Configuration) -> Change | None:
@@ -113,22 +117,22 @@ class MemberTrouble:
             node = cluster.add_node(Configuration(current.members))  # like a manifest, this lists no removed members
             id = node.id
             late_s = self.rng.expovariate(2.0) if self.rng.random() < START_LATE_SHARE else 0.0
-            cluster.after(late_s, self._begin, node)
+            cluster.after(late_s, self._start_newcomer, node)
         return Member(id, id, f"sim:{id}")
 
-    def _begin(self, node: SimulatedNode) -> None:
-        if node.core is None and not node.is_out and node.life == 0:
+    def _start_newcomer(self, node: SimulatedNode) -> None:
+        if node.core is None and not node.is_out and node.incarnation == 0:
             node.start()
             self.links.connect_to_all(node)
 
     # ---- what can be borne ----
 
-    def _bearable(self, current: Configuration, changes: tuple[Change, ...]) -> bool:
+    def _keeps_quorum(self, current: Configuration, changes: tuple[Change, ...]) -> bool:
         try:
             wanted = next_configuration(current, changes)
         except InvalidChange:
             return True  # the leader will refuse it
-        return self._enough(wanted, set(), 0)
+        return self._has_intact_quorum(wanted, set(), 0)
 
     def may_lose(self, node: SimulatedNode) -> bool:
         """Whether every configuration that any node may act on keeps a quorum if this node's disk is lost.
@@ -136,9 +140,9 @@ class MemberTrouble:
         Runs with membership changes need one spare voter, since members may change before the loss is noticed.
         """
         spare = 1 if self.cluster.parameters.changes_rate else 0
-        return all(self._enough(known, {node.id}, spare) for known in self._configurations())
+        return all(self._has_intact_quorum(known, {node.id}, spare) for known in self._configurations())
 
-    def _enough(self, configuration: Configuration, without: set[str], spare: int) -> bool:
+    def _has_intact_quorum(self, configuration: Configuration, without: set[str], spare: int) -> bool:
         nodes = self.cluster.nodes
         for half in (configuration.voters, configuration.outgoing):
             well = [

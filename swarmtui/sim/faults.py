@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from swarmtui.raft.inputs import LeaderLost
-from swarmtui.sim.link_trouble import LinkTrouble
-from swarmtui.sim.member_trouble import MemberTrouble
+from swarmtui.sim.link_faults import LinkFaults
+from swarmtui.sim.member_changes import MemberChanges
 from swarmtui.sim.node import SimulatedNode
-from swarmtui.sim.power_trouble import PowerTrouble
+from swarmtui.sim.node_faults import NodeFaults
 from swarmtui.sim.testbed import Testbed
 
 
@@ -16,19 +16,19 @@ def _ignore(why: str) -> None:
     """Discard a read's result, which the observer has already checked."""
 
 
-class Trouble:
+class Faults:
     """Triggers each kind of load and fault at random times until `end` is called. Most faults heal after a while."""
 
     def __init__(self, cluster: Testbed) -> None:
         self.cluster = cluster
-        self.links = LinkTrouble(cluster)
-        self.members = MemberTrouble(cluster, self.links)
-        self.power = PowerTrouble(cluster, self.links, self.members)
-        self.goes_on = True
+        self.links = LinkFaults(cluster)
+        self.members = MemberChanges(cluster, self.links)
+        self.power = NodeFaults(cluster, self.links, self.members)
+        self.is_active = True
 
     def begin(self) -> None:
         parameters, links, power = self.cluster.parameters, self.links, self.power
-        for rate, trouble in (
+        for rate, action in (
             (parameters.proposals_rate, self._propose),
             (parameters.reads_rate, self._read),
             (parameters.transfers_rate, self._transfer),
@@ -46,23 +46,23 @@ class Trouble:
             (parameters.tick_bursts_rate, power.tick_burst),
             (parameters.disk_failures_rate, power.fail_disk),
             (parameters.damages_rate, power.damage_disk),
-            (parameters.copies_rate, power.copy_or_put_back),
+            (parameters.copies_rate, power.back_up_or_restore),
             (parameters.changes_rate, self.members.change),
         ):
             if rate:
-                self._again(rate, trouble)
+                self._schedule(rate, action)
 
     def end(self) -> None:
         """Stop generating load and faults."""
-        self.goes_on = False
+        self.is_active = False
 
-    def _again(self, rate: float, trouble: Callable[[], None]) -> None:
-        self.cluster.after(self.cluster.rng.expovariate(rate), self._strike, rate, trouble)
+    def _schedule(self, rate: float, action: Callable[[], None]) -> None:
+        self.cluster.after(self.cluster.rng.expovariate(rate), self._strike, rate, action)
 
-    def _strike(self, rate: float, trouble: Callable[[], None]) -> None:
-        if self.goes_on:
-            trouble()
-            self._again(rate, trouble)
+    def _strike(self, rate: float, action: Callable[[], None]) -> None:
+        if self.is_active:
+            action()
+            self._schedule(rate, action)
 
     # ---- load ----
 
@@ -77,17 +77,17 @@ class Trouble:
         size = self.cluster.rng.randint(1, self.cluster.parameters.payload_bytes_max)
         node.requests.propose(tuple(node.machine.payload(self.cluster.rng, size) for _ in range(count)))
 
-    def _propose_still(self) -> None:
+    def _propose_if_active(self) -> None:
         """Propose random entries, unless the fault phase has ended."""
-        if self.goes_on:
+        if self.is_active:
             self._propose()
 
     def _read(self) -> None:
         self._any_node().requests.read(_ignore)
 
-    def _read_still(self, node: SimulatedNode) -> None:
+    def _read_if_active(self, node: SimulatedNode) -> None:
         """Start a read, unless the fault phase has ended: its messages would fail the check for a quiet cluster."""
-        if self.goes_on:
+        if self.is_active:
             node.requests.read(_ignore)
 
     def _transfer(self) -> None:
@@ -122,5 +122,5 @@ class Trouble:
         if self.cluster.parameters.timed_faults and self.cluster.parameters.changes_rate:
             self.members.change()  # only the stale leader will know of this change
         for _ in range(10):
-            self.cluster.after(self.cluster.rng.expovariate(5.0), self._read_still, leader)
-            self.cluster.after(self.cluster.rng.expovariate(5.0), self._propose_still)
+            self.cluster.after(self.cluster.rng.expovariate(5.0), self._read_if_active, leader)
+            self.cluster.after(self.cluster.rng.expovariate(5.0), self._propose_if_active)

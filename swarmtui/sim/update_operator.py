@@ -36,7 +36,7 @@ from swarmtui.objects.updates import (
     stopped,
 )
 from swarmtui.sim.agents import SimulatedAgent
-from swarmtui.sim.power_trouble import PowerTrouble
+from swarmtui.sim.node_faults import NodeFaults
 from swarmtui.sim.programs import Program
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.store import Store
@@ -54,8 +54,8 @@ POLICIES = (
 )
 
 
-class UpdateOrders:
-    def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: PowerTrouble) -> None:
+class UpdateOperator:
+    def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: NodeFaults) -> None:
         self.scheduling, self.agents, self.power = scheduling, agents, power
         self.cluster, self.rng = scheduling.cluster, scheduling.rng
         self._downs: set[int] = set()  # versions of the cluster record whose shutdown was carried out
@@ -64,13 +64,13 @@ class UpdateOrders:
         specs = [
             ServiceSpec(f"s{number}", mode=self.rng.choice(MODES)) for number in range(self.cluster.parameters.services)
         ]
-        return [Create(Service(id=spec.name, spec=self._version(spec, Program.GOOD))) for spec in specs]
+        return [Create(Service(id=spec.name, spec=self._new_version(spec, Program.GOOD))) for spec in specs]
 
-    def wanted(self, store: Store) -> tuple[Operation, ...]:
+    def random_operations(self, store: Store) -> tuple[Operation, ...]:
         settings, chance = cluster_of(store), self.rng.random()
         if settings.shutting_down and settings.version not in self._downs:
             self._downs.add(settings.version)
-            self._down()
+            self._shut_down_cluster()
             return ()
         if settings.shutting_down or chance < 0.04:
             return (Update(attrs.evolve(settings, shutting_down=not settings.shutting_down), version=settings.version),)
@@ -84,50 +84,50 @@ class UpdateOrders:
         if not store.tasks(service_id=service.id) and not service.wants_none:
             return ()
         if service.wants_none and chance < 0.75:
-            return (Update(self._running(service), version=service.version),)
+            return (Update(self._with_tasks(service), version=service.version),)
         if (is_under_way or awaits_update(service)) and chance < 0.8:
             return ()
-        order = self._changed if self.rng.random() < 0.55 else self._same_version
+        order = self._random_service_change if self.rng.random() < 0.55 else self._random_lifecycle_command
         return (Update(order(service), version=service.version),)
 
-    def mending(self, store: Store) -> tuple[Update, ...]:
+    def recovery_operations(self, store: Store) -> tuple[Update, ...]:
         """Return the operations that start every idle service, because an update needs tasks to reach a verdict."""
-        return tuple(Update(self._running(one), version=one.version) for one in store.all(Service) if one.wants_none)
+        return tuple(Update(self._with_tasks(one), version=one.version) for one in store.all(Service) if one.wants_none)
 
-    def _running(self, service: Service) -> Service:
+    def _with_tasks(self, service: Service) -> Service:
         if service.stopped:
             return started(service)
         return respecified(service, attrs.evolve(service.spec, mode=self._replicas()))
 
-    def _same_version(self, service: Service) -> Service:
+    def _random_lifecycle_command(self, service: Service) -> Service:
         order = self.rng.choice([restarted, restarted, started, stopped, resumed, _forced, _scaled_to_zero])
         self.cluster.counts[f"orders {order.__name__.lstrip('_')}"] += 1
         return order(service)
 
-    def _down(self) -> None:
+    def _shut_down_cluster(self) -> None:
         self.cluster.counts["downs"] += 1
         for agent in self.agents.values():
             agent.stop_tasks()
         self.cluster.after(DOWN_TAKES_S, self._end_nodes)
 
     def _end_nodes(self) -> None:
-        if self.scheduling.trouble_goes_on:
+        if self.scheduling.in_fault_phase:
             self.power.cut_power()
 
-    def _changed(self, service: Service) -> Service:
+    def _random_service_change(self, service: Service) -> Service:
         chance = self.rng.random()
         if chance < 0.15 and service.previous_spec is not None:
             return rolled_back(service, self.scheduling.wall)
         if chance < 0.3 and isinstance(service.mode, ReplicatedMode):
             return respecified(service, attrs.evolve(service.spec, mode=self._replicas()))
         return respecified(
-            service, self._version(service.spec, self.rng.choice([Program.GOOD, Program.GOOD, *Program]))
+            service, self._new_version(service.spec, self.rng.choice([Program.GOOD, Program.GOOD, *Program]))
         )
 
     def _replicas(self) -> ReplicatedMode:
         return ReplicatedMode(self.rng.randint(1, REPLICAS_MAX))
 
-    def _version(self, spec: ServiceSpec, program: Program) -> ServiceSpec:
+    def _new_version(self, spec: ServiceSpec, program: Program) -> ServiceSpec:
         health = HealthConfig(("TCP",)) if program.needs_health_check or self.rng.random() < 0.5 else None
         container = ContainerSpec("x:1", (program.value, self.scheduling.new_id()), healthcheck=health)
         return attrs.evolve(

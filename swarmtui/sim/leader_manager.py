@@ -15,7 +15,7 @@ from swarmtui.node.members import change_of, memberships_of
 from swarmtui.objects.dispatch import DispatchMessage
 from swarmtui.objects.operations import Result
 from swarmtui.raft.effects import Refused, Role
-from swarmtui.sim.agents import Session, SimulatedAgent, carry
+from swarmtui.sim.agents import Session, SimulatedAgent, send_frame
 from swarmtui.sim.jobs import Jobs
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.scheduling_state import SchedulingState
@@ -27,7 +27,7 @@ RETRY_S = 0.1
 PROBE_TIMEOUT_S = 1.0
 
 
-class Leading:
+class LeaderManager:
     """The manager of one node in one term."""
 
     def __init__(
@@ -47,115 +47,115 @@ class Leading:
         self.cluster = scheduling.cluster
         self.node = node
         self.term = node.core.term
-        self.life = node.life
+        self.incarnation = node.incarnation
         self.sessions: dict[SessionKey, tuple[SimulatedAgent, Session]] = {}
-        self.looks_at: float | None = None
+        self.step_due_at: float | None = None
         self.memberships = LeaderMembers(self) if self.cluster.parameters.roles_rate else None
         self.manager = Manager(
             store,
             term=self.term,
             new_id=scheduling.new_id,
             moment=self.moment,
-            wake=self.look_soon,
+            wake=self.step_soon,
             members=self.memberships,
         )
-        self.look_soon()
+        self.step_soon()
 
     @property
     def moment(self) -> Moment:
         return Moment(self.node.clock.time, self.scheduling.wall + self.jobs.clock_errors.get(self.node.id, 0.0))
 
     @property
-    def goes_on(self) -> bool:
+    def is_active(self) -> bool:
         core = self.node.core
         return (
-            self.scheduling.goes_on
-            and self.node.life == self.life
+            self.scheduling.is_active
+            and self.node.incarnation == self.incarnation
             and core is not None
             and core.role.kind is Role.LEADER
             and core.term == self.term
         )
 
-    def look_soon(self) -> None:
-        self._look_at(self.cluster.now)
+    def step_soon(self) -> None:
+        self._step_at(self.cluster.now)
 
-    def _look_at(self, time: float) -> None:
-        if self.looks_at is None or time < self.looks_at:
-            self.looks_at = time
-            self.cluster.at(time, self._due, time)
+    def _step_at(self, time: float) -> None:
+        if self.step_due_at is None or time < self.step_due_at:
+            self.step_due_at = time
+            self.cluster.at(time, self._on_timer, time)
 
-    def _due(self, time: float) -> None:
-        if self.looks_at != time:
+    def _on_timer(self, time: float) -> None:
+        if self.step_due_at != time:
             return
-        self.looks_at = None
-        if self.goes_on:
-            self.node.when_awake(self.look)
+        self.step_due_at = None
+        if self.is_active:
+            self.node.when_awake(self.step)
 
-    def look(self) -> None:
+    def step(self) -> None:
         """Run one round of the manager: submit its proposals, carry out its effects and schedule the next round."""
-        if not self.goes_on:
+        if not self.is_active:
             return
         for batch in self.manager.reconcile(self.moment):
             self.transitions.proposed(batch.driver.reconciler.name, batch.transaction)
-            self.node.requests.write(batch.transaction, partial(self._decided, batch), term=self.term)
+            self.node.requests.write(batch.transaction, partial(self._on_outcome, batch), term=self.term)
         for effect in self.manager.effects(self.moment):
-            self._do(effect)
+            self._carry_out(effect)
         for request in self.manager.take_membership_requests():
             if self.memberships is not None:
-                self.memberships.ask(request)
+                self.memberships.submit(request)
         self.manager.take_narrations()
         deadlines = [when for when in (self.manager.deadline, self.manager.health.deadline) if when is not None]
-        if deadlines and self.goes_on:
-            self._look_at(self.cluster.now + max(1e-3, self.node.clock.wait_for(min(deadlines))))
+        if deadlines and self.is_active:
+            self._step_at(self.cluster.now + max(1e-3, self.node.clock.seconds_until(min(deadlines))))
 
-    def _decided(self, batch: Batch, outcome: Outcome) -> None:
+    def _on_outcome(self, batch: Batch, outcome: Outcome) -> None:
         """Pass a batch's outcome to the manager. An unknown outcome is dropped: it means that leadership was lost."""
         if outcome.result is not None:
-            self._settled(batch, outcome.result)
+            self._report_result(batch, outcome.result)
         elif outcome.fate is Fate.REFUSED:
-            self.cluster.after(RETRY_S, self._settled, batch, None)
+            self.cluster.after(RETRY_S, self._report_result, batch, None)
 
-    def _settled(self, batch: Batch, result: Result | None) -> None:
-        if self.goes_on:
+    def _report_result(self, batch: Batch, result: Result | None) -> None:
+        if self.is_active:
             self.manager.on_outcome(batch, None if result is None else result.verdict, self.moment)
-            self.look_soon()
+            self.step_soon()
 
-    def meet(self) -> None:
+    def check_members(self) -> None:
         """Notify the manager if the Raft membership has changed."""
         if self.memberships is not None and self.memberships.have_changed():
             self.manager.members_changed(self.moment)
-            self.look_soon()
+            self.step_soon()
 
     # ---- agents ----
 
-    def hear(self, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
-        if self.goes_on:
+    def receive(self, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
+        if self.is_active:
             key = SessionKey(agent.id, session.name, self.node.id)
             self.sessions[key] = (agent, session)
             self.manager.feed(key, message, self.moment)
-            self.look_soon()
+            self.step_soon()
 
-    def _do(self, effect: Effect) -> None:
+    def _carry_out(self, effect: Effect) -> None:
         match effect:
             case Send(key, message):
                 if key in self.sessions:
                     agent, session = self.sessions[key]
-                    carry(self.cluster, self.node, agent.node, session, partial(agent.hear, session, message))
+                    send_frame(self.cluster, self.node, agent.node, session, partial(agent.receive, session, message))
             case Confirm(keys):
                 self._confirm(keys)
             case Probe(node_id, _):
                 self._probe(node_id)
 
     def _confirm(self, keys: tuple[SessionKey, ...]) -> None:
-        if self.goes_on:
-            self.node.requests.read(partial(self._confirmed, keys))
+        if self.is_active:
+            self.node.requests.read(partial(self._on_confirmed, keys))
 
-    def _confirmed(self, keys: tuple[SessionKey, ...], why: str) -> None:
+    def _on_confirmed(self, keys: tuple[SessionKey, ...], why: str) -> None:
         if why:
             self.cluster.after(RETRY_S, self._confirm, keys)
-        elif self.goes_on:
+        elif self.is_active:
             self.manager.dispatcher.on_leadership_confirmed(keys)
-            self.look_soon()
+            self.step_soon()
 
     def _probe(self, node_id: str) -> None:
         """Simulate dialing a node: the dial is refused if the node is down, and times out across a cut."""
@@ -163,18 +163,18 @@ class Leading:
         path, back = (self.node.id, target.id), (target.id, self.node.id)
         hangs = path in self.cluster.network.cuts or back in self.cluster.network.cuts
         refused = not hangs and target.core is None
-        self.cluster.after(PROBE_TIMEOUT_S if hangs else 0.002, self._probed, node_id, refused)
+        self.cluster.after(PROBE_TIMEOUT_S if hangs else 0.002, self._on_probed, node_id, refused)
 
-    def _probed(self, node_id: str, refused: bool) -> None:
-        if self.goes_on:
+    def _on_probed(self, node_id: str, refused: bool) -> None:
+        if self.is_active:
             self.manager.health.on_probe_result(node_id, refused, self.moment)
-            self.look_soon()
+            self.step_soon()
 
 
 class LeaderMembers:
     """The role manager's view of the Raft membership on a simulated leader. Requests are answered by callback."""
 
-    def __init__(self, leading: Leading) -> None:
+    def __init__(self, leading: LeaderManager) -> None:
         self.leading = leading
         self._known: Memberships | None = None
 
@@ -194,12 +194,12 @@ class LeaderMembers:
         before, self._known = self._known, self.memberships()
         return before != self._known
 
-    def ask(self, request: MembershipRequest) -> None:
-        self.leading.node.requests.change((change_of(request),), self._answered)
+    def submit(self, request: MembershipRequest) -> None:
+        self.leading.node.requests.change((change_of(request),), self._on_result)
 
-    def _answered(self, refused: Refused | None) -> None:
-        if self.leading.goes_on:
+    def _on_result(self, refused: Refused | None) -> None:
+        if self.leading.is_active:
             refusal = None if refused is None else Refusal(refused.rule, refused.reason)
             self.leading.manager.on_membership_result(refusal, self.leading.moment)
             self.leading.cluster.counts["memberships changed" if refused is None else "memberships refused"] += 1
-            self.leading.look_soon()
+            self.leading.step_soon()

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from swarmtui.raft.effects import Role
 from swarmtui.raft.inputs import LeaderLost, Tick, Unreachable
-from swarmtui.sim.disk import Ruin
+from swarmtui.sim.disk import CrashKind
 from swarmtui.sim.files import StoredDisk
-from swarmtui.sim.link_trouble import LinkTrouble
-from swarmtui.sim.member_trouble import MemberTrouble
+from swarmtui.sim.link_faults import LinkFaults
+from swarmtui.sim.member_changes import MemberChanges
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
@@ -16,10 +16,10 @@ EFFECTS_UNTIL_CRASH_MAX = 30
 TICKS_OF_A_BURST_MAX = 20
 
 
-class PowerTrouble:
+class NodeFaults:
     """Node faults: crashes, pauses, and disks that hang, fail or lose data."""
 
-    def __init__(self, cluster: Testbed, links: LinkTrouble, members: MemberTrouble) -> None:
+    def __init__(self, cluster: Testbed, links: LinkFaults, members: MemberChanges) -> None:
         self.cluster = cluster
         self.links = links
         self.members = members
@@ -28,56 +28,67 @@ class PowerTrouble:
     def _any_node(self) -> SimulatedNode:
         return self.rng.choice(list(self.cluster.nodes.values()))
 
-    def _victim(self) -> SimulatedNode:
+    def _choose_target(self) -> SimulatedNode:
         leader = self.cluster.leader
         return leader if leader is not None and self.rng.random() < LEADER_SHARE else self._any_node()
 
-    def _for_a_while(self) -> float:
+    def _fault_duration(self) -> float:
         return self.rng.expovariate(1.0) * self.cluster.parameters.fault_s
 
     # ---- crashes ----
 
     def crash_one(self) -> None:
-        self.crash(self._victim())
+        self.crash(self._choose_target())
 
     def kill_one(self) -> None:
         """Kill a node's process. The machine stays up, so unsynced writes survive."""
-        self.crash(self._victim(), Ruin.KILLED)
+        self.crash(self._choose_target(), CrashKind.KILLED)
 
     def crash_midway(self) -> None:
         """Plan a crash between two effects, so that only some of a step's messages and writes happen."""
-        self._victim().effects_left = self.rng.randint(1, EFFECTS_UNTIL_CRASH_MAX)
+        self._choose_target().effects_left = self.rng.randint(1, EFFECTS_UNTIL_CRASH_MAX)
 
     def cut_power(self) -> None:
         """Crash all nodes at once."""
         for node in self.cluster.nodes.values():
             self.crash(node)
 
-    def crash(self, node: SimulatedNode, ruin: Ruin = Ruin.POWER) -> None:
+    def crash(self, node: SimulatedNode, kind: CrashKind = CrashKind.POWER) -> None:
         """Crash a node, let its peers notice the broken connections, and restart it after a random time."""
         if node.core is None:
             return
         cluster = self.cluster
         term, led = node.core.term, node.core.role.kind is Role.LEADER
-        node.crash(ruin)
-        cluster.counts["crashes" if ruin is Ruin.POWER else f"crashes ({ruin})"] += 1
+        node.crash(kind)
+        cluster.counts["crashes" if kind is CrashKind.POWER else f"crashes ({kind})"] += 1
         for peer in cluster.nodes.values():
             if peer is not node:
-                cluster.after(self.rng.expovariate(500.0), self._lost, peer, peer.life, node, node.life, led, term)
-        cluster.after(self._for_a_while(), self._restart, node, node.life)
+                cluster.after(
+                    self.rng.expovariate(500.0),
+                    self._report_crash,
+                    peer,
+                    peer.incarnation,
+                    node,
+                    node.incarnation,
+                    led,
+                    term,
+                )
+        cluster.after(self._fault_duration(), self._restart, node, node.incarnation)
 
-    def _lost(self, peer: SimulatedNode, life: int, node: SimulatedNode, node_life: int, led: bool, term: int) -> None:
+    def _report_crash(
+        self, peer: SimulatedNode, incarnation: int, node: SimulatedNode, node_incarnation: int, led: bool, term: int
+    ) -> None:
         """Tell a peer that the crashed node is unreachable, and that its leader is lost if that leader is still
         down.
         """
-        if peer.life != life or peer.core is None or (peer.id, node.id) in self.cluster.network.cuts:
+        if peer.incarnation != incarnation or peer.core is None or (peer.id, node.id) in self.cluster.network.cuts:
             return
         peer.feed(Unreachable(node.id))
-        if led and node.life == node_life:
+        if led and node.incarnation == node_incarnation:
             peer.feed(LeaderLost(node.id, term))
 
-    def _restart(self, node: SimulatedNode, life: int) -> None:
-        if node.core is None and node.life == life and not node.is_out:
+    def _restart(self, node: SimulatedNode, incarnation: int) -> None:
+        if node.core is None and node.incarnation == incarnation and not node.is_out:
             self.start(node)
 
     def start(self, node: SimulatedNode) -> None:
@@ -95,10 +106,10 @@ class PowerTrouble:
             self.cluster.note(node.id, "pause", None)
             self.cluster.counts["pauses"] += 1
             node.paused_until = self.cluster.now
-            self.cluster.after(self._for_a_while() * 2, self._resume, node, node.life)
+            self.cluster.after(self._fault_duration() * 2, self._resume, node, node.incarnation)
 
-    def _resume(self, node: SimulatedNode, life: int) -> None:
-        if node.life == life and node.paused_until is not None:
+    def _resume(self, node: SimulatedNode, incarnation: int) -> None:
+        if node.incarnation == incarnation and node.paused_until is not None:
             node.resume()
 
     def tick_burst(self) -> None:
@@ -114,26 +125,26 @@ class PowerTrouble:
         node = self._any_node()
         if node.core is None:
             return
-        how = self.rng.choice(["hangs", Ruin.IO_ERROR, Ruin.NO_SPACE])
+        how = self.rng.choice(["hangs", CrashKind.IO_ERROR, CrashKind.NO_SPACE])
         self.cluster.note(node.id, f"disk {how}", None)
-        if isinstance(how, Ruin):
+        if isinstance(how, CrashKind):
             self.crash(node, how)
         else:
             node.hung = True
-            self.cluster.after(self._for_a_while() * 4, self._give_up, node, node.life)
+            self.cluster.after(self._fault_duration() * 4, self._crash_hung_node, node, node.incarnation)
 
-    def _give_up(self, node: SimulatedNode, life: int) -> None:
-        if node.life == life:
+    def _crash_hung_node(self, node: SimulatedNode, incarnation: int) -> None:
+        if node.incarnation == incarnation:
             self.crash(node)
 
-    def copy_or_put_back(self) -> None:
+    def back_up_or_restore(self) -> None:
         """Back up a running node's directory, or restore the backup on a stopped node if a quorum stays intact."""
         node = self._any_node()
         if not isinstance(node.disk, StoredDisk) or node.is_out or node.suspect:
             return
         if node.core is not None:
-            node.disk.copy_directory()
-        elif self.members.may_lose(node) and node.disk.put_copy_back():
+            node.disk.take_backup()
+        elif self.members.may_lose(node) and node.disk.restore_backup():
             node.suspect = True
             self.cluster.note(node.id, "its directory is restored from an older copy", None)
             self.cluster.counts["copies put back"] += 1
@@ -143,7 +154,9 @@ class PowerTrouble:
 
         Only a minority is damaged, since no algorithm survives more. A node that detects damage stays down.
         """
-        down = [node for node in self.cluster.nodes.values() if node.core is None and not node.is_out and node.life]
+        down = [
+            node for node in self.cluster.nodes.values() if node.core is None and not node.is_out and node.incarnation
+        ]
         if not down:
             return
         node = self.rng.choice(down)
