@@ -1,4 +1,4 @@
-"""Reads that ask a quorum by themselves: who is asked, and what is done when that is not enough."""
+"""Quorum reads: which managers are asked, and the fallback when their attestations are not enough."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from swarmtui.client.routing import hedged_requests
 from swarmtui.wire.key_calls import Attest, Attestation
 from tests.client.conftest import connected, node_id
 
-PEERS = 2  # beside the giver, of five
-IMPATIENCE_S = 0.1  # with a word that will not come
+PEERS = 2  # asked in addition to the source, with five managers
+IMPATIENCE_S = 0.1  # the attestation timeout in tests where one never arrives
 
 
 @pytest.fixture
 async def warm(world):
-    """A client that has written, so that it knows the leader, and has a connection to every manager."""
+    """A client that knows the leader and is connected to every manager."""
     await world.start()
     async with connected(world) as cluster:
         await cluster.kv.put("color", "green")
@@ -32,7 +32,7 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def asked(world, kind: str = "Attest") -> dict[str, int]:
-    """How often each was asked, where it was."""
+    """Return how many calls of this kind each node received, omitting zeros."""
     return {name: node.calls[kind] for name, node in world.nodes.items() if node.calls[kind]}
 
 
@@ -50,7 +50,7 @@ async def read(cluster, manager: str = "") -> None:
 
 @asynccontextmanager
 async def quickly():
-    """Within the patience with a word, and long before any other."""
+    """Assert that the block takes far less than the read timeout."""
     began = trio.current_time()
     yield
     assert trio.current_time() - began < lookups.TIMEOUT_S / 4
@@ -81,7 +81,7 @@ async def test_the_leader_is_asked_wherever_it_stands(world):
 
 
 async def test_a_client_that_reads_once_dials_nobody_for_it(world, monkeypatch):
-    monkeypatch.setattr(hedged_requests, "QUIET_S", 60.0)  # a busy machine is no silent manager
+    monkeypatch.setattr(hedged_requests, "QUIET_S", 60.0)  # so that a busy machine does not trigger hedging
     await world.start()
     async with connect(world.directory) as cluster:
         assert await cluster.kv.get("color") is None
@@ -116,7 +116,7 @@ async def test_who_only_reads_learns_of_the_leader_from_what_is_said(world):
 
 
 async def test_a_later_term_is_believed_and_the_new_leader_asked_from_then_on(world, warm):
-    """The deposed one does not know it yet: it goes on saying that it leads."""
+    """The deposed leader does not know it yet, and still claims to lead."""
     await read(warm)
     world.nodes["n5"].role = "leader"
     for name in ("n2", "n3", "n4", "n5"):

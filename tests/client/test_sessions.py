@@ -1,4 +1,4 @@
-"""A write that is sent again: applied once, and answered with the result of its first time."""
+"""A retried write is applied once and returns the result of its first attempt."""
 
 import pytest
 import trio
@@ -17,7 +17,7 @@ from swarmtui.wire.node_calls import Fate, Outcome, Propose
 
 @pytest.fixture
 def hasty(monkeypatch):
-    """Looks who leads soon after a call."""
+    """Make the watchdog check for a new leader sooner."""
     monkeypatch.setattr(write_watchdog, "LATE_AFTER_S", 0.02)
     monkeypatch.setattr(write_watchdog, "POLL_INTERVAL_S", 0.02)
 
@@ -116,7 +116,7 @@ async def test_what_a_deposed_leader_had_not_kept_is_asked_of_the_next(world, cl
 
 
 async def test_in_doubt_nothing_is_called_refused(world, cluster):
-    """The first copy may have been applied: that nobody takes the second is no answer."""
+    """The first attempt may have been applied, so a refusal of the second proves nothing."""
     await cluster.kv.put("warm", "")
     old = world.nodes["n1"]
     old.swallows = 1

@@ -1,4 +1,4 @@
-"""Writes: done, refused or unknown, many in one call, and on to the next manager."""
+"""Writes: their outcomes, batching, and failover to another manager."""
 
 import contextlib
 import gc
@@ -47,7 +47,7 @@ async def test_writes_of_one_moment_share_a_call_and_each_is_judged_alone(world,
 
 
 async def test_a_write_that_is_answered_leaves_nothing_to_the_garbage_collector(cluster):
-    await cluster.kv.put("a", b"1")  # who leads is known from here on
+    await cluster.kv.put("a", b"1")  # now the leader is known
     gc.collect()
     gc.disable()
     try:
@@ -75,7 +75,7 @@ async def test_a_manager_that_is_gone_is_passed_over(world, cluster):
 
 
 async def test_when_the_leader_dies_under_a_write_it_goes_to_any_survivor_at_once(world, cluster):
-    """It waits there for the next leader: asking everybody who leads is in vain while nobody does."""
+    """The survivor waits for the next leader, so polling the managers would only add delay."""
     await cluster.reports()
     await cluster.kv.put("a", "1")
     world.nodes["n1"].deaf_to = (Propose,)
@@ -123,11 +123,10 @@ def full(world, monkeypatch):
 
 @pytest.mark.parametrize("what", [no_leader, demoted, full])
 async def test_a_write_that_nobody_took_in_time_is_refused_for_want_of_a_leader(world, cluster, monkeypatch, what):
-    """Found by the nemesis under seed 440744: it failed, and said nothing of what became of it."""
     await cluster.kv.put("a", "1")
     what(world, monkeypatch)
     with pytest.raises(NoLeader):
-        await cluster.transact(Transaction((Put("a", b"2"),)), timeout_s=-1.0)  # the time is over when the answer comes
+        await cluster.transact(Transaction((Put("a", b"2"),)), timeout_s=-1.0)  # expired before the answer arrives
     assert world.store.get(KeyValue, "a").value == b"1"
 
 
@@ -137,13 +136,13 @@ async def test_a_leader_that_fell_silent_is_looked_at_before_it_is_given_a_write
     world.nodes["n1"].fall_silent()
     world.nodes["n2"].role, world.nodes["n2"].term = "leader", 4
     await cluster.kv.put("a", "2")
-    assert world.nodes["n1"].calls["Propose"] == 1  # the first: it was not given the other and then given up
+    assert world.nodes["n1"].calls["Propose"] == 1  # only the first write
     assert world.batches == [("n1", 1), ("n2", 1)]
     assert cluster.leader == "n2"
 
 
 async def test_the_other_side_of_a_partition_is_asked_as_well(world, cluster):
-    """n1 leads no more and does not know it yet; n3 leads the majority."""
+    """n1 is deposed but does not know it yet; n3 leads the majority."""
     await cluster.kv.put("a", "1")
     old = world.nodes["n1"]
     old.role, old.heard = "leader", ("n1", "n2")
@@ -154,7 +153,6 @@ async def test_the_other_side_of_a_partition_is_asked_as_well(world, cluster):
 
 
 async def test_a_manager_that_lost_its_leader_between_the_look_and_the_write_is_not_the_last_word(world, cluster):
-    """The write goes to the next leader in the same attempt; it is not handed back to wait for another one."""
     first, next_leader = world.nodes["n1"], world.nodes["n3"]
 
     def loses(call: Propose) -> tuple[Outcome, ...]:
@@ -233,7 +231,7 @@ async def test_a_fault_of_the_node_leaves_the_outcome_unknown(world, cluster):
 
 
 async def test_an_answer_that_no_frame_holds_leaves_the_outcome_unknown(world, cluster):
-    """The write may have been applied: what failed is telling so."""
+    """The write may have been applied; only the answer failed."""
     refused = Outcome(Fate.REFUSED, None, "conflict", "." * FRAME_BYTES_MAX)
     world.nodes["n1"].refuse = refused
     with pytest.raises(Unknown, match="bytes, at most"):
@@ -247,11 +245,11 @@ async def test_one_look_finds_the_leader_for_many_writes(world, cluster):
 
 
 async def test_during_an_election_a_manager_that_hears_a_quorum_is_enough(world):
-    """It knows of the leader before we do, or waits for the next one; nobody waits for those that say nothing."""
+    """That manager can forward the write, so the client need not wait for the silent ones."""
     await world.start(leader="")
     for name in ("n1", "n2"):
         world.nodes[name].fall_silent()
-    world.nodes["n6"].role = "leader"  # somewhere there is one
+    world.nodes["n6"].role = "leader"  # so that the fake managers accept the write
     async with connected(world) as cluster:
         with trio.fail_after(10):
             await cluster.reports(for_writing=True, timeout_s=60)

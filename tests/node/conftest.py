@@ -1,5 +1,4 @@
-"""A member of the consensus as it is on its first day, under the driver that a node runs it with; and one that leads alone, over
-a disk that is a promise, so every order of events can be chosen."""
+"""Helpers that run a fresh Raft member under the node's driver, with a disk whose timing the test controls."""
 
 from __future__ import annotations
 
@@ -23,11 +22,11 @@ from swarmtui.raft.options import RaftOptions
 from swarmtui.store import Store
 
 UNWIRED = Wiring(lambda message: None, lambda effect: None, lambda effect: None, lambda index: None, lambda: None)
-"""No network, no disk and nobody who wants to know: what the driver itself does is watched by its core and its store."""
+"""Wiring with no network, disk or listeners, for tests that inspect only the core and the store."""
 
 
 class AtOnce:
-    """A DiskWorker that does everything in the caller's turn."""
+    """A DiskWorker that runs all work synchronously."""
 
     def begin(self, done: Any, work: Any, *arguments: Any) -> None:
         work(*arguments)
@@ -37,7 +36,7 @@ class AtOnce:
 
 
 def newborn(members: Configuration, id: str = "a", election_timeout_s: float = 0.5) -> Consensus:
-    """The member `id` of these, whose disk has the genesis and nothing else. It runs as soon as the test wires it."""
+    """Return the driver of the member `id`, whose log holds only the genesis entry. It is not running yet."""
     genesis = Entry(1, 1, EntryKind.CONFIGURATION, encode_configuration(members))
     core = RaftCore(
         node_id=id,
@@ -54,7 +53,7 @@ ALONE = Configuration(voters=(Member("a", "n1", "127.0.0.1:1"),))
 
 
 class PromisedDisk:
-    """Writes are durable when the test says so."""
+    """A fake disk that reports writes as durable immediately or, while `held`, on `release`."""
 
     def __init__(self, consensus: Consensus) -> None:
         self.writes: list[Write] = []

@@ -1,4 +1,4 @@
-"""What a manager answers to a client that reads from a quorum: at once, unconfirmed, with its word."""
+"""A manager's answers to a quorum read: immediate, unconfirmed, and with an attestation."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A long work beside the event loop, in the same interpreter; and what is left of it afterwards."""
+"""Taking and releasing snapshots in the background without stalling the event loop."""
 
 from __future__ import annotations
 
@@ -31,13 +31,12 @@ from tests.node.conftest import AtOnce
 
 
 def test_a_long_work_rests_for_as_long_as_it_computed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A snapshot of a million keys kept the interpreter for itself: a write waited 150 ms for its dozen system calls."""
     clock = 0.0
     rests: list[float] = []
     monkeypatch.setattr(time, "thread_time", lambda: clock)
     monkeypatch.setattr(time, "sleep", rests.append)
     for step in resting(iter([0.001, 0.002, 1.0])):
-        clock += step  # what the caller makes of each step
+        clock += step  # the time that the step computes
     assert rests == pytest.approx([0.001, 0.002, REST_MAX_S])
 
 
@@ -53,7 +52,6 @@ def filled(*keys: str) -> Store:
 
 
 def test_what_is_let_go_leaves_the_process(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A manager with 100,000 keys kept 80 MB of what a snapshot had taken the place of."""
     frozen = filled("a", "b").freeze()
     done: list[str] = []
     monkeypatch.setattr(
@@ -67,7 +65,7 @@ def test_what_is_let_go_leaves_the_process(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_entries_are_forgotten_part_by_part(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of a million keys all at once, to give their 300 MB back stopped the writes for up to 130 ms."""
+    """Releasing 300 MB at once would stall writes for over 100 ms."""
     done: list[str] = []
     entries = [Entry(number, 1, EntryKind.TRANSACTIONS, b"x" * 20_000) for number in range(1, 5_001)]
     monkeypatch.setattr(compaction_module, "give_back", lambda: done.append(f"given back, {len(entries)} are left"))
@@ -87,7 +85,7 @@ def test_entries_are_forgotten_part_by_part(monkeypatch: pytest.MonkeyPatch) -> 
 @pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="other libraries have no such call")
 def test_memory_that_was_freed_is_given_back() -> None:
     held = [bytes(16_000) for _ in range(5_000)]
-    last = held.pop()  # the end of the heap, which alone would shrink by itself
+    last = held.pop()  # pins the end of the heap, which would otherwise shrink without help
     del held
     before = psutil.Process().memory_info().rss
     give_back()
@@ -96,7 +94,6 @@ def test_memory_that_was_freed_is_given_back() -> None:
 
 
 async def test_a_snapshot_that_is_asked_for_while_another_is_written_is_taken_too(nursery: trio.Nursery) -> None:
-    """It was forgotten with the end of the other, and whoever had asked waited for what they had written since."""
     store, taken = filled("a"), list[int]()
     consensus: Any = SimpleNamespace(
         store=store,
@@ -125,7 +122,7 @@ async def test_a_snapshot_that_is_asked_for_while_another_is_written_is_taken_to
 
 @pytest.mark.parametrize(("own", "due_mib"), [("a", 32.0), ("b", 37.4), ("c", 42.7)])
 def test_managers_take_turns_though_all_apply_the_same(own: str, due_mib: float) -> None:
-    """Of a million keys all wrote their snapshots at once, for six seconds, and the rate of writes fell to a third."""
+    """Simultaneous snapshots on all managers would cut the write rate to a third."""
     rung = list[float]()
     written = 0.0
     core = SimpleNamespace(
@@ -156,7 +153,7 @@ def test_managers_take_turns_though_all_apply_the_same(own: str, due_mib: float)
 async def test_the_bytes_of_what_was_discarded_are_freed_beside_the_log(
     nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch, effect: Compact | InstallSnapshot, steps: list[str]
 ) -> None:
-    """Their deletion held up the log for 140 to 300 ms, on its own thread."""
+    """Deleting them on the log's thread would stall it for up to 300 ms."""
     monkeypatch.setattr(
         compaction_module, "_forget_entries", lambda entries: iter(["forgotten"] if entries is ENTRIES else [])
     )
@@ -200,7 +197,7 @@ async def test_a_state_that_was_saved_is_let_go_beside_the_event_loop_also_when_
 
 
 async def test_a_follower_keeps_its_own_rows_where_its_leaders_snapshot_has_the_same() -> None:
-    """Rows that nothing had changed were there twice until the old ones were let go, and came to lie in new memory."""
+    """Otherwise unchanged rows would be in memory twice."""
     leader, follower = filled("a", "b"), filled("a", "b")
     leader.apply(2, 1, encode_transactions([encode(Transaction((Put("b", b"changed"),)))], 2.0))
     own = follower.freeze().tables["kv"]

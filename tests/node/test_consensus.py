@@ -1,4 +1,4 @@
-"""The driver of the core: when it ticks, how it shares its time, and that what is wrong ends the node."""
+"""The Raft driver: when it ticks, how it shares the event loop, and that errors end the node."""
 
 from types import SimpleNamespace
 
@@ -35,7 +35,7 @@ async def test_reads_are_confirmed_by_a_leader(alone):
 
 
 class Beating:
-    """A core that wants a tick every tenth of a second, as a leader does, and counts what it is fed."""
+    """A fake core that wants a tick every 0.1 s, like a leader, and records its inputs."""
 
     def __init__(self) -> None:
         self.now = trio.current_time()
@@ -77,7 +77,7 @@ async def test_a_deadline_that_was_put_off_wakes_nobody_for_nothing(nursery, aut
     nursery.start_soon(consensus.run, UNWIRED)
     await trio.sleep(0.05)
     core.fed.clear()
-    core.deadline = trio.current_time() + 0.1  # a turn does not hurry to tell trio
+    core.deadline = trio.current_time() + 0.1  # the driver does not postpone its timer right away
     consensus.turn()
     await trio.sleep(0.08)
     assert core.fed == []
@@ -86,7 +86,7 @@ async def test_a_deadline_that_was_put_off_wakes_nobody_for_nothing(nursery, aut
 
 
 async def test_a_deadline_that_would_soon_have_come_is_put_off_at_once(nursery, autojump_clock):
-    """Else a leader that is always about to tell of a commit would be woken up every few milliseconds, for nothing."""
+    """Otherwise a leader that keeps postponing a commit notice would wake up needlessly every few milliseconds."""
     core = Beating()
     core.deadline = core.now + SOON_S / 2
     consensus = driven(core)
@@ -102,7 +102,7 @@ async def test_a_deadline_that_would_soon_have_come_is_put_off_at_once(nursery, 
 
 
 class LongLog(Beating):
-    """Wants a long log to be applied, all at once."""
+    """A fake core that commits a long log all at once."""
 
     def __init__(self, entries: tuple[Entry, ...]) -> None:
         super().__init__()
@@ -132,7 +132,7 @@ async def test_heartbeats_go_on_while_a_long_log_is_applied(nursery, autojump_cl
     await trio.testing.wait_all_tasks_blocked()
     assert core.fed.count(Applied) == 1000 * 0.002 / APPLY_SLICE_S
     assert core.fed.count(Tick) >= 15
-    assert Gap not in core.fed  # the machine was at work, it did not sleep
+    assert Gap not in core.fed  # being busy is not a gap
 
 
 async def test_of_heavy_entries_few_are_applied_at_once(nursery):
@@ -169,7 +169,7 @@ async def test_a_violation_that_a_call_brings_to_light_ends_the_node_and_is_not_
 
 
 async def test_a_turn_that_a_call_began_and_that_failed_half_way_is_the_last():
-    """Its Write never reached the disk; the report of the next one would vouch for it."""
+    """Its Write never reached the disk, so acknowledging a later Write would wrongly cover it."""
 
     def fail(effect) -> None:
         raise ValueError("a fault of this program")

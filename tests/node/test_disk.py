@@ -1,4 +1,4 @@
-"""The way to the disk: what is written at once, what is left to the thread, and that a slow disk does not stop the loop."""
+"""Which disk writes the event loop waits for, and that a slow disk does not stall it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from swarmtui.raft.inputs import Written
 
 
 class Thread:
-    """A DiskWorker that is as quick as the test says, and notes what is asked of it."""
+    """A fake DiskWorker that is quick or slow as the test chooses, and records its calls."""
 
     def __init__(self) -> None:
         self.is_quick = True
@@ -70,9 +70,9 @@ def want(disk: Disk, *sequences: int) -> Written | None:
 async def test_what_a_good_disk_writes_is_reported_in_the_step_that_wants_it(disk, thread, reported):
     assert want(disk, 1, 2) == Written(2)
     assert want(disk, 3) == Written(3)
-    assert disk.begin(lambda: True) is None  # nothing is wanted
+    assert disk.begin(lambda: True) is None  # nothing is queued
     assert thread.told == ["waits for [1, 2]", "waits for [3]"]
-    assert reported == []  # once is enough
+    assert reported == []  # they were already returned by `begin`
 
 
 async def test_what_a_slow_disk_writes_is_reported_later_with_what_has_come_meanwhile(disk, thread, reported):

@@ -1,4 +1,4 @@
-"""What a manager says of its disk as a whole, and when it refuses writes for it."""
+"""The manager's periodic disk check, and when it makes the manager refuse writes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Leading is one nursery: opened when the leader's own first entry is applied, and over before another one opens."""
+"""The manager's loops start once the leader's first entry is applied, and two terms never overlap."""
 
 from types import SimpleNamespace
 
@@ -20,7 +20,7 @@ FOLLOWS = RoleChanged(Role.FOLLOWER, 9, "there", Why("leader-heard", leader="the
 
 
 class Leaderships:
-    """What leads, as the node would: records who is open, and how each one ends."""
+    """A fake for the manager's loops that records which terms are running."""
 
     def __init__(self) -> None:
         self.open: list[int] = []
@@ -77,7 +77,7 @@ async def test_the_next_one_waits_until_the_last_has_ended(keeper):
     keeper.role_changed(FOLLOWS)
     keeper.role_changed(leads(4))
     await settled()
-    assert leaderships.open == [2]  # cancelled, and not yet over
+    assert leaderships.open == [2]  # cancelled, but not finished yet
     leaderships.slow_end.set()
     await settled()
     assert leaderships.open == [4]

@@ -1,4 +1,4 @@
-"""The log as people see it says of an entry that changed nothing that it did."""
+"""The displayed log marks entries that had no effect."""
 
 from __future__ import annotations
 
@@ -13,4 +13,4 @@ async def test_a_refused_compare_and_swap_says_that_it_changed_nothing(alone):
     core, store = consensus.core, consensus.store
     told = [line.text for line in log_lines(core, store, 1, core.log.last, core.log.commit).lines]
     assert told[-2:] == ["put a = 1", "no change: put a = 2 if version 9"]
-    assert not told[1].startswith("no change")  # a leader's first entry is not meant to change anything
+    assert not told[1].startswith("no change")  # a no-op entry is not marked

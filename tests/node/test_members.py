@@ -1,4 +1,4 @@
-"""Members of the consensus and the nodes that they are; whom a node dials, by all who say where managers listen."""
+"""Mapping Raft members to nodes, and choosing the addresses that a node dials."""
 
 import attrs
 
@@ -61,7 +61,7 @@ def test_a_node_that_leaves_as_one_member_while_it_enters_as_another_is_one_node
 
 
 def test_a_node_that_was_removed_and_is_back_is_told_of_like_any_other():
-    """The configuration by nodes named a member that was removed, which no configuration may: every manager died of it."""
+    """A configuration that listed the node as both voter and removed would be invalid."""
     back = Configuration((A, B, C2), removed=("c", "c.1"))
     told = by_nodes(attrs.evolve(STATUS, configuration=back))
     assert [member.id for member in told.configuration.voters] == ["a", "b", "c"]
@@ -101,7 +101,7 @@ def order(term: int, index: int, **managers: str) -> Assignment:
 def test_who_manages_no_more_passes_on_who_does():
     former, lost = ManagerAddresses({"a": "h:1"}), ManagerAddresses({"a": "h:1"})
     lost.told(order(3, 5, a="h:1"))
-    assert not lost.told(former.directions("s", "no manager"))  # it has heard of nobody since, either
+    assert not lost.told(former.directions("s", "no manager"))  # the former manager knows nothing newer yet
     former.told(order(4, 1, b="h:2"))
     assert lost.told(former.directions("s", "no manager"))
     assert lost.to_dial(None) == {"b": "h:2"}

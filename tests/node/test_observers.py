@@ -1,4 +1,4 @@
-"""What an observer is told: everything that the ring holds, however much, and where that ends."""
+"""An observer receives all buffered events, however many there are."""
 
 from __future__ import annotations
 

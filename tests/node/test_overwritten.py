@@ -1,4 +1,4 @@
-"""What becomes of writes in whose place other entries stand: one of five voters whose peers are played by the test."""
+"""The outcome of writes whose entries are overwritten. The test plays the four peers of one member."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def vote(source: str, term: int, *, pre: bool = False) -> Received:
 
 
 def entries_of(source: str, term: int, entries: tuple[Entry, ...], commit: int) -> Received:
-    """The leader of this term fills the log from its second entry on."""
+    """Return an Append from this term's leader that replaces the log from index 2."""
     message = Append(
         cluster="c", source=source, target="a", term=term, session=1, previous_index=1, previous_term=1,
         commit=commit, entries=entries,
@@ -68,7 +68,7 @@ def heard(consensus: Consensus) -> Heard:
 
 
 async def lead(heard: Heard) -> None:
-    """a leads term 2; its first entry has index 2."""
+    """Make `a` the leader of term 2. Its first entry has index 2."""
     await heard(CampaignAsked(), vote("b", 2, pre=True), vote("c", 2, pre=True), vote("b", 2), vote("c", 2))
 
 
@@ -78,14 +78,13 @@ async def lead(heard: Heard) -> None:
     ids=["the first entry of a leader", "a change of members"],
 )
 async def test_a_write_in_whose_place_no_transactions_stand_is_refused_at_once(consensus, heard, instead):
-    """The entry with which a new leader begins is what stands there most often."""
     await lead(heard)
     outcomes: list = []
     consensus.proposals.begin(Bundle.of([put("k", b"1"), put("k", b"2")]), 2, outcomes.extend)
     await trio.testing.wait_all_tasks_blocked()
     assert consensus.core.log.last == 4
     await heard(entries_of("b", 3, (Entry(2, 2, EntryKind.NOOP), instead), commit=2))
-    assert outcomes == []  # who knows
+    assert outcomes == []  # still undecided
     await heard(entries_of("b", 3, (Entry(2, 2, EntryKind.NOOP), instead, Entry(4, 3, EntryKind.NOOP)), commit=4))
     assert [(one.fate, one.rule) for one in outcomes] == [(Fate.REFUSED, "overwritten")] * 2
     assert consensus.proposals.count == 0
@@ -94,8 +93,10 @@ async def test_a_write_in_whose_place_no_transactions_stand_is_refused_at_once(c
 async def test_a_write_in_whose_place_this_node_appended_again_is_not_refused_while_another_may_have_it(
     consensus, heard
 ):
-    """a leads and gives two writes to c alone; b leads d and e, and overwrites them at a; a leads again and appends in
-    their place, which c, d and e never hear of; c is elected by d and e, and commits them after all."""
+    """As leader, a replicates two writes only to c. b is elected by d and e, and overwrites them on a. a is elected
+    again and appends at the same indexes, but reaches no majority. Then c is elected by d and e, and commits the first
+    writes after all.
+    """
     core, outcomes = consensus.core, {}
 
     def told(name: str):
@@ -111,7 +112,7 @@ async def test_a_write_in_whose_place_this_node_appended_again_is_not_refused_wh
     consensus.proposals.begin(Bundle.of([put("other", b"v")]), 4, told("second"))
     await trio.testing.wait_all_tasks_blocked()
     assert [entry.term for entry in core.entries(2, 4)] == [3, 4, 4]
-    assert outcomes == {}  # who knows
+    assert outcomes == {}  # still undecided
     await heard(entries_of("c", 5, (*held_by_c, Entry(5, 5, EntryKind.NOOP)), commit=5))
     assert [one.fate for one in outcomes["first"]] == [Fate.DONE, Fate.DONE]
     assert consensus.store.get(KeyValue, "k").value == b"2"

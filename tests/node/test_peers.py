@@ -1,4 +1,4 @@
-"""Connections to peers: when a refused dial is told, which is the only evidence of death there is."""
+"""Redialling peers, and reporting a refused dial, which is the only proof that a peer is dead."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Told:
 
 
 async def dialled(*answers: Exception) -> tuple[list[float], list[float]]:
-    """When dials were made and when a refusal was told, in seconds; the last answer is repeated."""
+    """Fail each dial with the next error, repeating the last. Return the times of the dials and reported refusals."""
     told, dials = Told(), []
     waiting = list(answers)
     began = trio.current_time()
@@ -47,8 +47,7 @@ async def test_a_refused_dial_is_told_at_once(autojump_clock):
 
 
 async def test_a_process_that_dies_under_the_dial_is_dialled_again_at_once(autojump_clock):
-    """Its listener is closed a moment after its connections: the first dial is taken and dropped, the next is refused. It
-    was dialled again only after 20 ms, and the election waited for that."""
+    """A dying process closes its listener last, so the first dial is accepted and dropped, and the next is refused."""
     _, told = await dialled(HungUp("reset"), Refused("nobody"))
     assert told
     assert told[0] < REDIAL_FIRST_S / 4
@@ -71,7 +70,7 @@ async def test_a_dial_refused_while_another_connection_stands_is_not_told(autoju
 
     async def dial(_node_id: str, _address: str):
         connection = SimpleNamespace(identity=SimpleNamespace(node_id="id2"))
-        nursery.start_soon(lambda: peers.adopt(connection, dialled_here=False))  # it dialled us meanwhile
+        nursery.start_soon(lambda: peers.adopt(connection, dialled_here=False))  # the peer dialled in meanwhile
         await trio.testing.wait_all_tasks_blocked()
         raise Refused("nobody")
 

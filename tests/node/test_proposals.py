@@ -1,4 +1,4 @@
-"""Writes through a leader that is alone: how many share an entry, what each is told, and when."""
+"""Proposals on a single-member cluster: batching into entries, outcomes and timeouts."""
 
 import trio
 import trio.testing
@@ -42,7 +42,7 @@ async def test_nothing_is_acknowledged_before_the_disk_has_it(alone):
 
 async def test_whoever_wants_clients_to_go_first_is_told_when_the_last_is_answered(alone):
     consensus, disk = alone
-    await consensus.proposals.all_answered()  # nobody waits
+    await consensus.proposals.all_answered()  # returns at once
     disk.held = True
     answered = trio.Event()
 
@@ -72,7 +72,7 @@ async def test_what_is_asked_while_the_disk_is_at_work_shares_the_next_entry(alo
         (outcomes[key],) = await consensus.proposals.submit([put(key, b"v")], term, 60)
 
     async with trio.open_nursery() as writers:
-        for key in ("first", "second", "third", "fourth"):  # one after another, each awake alone
+        for key in ("first", "second", "third", "fourth"):  # each in its own scheduler pass
             writers.start_soon(write, key)
             await trio.testing.wait_all_tasks_blocked()
         carried = [entry for write in disk.writes for entry in write.entries if entry.kind is EntryKind.TRANSACTIONS]

@@ -1,4 +1,4 @@
-"""What a watcher is told: each change in order and where it was, or the latest of each; also behind an index."""
+"""Watching every record change in order, including resuming after an index."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ Told = tuple[str, bytes | None, int]
 
 
 def write(store: Store, *operations: Put | Remove) -> list[Told]:
-    """One entry with a transaction for each; what was done."""
+    """Apply one entry with a transaction per operation, and return the changes that succeeded."""
     data = encode_transactions([encode(Transaction((operation,))) for operation in operations], 1.0)
     results = store.apply(store.index + 1, 1, data)
     return [
@@ -62,7 +62,7 @@ async def test_each_change_is_told_once_in_order_from_wherever_one_goes_on(seed,
         expected += write(store, *operations)
     observers = Observers("n1", Events("n1"), store=store)
     after, told = 1, []
-    while after < store.index:  # again and again by a stream of its own, that ends at any whole step
+    while after < store.index:  # resume with a new stream at random points
         steps = await until_index(
             observers.watch_records(WatchRecords((TABLE,), after=after, each=True)),
             chance.randint(after + 1, store.index),

@@ -1,4 +1,4 @@
-"""What a leader proposes while an earlier round is on its way: together, and soon whatever becomes of that round."""
+"""Proposals made while a replication round is in flight are batched, but never delayed for long."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ TWO = Configuration(voters=(Member("a", "n1", "127.0.0.1:1"), Member("b", "n2", 
 
 
 class Leader:
-    """`a` leads `b`, whose answers to entries come when the test says so. The disk is done at once."""
+    """The leader `a` with one follower, `b`, which replies when the test chooses. Disk writes complete instantly."""
 
     def __init__(self) -> None:
         self.consensus: Consensus = newborn(TWO)
@@ -56,7 +56,7 @@ class Leader:
         )
 
     async def lead(self, nursery: trio.Nursery) -> Leader:
-        """Elected, with its first entry committed; from then on nothing is answered unasked."""
+        """Elect `a` and commit its first entry, then stop replying automatically."""
 
         def disk(effect) -> None:
             if isinstance(effect, Write):
@@ -78,7 +78,7 @@ class Leader:
 
     @property
     def rounds(self) -> list[Append]:
-        """The messages that carried transactions."""
+        """The Append messages that carried transactions."""
         kinds = [{entry.kind for entry in message.entries} for message in self.asked]
         return [message for message, kind in zip(self.asked, kinds, strict=True) if EntryKind.TRANSACTIONS in kind]
 
@@ -86,10 +86,10 @@ class Leader:
 async def test_what_is_proposed_while_a_round_is_on_its_way_shares_the_next(nursery, autojump_clock):
     leader = await Leader().lead(nursery)
     async with trio.open_nursery() as writers:
-        for keys in (("a", "b", "c"), ("second",), ("third",)):  # one after another, each awake alone
+        for keys in (("a", "b", "c"), ("second",), ("third",)):  # each in its own scheduler pass
             writers.start_soon(leader.write, *keys)
             await trio.testing.wait_all_tasks_blocked()
-        leader.consensus.turn()  # whatever else brings it about
+        leader.consensus.turn()  # an unrelated turn must not send them
         assert len(leader.rounds) == 1
         leader.answer(leader.rounds[0])
         await trio.testing.wait_all_tasks_blocked()
@@ -101,7 +101,7 @@ async def test_what_is_proposed_while_a_round_is_on_its_way_shares_the_next(nurs
 
 
 async def test_as_much_as_is_on_its_way_follows_at_once(nursery, autojump_clock):
-    """So two clients with a write each hold one another up by nothing."""
+    """So two clients with one write each never wait for each other."""
     leader = await Leader().lead(nursery)
     async with trio.open_nursery() as writers:
         for keys in (("a", "b"), ("c",), ("d",)):
@@ -130,7 +130,7 @@ async def test_some_dozens_follow_at_once_however_many_are_on_their_way(nursery,
 
 
 async def test_a_round_that_takes_long_holds_nobody_up(nursery, autojump_clock):
-    """As over a slow link, or to a follower that is gone: several are on their way then."""
+    """This happens on a slow link, or if a follower is down."""
     leader = await Leader().lead(nursery)
     began = trio.current_time()
     async with trio.open_nursery() as writers:
@@ -156,7 +156,7 @@ async def test_a_lone_write_waits_for_no_round(nursery, autojump_clock):
 
 
 async def test_writes_that_come_long_after_the_last_round_are_no_sign_that_the_machine_slept(nursery, autojump_clock):
-    """When the driver looks at the clock before it hands them over, as while it applies a long log."""
+    """The driver can check the clock before it flushes them, for example while applying a long log."""
     leader = await Leader().lead(nursery)
     leader.answers = True
     await leader.write("first")

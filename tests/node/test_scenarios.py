@@ -1,4 +1,4 @@
-"""Scenarios of docs/internals/raft-tests.md that need a node's waiting rooms around the core: what those who wait are told."""
+"""Scenarios of docs/internals/raft-tests.md that involve the node's pending requests and events."""
 
 import attrs
 import trio
@@ -25,7 +25,7 @@ TIMEOUT_S = RaftOptions().election_timeout_s
 
 
 class Peers:
-    """n2 and n3 as n1 sees them: they grant every vote and take every entry, until they fall silent."""
+    """Fake peers n2 and n3, which grant every vote and accept every entry until `silent` is set."""
 
     def __init__(self) -> None:
         self.silent = False
@@ -49,7 +49,7 @@ def put(key: str) -> Transaction:
 
 @attrs.define
 class Life:
-    """What n1 said of its roles."""
+    """Records n1's role changes."""
 
     roles: list[RoleChanged]
     led: trio.Event
@@ -64,7 +64,7 @@ class Life:
 
 
 async def led(nursery, life: Life | None = None) -> tuple[Peers, Consensus]:
-    """n1 of three leads, its disk is prompt, its peers agree to everything."""
+    """Make n1 the leader of three members, with an instant disk and peers that accept everything."""
     life = life or Life([], trio.Event(), trio.Event())
     peers = Peers()
     consensus = peers.consensus = newborn(VOTERS, "n1", TIMEOUT_S)
@@ -81,9 +81,9 @@ async def led(nursery, life: Life | None = None) -> tuple[Peers, Consensus]:
 
 
 async def test_S12_writes_of_a_leader_that_lost_its_majority_are_unknown(nursery, autojump_clock):
-    """Given a leader with a write on its way, when it reaches no majority for an election timeout, then it steps down, and
-    whoever waits is told at its deadline that the outcome is unknown: never that it failed. What is asked from then on
-    was certainly not appended."""
+    """A leader that reaches no majority for an election timeout steps down. Its pending write is reported as unknown at
+    its deadline, never as failed. Later writes are refused.
+    """
     life = Life([], trio.Event(), trio.Event())
     peers, consensus = await led(nursery, life)
     term = consensus.status().term
@@ -101,7 +101,6 @@ async def test_S12_writes_of_a_leader_that_lost_its_majority_are_unknown(nursery
 
 
 async def test_refusals_and_step_downs_are_events_with_rule_and_operands(nursery, autojump_clock):
-    """What an observer of S12 sees: the rule and its figures as data, once for many of the same reason."""
     peers, consensus = await led(nursery)
     term = consensus.status().term
     for _ in range(3):
@@ -142,7 +141,7 @@ async def test_of_one_reason_there_is_one_event_in_a_while(autojump_clock):
 
 
 async def test_a_refused_transfer_names_a_worker_as_people_do(nursery, autojump_clock):
-    """The core knows its members alone, and the event said the id of 25 letters."""
+    """The core knows only its members, so the worker's name must come from the store."""
     _, consensus = await led(nursery)
     worker = Node(id="w" * 25, spec=NodeSpec("n4"))
     created = Transaction((Create(worker),))

@@ -1,4 +1,4 @@
-"""Agents' sessions: through any manager to the leader, ended with the leader they belong to, and never under a false name."""
+"""Agent sessions are relayed to the leader, end when it changes, and cannot use a false identity."""
 
 import trio
 
@@ -11,7 +11,7 @@ HERE, LEADER, WORKER = "here", "leader", "worker"
 
 
 class Wired:
-    """One manager's sessions, and everything that it sends."""
+    """One manager's Sessions, with a record of everything that it sends."""
 
     def __init__(self, *, connected: bool = True) -> None:
         self.sent: list[tuple[str, object]] = []

@@ -1,4 +1,4 @@
-"""The state for a backup: only what a quorum vouches for, unless a stale one is asked for."""
+"""Streaming the state for a backup needs a quorum, unless a stale state is requested."""
 
 from types import SimpleNamespace
 
@@ -14,7 +14,7 @@ from swarmtui.wire.rpc import CallRejected
 
 
 class Unvouched:
-    """Reads of a manager that has lost the others."""
+    """Fake Reads of a manager that has lost its quorum."""
 
     async def confirm(self, patience_s: float) -> str:
         return "1 of 3 managers answer"

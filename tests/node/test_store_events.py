@@ -1,4 +1,4 @@
-"""The leader's events of its store: what it decided, and what agents told it, each in words of its own."""
+"""The events that the leader reports for changes of its store."""
 
 import pytest
 import trio
@@ -17,7 +17,7 @@ from swarmtui.store import Store
 
 
 class Chronicled:
-    """A store whose leader of term 7 tells its changes."""
+    """The store and events of a leader in term 7."""
 
     def __init__(self) -> None:
         self.store = Store()
@@ -45,7 +45,7 @@ async def leader(nursery) -> Chronicled:
 
 
 async def test_what_an_agent_tells_as_well_is_told_as_a_record_of_it(leader):
-    """`web.1 shutdown on n2` came twice, from the node and from the leader, as if it had happened twice."""
+    """Otherwise the agent's event and the leader's would look like two occurrences."""
     leader.write(Advance("t1", TaskStatus(TaskState.RUNNING, 1.0, MESSAGES[TaskState.RUNNING], pid=42)))
     leader.write(Advance("t1", TaskStatus(TaskState.SHUTDOWN, 2.0, MESSAGES[TaskState.SHUTDOWN])))
     leader.write(Advance("t0", TaskStatus(TaskState.FAILED, 3.0, MESSAGES[TaskState.FAILED], "task: exit (1)")))

@@ -1,4 +1,4 @@
-"""A write on whichever manager: forwarded once, retried only if it certainly did not leave, refused with the arithmetic."""
+"""A manager forwards a write at most once, retries only if it was not sent, and explains a missing quorum."""
 
 from types import SimpleNamespace
 
@@ -18,7 +18,7 @@ CALL = Propose.of(Transaction((Put("k", b"v"),)), timeout_s=30.0)
 
 
 class FakeConsensus:
-    """A manager's consensus, as far as writes look at it."""
+    """The part of Consensus that Writes uses."""
 
     def __init__(self, leader: str = "id1") -> None:
         self.leader = leader
@@ -48,7 +48,7 @@ class FakeConsensus:
 
 
 class Peer:
-    """Where forwarded writes go; each answer is an Outcome or an exception."""
+    """A fake leader for forwarded writes. Each answer is an Outcome or an exception."""
 
     def __init__(self, *answers) -> None:
         self.answers = list(answers)
@@ -142,13 +142,13 @@ async def test_a_new_leader_meanwhile_is_asked(autojump_clock):
         await trio.sleep(0.3)
         began = trio.current_time()
         consensus.elect("id4")
-    assert trio.current_time() == began  # at once: nobody looks every few milliseconds
+    assert trio.current_time() == began  # immediately, without polling
     assert results[0].outcomes == (DONE,)
     assert peer.calls[0][0] == "id4"
 
 
 async def test_nothing_is_forwarded_to_a_leader_that_the_client_has_seen_die(autojump_clock):
-    """It would be neither done nor refused: this manager only has not noticed yet."""
+    """Its outcome would be unknown. This manager has not noticed the death yet."""
     consensus, peer = FakeConsensus(leader="id1"), Peer(DONE)
     results = []
 

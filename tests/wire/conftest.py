@@ -1,4 +1,4 @@
-"""A cluster's certificates, and connections over real TLS or over memory."""
+"""A cluster's certificates, and connections over real TLS or in memory."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ N1, N2, W1 = "n1".ljust(25, "0"), "n2".ljust(25, "0"), "w1".ljust(25, "0")
 
 
 class Certified:
-    """One cluster's authority and the credentials of its parts, on disk."""
+    """One cluster's authority, which issues credentials into a directory on demand."""
 
     def __init__(self, directory: Path, cluster: str = CLUSTER) -> None:
         self.directory = directory
@@ -52,7 +52,7 @@ def certified(tmp_path_factory) -> Certified:
 
 @pytest.fixture(scope="session")
 def stranger(tmp_path_factory) -> Certified:
-    """Another cluster with the same name."""
+    """Another cluster with the same ID."""
     return Certified(tmp_path_factory.mktemp("stranger"))
 
 
@@ -61,7 +61,7 @@ def identity(role: PeerRole, node_id: str = "") -> Identity:
 
 
 class MemoryStream:
-    """A stream of trio.testing for a `Connection`: it takes nothing at once, everything when it is drained."""
+    """An in-memory stream for a `Connection`. `write` only buffers, and `drain` sends."""
 
     def __init__(self, stream) -> None:
         self._stream = stream
@@ -78,7 +78,7 @@ class MemoryStream:
 
 
 async def receive(connection: Connection) -> Received:
-    """What arrives next, all of one moment; nothing once the connection has ended."""
+    """Return the next batch of messages, or an empty list once the connection has ended."""
     received: Received = []
     with trio.CancelScope() as scope:
 
@@ -91,27 +91,27 @@ async def receive(connection: Connection) -> Received:
 
 
 async def receive_all(connection: Connection) -> Received:
-    """Everything up to the connection's end."""
+    """Return all messages until the connection ends."""
     received: Received = []
     await connection.hear(received.extend)
     return received
 
 
 def memory_pair(left: Identity, right: Identity, **options) -> tuple[Connection, Connection]:
-    """The two ends of one connection without TLS: `left` is what the left end's certificate would say."""
+    """Return the two ends of an in-memory connection, with the identities `left` and `right`."""
     streams = [MemoryStream(end) for end in trio.testing.memory_stream_pair()]
     return Connection(streams[0], left, right, **options), Connection(streams[1], right, left, **options)
 
 
 def set_faults(connection: Connection, faults: LinkFaults) -> LinkFaults:
-    """As if the connection had been made under these faults."""
+    """Apply link faults to an existing connection."""
     connection._faults = connection._outgoing._faults = faults
     return faults
 
 
 @asynccontextmanager
 async def tls_pair(dialler: Credentials, listener: Credentials, **options):
-    """The two ends of one connection over TLS and loopback, dialler's first."""
+    """Yield the two ends of a TLS connection over loopback, the dialling end first."""
     accepted: list[Connection] = []
     arrived, leave = trio.Event(), trio.Event()
 

@@ -1,4 +1,4 @@
-"""The Unix socket beside a port admits the admin alone, and whatever is in its way leads to the port."""
+"""The admin socket admits only the admin, and any obstacle makes the client fall back to TLS."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def put_in_the_way(obstacle: str, caller, sockets: Path, monkeypatch: pytest.Mon
         caller.digest = bytes(admin_socket.DIGEST_BYTES)
     elif obstacle == "ended":
         caller.identity = attrs.evolve(caller.identity, until=0)
-    elif obstacle == "other user":  # as the listener finds; the caller's socket is a plain one
+    elif obstacle == "other user":  # only the listener's check fails; the client's socket is a plain one
         monkeypatch.setattr(admin_socket, "is_own_user", lambda end: isinstance(end, socket.socket))
     elif obstacle == "open directory":
         sockets.chmod(0o755)

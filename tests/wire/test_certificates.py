@@ -1,4 +1,4 @@
-"""Certificates say who somebody is, and TLS believes nothing else."""
+"""Issuing certificates, reading identities from them, and the TLS contexts."""
 
 import ssl
 import time
@@ -60,7 +60,7 @@ def test_both_contexts_speak_tls_1_3_only_and_check_the_other_side(certified):
 
 
 def test_a_dial_costs_no_larger_curve_than_that_of_the_certificates(certified):
-    """Some systems prefer P-384, which takes ten times as long: a server without it is content with the first hello."""
+    """Some systems prefer P-384, which is ten times slower. A P-256 server must accept the first ClientHello."""
     dialler, server = certified.credentials(PeerRole.ADMIN), certified.credentials(PeerRole.MANAGER, "small").server
     server.set_ecdh_curve("prime256v1")
     to_server, to_client = ssl.MemoryBIO(), ssl.MemoryBIO()

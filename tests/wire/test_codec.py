@@ -1,4 +1,4 @@
-"""Every message reads back as what was written, and no bytes crash the reader."""
+"""Every message survives encoding and decoding, and no input crashes the decoder."""
 
 from contextlib import suppress
 from typing import get_args
@@ -129,7 +129,7 @@ def test_a_message_reads_back(message):
 
 
 def test_every_message_of_every_union_can_be_written_and_read():
-    """A class added to a union needs no line in the codec, but its fields must be of kinds that bytes can hold."""
+    """A class added to a union needs no change in the codec, but its fields must be encodable."""
     known = {*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values()}
     for union in (AnyMessage, AgentMessage, Call, Answer):
         assert known >= set(get_args(union))
@@ -139,7 +139,7 @@ def test_every_message_of_every_union_can_be_written_and_read():
 
 
 def test_what_was_prepared_is_not_made_again_at_the_first_message(monkeypatch):
-    """The first vote request of a process came 5 ms late, for the making of its hooks, and so did every message after it."""
+    """Building a codec would delay the first vote request by 5 ms."""
     prepare()
 
     def made(*_):
@@ -153,7 +153,7 @@ def test_what_was_prepared_is_not_made_again_at_the_first_message(monkeypatch):
 
 
 def test_a_proposal_brings_the_very_bytes_of_its_transactions():
-    """A leader's log and a forwarding follower use them again."""
+    """The leader's log and a forwarding follower reuse these bytes."""
     encoded = [objects_codec.encode(transaction) for transaction in TRANSACTIONS]
     sent = encode_message(Request(1, Propose.of(*TRANSACTIONS)))
     received = decode_message(sent)
@@ -280,7 +280,7 @@ def test_no_message_of_wrong_fields_crashes_the_reader(name, rest, blob):
 
 @given(st.sampled_from(MESSAGES), st.data())
 def test_a_message_with_one_value_changed_is_read_or_refused(message, data):
-    """What is believed has the declared types: the core and the store rely on it."""
+    """Whatever is accepted must have the declared types, because Raft and the store rely on them."""
     body = encode_message(message)
     length = int.from_bytes(body[:4], "big")
     head = msgspec.msgpack.decode(body[4 : 4 + length])

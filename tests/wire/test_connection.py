@@ -1,4 +1,4 @@
-"""One connection: order, priorities, bounds, farewells, and refusal of what its other end must not say."""
+"""One connection: ordering, priorities, limits, closing, and refusal of invalid input."""
 
 import pytest
 import trio
@@ -23,7 +23,7 @@ def read_request(ticket: int, source: str = N1) -> ReadRequest:
 
 
 async def send_raw(connection: Connection, data: bytes) -> None:
-    """Past everything that a connection would check."""
+    """Send bytes without any of the connection's checks."""
     if not connection._stream.write(data):
         await connection._stream.drain()
 
@@ -61,7 +61,7 @@ async def test_what_is_urgent_overtakes_what_waits():
 
 
 async def test_a_full_queue_refuses_and_never_waits():
-    left, _ = memory_pair(MANAGER_1, MANAGER_2)  # not entered: nobody writes
+    left, _ = memory_pair(MANAGER_1, MANAGER_2)  # not entered, so nothing is sent
     accepted = sum(left.send_soon(Channel.RAFT, read_request(ticket)) for ticket in range(10_000))
     assert accepted == QUEUES[Channel.RAFT].frames_max
     assert left.statistics().frames_waiting == accepted
@@ -225,7 +225,7 @@ async def test_a_torn_connection_is_an_end_and_no_exception(certified):
 
 
 async def test_what_must_not_be_said_is_answered_also_in_one_piece_with_the_hello():
-    """On a busy machine the other side reads both at once, before anybody has entered the connection."""
+    """On a busy machine both frames arrive together, before the connection is entered."""
     left, right = memory_pair(identity(PeerRole.WORKER, W1), MANAGER_2)
 
     async def greet() -> None:

@@ -1,4 +1,4 @@
-"""A program that leaks connections crowds out nobody but itself, and is told so."""
+"""A program that leaks connections loses only its own, and learns why."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.wire.test_listener import Server, assert_unharmed
 
 @pytest.fixture
 async def small(certified, nursery, monkeypatch) -> Server:
-    """A manager with four connection_slots, where nobody is spared for having been heard a moment ago."""
+    """A manager with four connection slots, on which connections count as idle immediately."""
     monkeypatch.setattr(connection_slots, "IDLE_S", 0.0)
     limits = ListenerLimits(connections_max=4)
     return await Server(certified.credentials(PeerRole.MANAGER, N2), nursery, limits=limits).start()
@@ -36,7 +36,7 @@ def put_to_work(server: Server) -> None:
 
 
 async def served(server: Server, count: int) -> None:
-    """Until so many connections have come: a dial ends a moment before."""
+    """Wait until the server has this many connections, which happens slightly after the dials return."""
     with trio.fail_after(5):
         while len(server.connections) < count:
             await trio.sleep(0.001)
@@ -66,11 +66,11 @@ async def test_a_task_whose_connections_are_all_at_work_gets_no_more_and_hears_w
         with pytest.raises(TooManyConnections, match="too many connections: 4 open, 4 of them from tasks on w1"):
             await dial(small.address, task, N2)
         assert [one.ended for one in busy] == [None] * 4
-        await leak(small, certified.credentials(PeerRole.TASK, N1), 1, stack)  # another node's tasks have their share
+        await leak(small, certified.credentials(PeerRole.TASK, N1), 1, stack)  # another node's tasks still get in
 
 
 async def test_an_admin_gets_in_whatever_its_own_programs_do(small, certified, monkeypatch):
-    """`status`, `heal` and `down` take the place of one that came late; who has been there for long may stay."""
+    """`status`, `heal` and `down` evict a recent connection, so that long-lived ones survive."""
     monkeypatch.setattr(connection_slots, "LATE_COMERS", 2)
     admin = certified.credentials(PeerRole.ADMIN)
     async with AsyncExitStack() as stack:

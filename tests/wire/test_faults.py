@@ -1,4 +1,4 @@
-"""Broken links: silence and never an end, delay that keeps the order, loss; all of it for nodes only."""
+"""Link faults between nodes: cuts are silent, delay keeps the order, and loss drops Raft frames."""
 
 import time
 
@@ -22,7 +22,7 @@ MANAGER_1, MANAGER_2 = identity(PeerRole.MANAGER, N1), identity(PeerRole.MANAGER
 
 
 def word(source: str, target: str, text: str) -> ReadReply:
-    """A message that may get lost: only Raft's may."""
+    """Return a Raft message that carries a text. Only Raft messages may be lost."""
     return ReadReply(
         cluster="c", source=source, target=target, term=1, ticket=1, index=1, why=Why("peer-says", said=text)
     )
@@ -201,8 +201,9 @@ async def test_loss_delays_what_must_not_be_lost(autojump_clock):
 
 
 async def test_an_end_for_want_of_frames_comes_about_though_the_other_side_is_still_deaf():
-    """The two ends of a link are healed one after the other: the goodbye of the first is swallowed by the second, and the
-    connection must not live on as one that nobody writes to (found by the nemesis)."""
+    """The two ends are healed one after the other, so the second drops the first one's goodbye. The connection must
+    still close on both sides.
+    """
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     ours = set_faults(left, LinkFaults([LinkFault(N2, cut_out=True)]))
     theirs = set_faults(right, LinkFaults([LinkFault(N1, cut_in=True)]))

@@ -1,4 +1,4 @@
-"""Whole frames or a named reason, whatever bytes come and however they are cut."""
+"""Any input, split in any way, yields whole frames or a BadFrame."""
 
 import struct
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Who is admitted, who is refused with which reason, and that no caller can block the others."""
+"""Which peers a listener admits or refuses, and that no peer can block the others."""
 
 import errno
 import ssl
@@ -21,7 +21,7 @@ from tests.wire.conftest import N1, N2, W1
 
 
 class Server:
-    """A node that listens and keeps what was refused."""
+    """A listening node that records its connections and refusals."""
 
     def __init__(self, credentials, nursery, **options) -> None:
         self.refused: list = []
@@ -96,12 +96,12 @@ async def test_rubbish_is_refused_by_name_and_the_server_unharmed(server, certif
 
 
 async def stream_some(stream: trio.SocketStream) -> None:
-    """The beginning of a TLS record, and nothing more."""
+    """Send only the beginning of a TLS record."""
     await stream.send_all(b"\x16\x03\x01\x02\x00\x01")
 
 
 async def test_a_caller_that_hangs_up_is_no_trouble_and_was_not_refused(server, certified):
-    """A client that is done leaves the dials behind that it has begun: swarmtui up looked like an attack on each node."""
+    """A client that finishes early abandons its pending dials, which must not be logged as refusals."""
     stranger = await raw(server)
     await stream_some(stranger)
     await stranger.aclose()
@@ -113,7 +113,6 @@ async def test_a_caller_that_hangs_up_is_no_trouble_and_was_not_refused(server, 
 
 
 async def test_all_who_dial_in_the_same_moment_are_let_in(server, certified):
-    """Of a hundred commands started at once most were refused."""
     n1, let_in = certified.credentials(PeerRole.ADMIN), 0
 
     async def call() -> None:
@@ -132,7 +131,7 @@ async def test_no_certificate_is_refused(server, certified):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(certified.ca)
     stream = trio.SSLStream(await raw(server), context, server_hostname=N2)
-    await stream.do_handshake()  # in TLS 1.3 the dialler is ready before it is judged
+    await stream.do_handshake()  # in TLS 1.3 the client finishes before the server checks its certificate
     with pytest.raises(trio.BrokenResourceError):
         await stream.receive_some(1)
     assert (await server.first_refusal()).rule == "no-certificate"
@@ -162,7 +161,7 @@ async def test_another_cluster_is_refused_on_both_sides(server, certified, stran
         credentials.client.verify_mode = ssl.CERT_REQUIRED
         credentials.client.check_hostname = True
     with trio.fail_after(5):
-        while len(server.refused) < 2:  # the first dialler said so in an alert
+        while len(server.refused) < 2:  # the first is reported by the client's TLS alert
             await trio.lowlevel.checkpoint()
     assert [refusal.rule for refusal in server.refused] == ["wrong-cluster", "wrong-cluster"]
     await assert_unharmed(server, certified)
@@ -195,7 +194,7 @@ async def test_silent_strangers_cannot_hold_the_door(certified, nursery):
     strangers = [await raw(server) for _ in range(20)]
     await assert_unharmed(server, certified)
     with trio.fail_after(5):
-        assert await strangers[0].receive_some(1) == b""  # the one that waited longest had to go
+        assert await strangers[0].receive_some(1) == b""  # the oldest was evicted
     assert {refusal.rule for refusal in server.refused} == {"handshake-timeout"}
 
 
@@ -209,7 +208,7 @@ async def test_a_handshake_has_a_time_limit(certified, nursery):
 
 
 async def test_a_cut_link_is_not_dialled_and_not_answered(certified, nursery):
-    """Each end alone is enough: the dialler does not dial, the listener accepts and then says nothing."""
+    """A fault on either end is enough: the dialler does not dial, or the listener accepts but never greets."""
     cut_here = LinkFaults([LinkFault(N2, cut_out=True)])
     faults = LinkFaults()
     server = await Server(certified.credentials(PeerRole.MANAGER, N2), nursery, faults=faults).start()
@@ -261,7 +260,6 @@ async def test_a_probe_is_no_stranger_to_be_told_of(server):
 
 
 async def test_what_the_system_refuses_costs_that_connection_only(server, certified, monkeypatch):
-    """A node has many, and lives by them: an error of one that nobody expected ended it."""
     n1 = certified.credentials(PeerRole.MANAGER, N1)
 
     def no_room(*_: object) -> None:
@@ -283,7 +281,6 @@ async def test_what_the_system_refuses_costs_that_connection_only(server, certif
 
 
 async def test_while_no_descriptor_is_left_callers_wait_and_it_is_told_once(server, certified, monkeypatch, caplog):
-    """Ten times a second there was a traceback in the node's log."""
     accept, refusals = trio.SocketListener.accept, [errno.EMFILE, errno.ENFILE, errno.EMFILE]
 
     async def scarce(listener: trio.SocketListener) -> trio.SocketStream:
@@ -293,7 +290,7 @@ async def test_while_no_descriptor_is_left_callers_wait_and_it_is_told_once(serv
 
     await assert_unharmed(server, certified)
     monkeypatch.setattr(trio.SocketListener, "accept", scarce)
-    await assert_unharmed(server, certified)  # taken by the call that was waiting
+    await assert_unharmed(server, certified)  # accepted by the call that was already waiting
     await assert_unharmed(server, certified)
     assert not refusals
     assert [str(refusal) for refusal in server.refused] == [

@@ -1,4 +1,4 @@
-"""Certificates end while everybody runs, and clocks are wrong: nobody is locked out by either."""
+"""Neither certificate renewal nor a wrong clock locks a peer out."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ YEAR_S = 365 * DAY_S
 
 
 class Issuer:
-    """One cluster's authority, made at a time of our choice."""
+    """A cluster's authority, created at a given time."""
 
     def __init__(self, directory: Path, made_at: float) -> None:
         self.directory = directory
@@ -29,7 +29,7 @@ class Issuer:
         self.ca.write_bytes(self.authority.certificate_pem)
 
     def issue(self, role: PeerRole, node_id: str, at: float) -> Path:
-        """In place of the one that is there, as `replace_file` does."""
+        """Issue a certificate and atomically replace its file."""
         new = self.directory / "new"
         new.write_bytes(self.authority.issue(role, node_id, now=at).pem)
         return new.replace(self.directory / f"{node_id or role}.pem")
@@ -82,7 +82,7 @@ async def test_everybody_shows_the_certificate_that_is_in_the_file_by_now(tmp_pa
 
 
 def test_neither_rubbish_nor_another_role_is_taken_from_the_file(tmp_path):
-    """A node shows a new role when it is told to act in it, and not before."""
+    """A node adopts a new role only when the host requests it."""
     issuer = Issuer(tmp_path, time.time())
     node = issuer.credentials(PeerRole.WORKER, N1, time.time())
     before = node.client

@@ -1,4 +1,4 @@
-"""A task's certificate reaches kv alone, whatever is asked with it."""
+"""A task can access only `kv`, and an observer sees no passwords."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from tests.wire.conftest import CLUSTER, N1, N2, identity, memory_pair
 
 
 def write(*operations: object) -> Propose:
-    """As it is read from the wire."""
+    """Return a Propose of a harmless put followed by these operations."""
     transactions = Transaction((Put("a", b""),), 7, 1, 1, 1), Transaction(tuple(operations))  # type: ignore[arg-type]
     return Propose.of(*transactions)
 

@@ -1,4 +1,4 @@
-"""Calls and streams: one answer each, refusals by name, nothing unbounded, and what is known when a connection breaks."""
+"""Calls and streams: answers, refusals, limits, and the errors when a connection breaks."""
 
 from contextlib import asynccontextmanager
 
@@ -41,7 +41,7 @@ ADMIN, MANAGER = identity(PeerRole.ADMIN), identity(PeerRole.MANAGER, N2)
 
 
 class Node:
-    """Answers calls as a test wants it."""
+    """A fake node whose answer depends on the call's type."""
 
     def __init__(self) -> None:
         self.calls: list = []
@@ -184,7 +184,7 @@ async def test_a_slow_reader_holds_up_its_own_stream_only():
     async with calling() as (caller, node), caller.stream(Observe()) as events:
         assert (await anext(events)).seq == 1
         await trio.testing.wait_all_tasks_blocked()
-        assert node.sent <= STREAM_ITEMS_MAX + 1  # all that there is room for
+        assert node.sent <= STREAM_ITEMS_MAX + 1  # limited by flow control
         assert await caller.call(GetStatus()) == Done("GetStatus")
         assert [(await anext(events)).seq for _ in range(500)] == list(range(2, 502))
 

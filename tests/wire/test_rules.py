@@ -1,4 +1,4 @@
-"""Raft imports nothing of the project, so it cannot take its names from the protocol: they are compared here."""
+"""`raft` cannot import the protocol's rule names, so this test checks that they match."""
 
 from __future__ import annotations
 

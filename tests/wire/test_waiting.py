@@ -1,4 +1,4 @@
-"""Who asks for much and does not read it holds up itself: what waits for clients is bounded, and gone when they are."""
+"""The memory used for clients that do not read is bounded, and is freed when they disconnect."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ from swarmtui.wire.rpc import Caller
 from tests.wire.conftest import N2
 
 KEYS = 20_000
-VALUE = bytes(1_000)  # 20 MB a list
-PART_BYTES = 1_100_000  # of the thousand keys that travel together
+VALUE = bytes(1_000)  # 20 MB per list
+PART_BYTES = 1_100_000  # one part of a thousand keys
 
 
 class Store:
@@ -69,7 +69,7 @@ class Store:
             await trio.sleep_forever()
 
     async def get(self) -> Records:
-        """A short answer, to somebody who reads it."""
+        """Request a short answer and read it."""
         async with await dial(self.address, self.certified.credentials(PeerRole.ADMIN), N2) as connection:
             caller = Caller(connection)
             async with trio.open_nursery() as nursery:
@@ -91,7 +91,7 @@ async def store(certified, nursery) -> Store:
 
 @pytest.fixture
 def no_collection():
-    """Python frees what nobody names, and looks for nothing else."""
+    """Disable the cycle collector, so that only reference counting frees objects."""
     gc.collect()
     gc.disable()
     yield
@@ -105,7 +105,7 @@ async def test_what_waits_for_clients_that_do_not_read_has_one_bound(certified, 
         await nursery.start(store.ask_and_do_not_read)
     await store.until(lambda: len(store.answers) == 10 and store.bytes_waiting > 4 * MIB)
     await trio.testing.wait_all_tasks_blocked(0.05)
-    assert store.bytes_waiting < 8 * MIB + 10 * PART_BYTES  # of 200 MB
+    assert store.bytes_waiting < 8 * MIB + 10 * PART_BYTES  # out of 200 MB requested
     assert len((await store.get()).records) == 1
     nursery.cancel_scope.cancel()
 
@@ -129,12 +129,12 @@ async def test_an_answer_that_nobody_reads_is_given_up(store, nursery, monkeypat
 
 
 async def leave(store: Store) -> None:
-    """With an answer."""
+    """Close normally after an answer."""
     await store.get()
 
 
 async def be_left(store: Store) -> None:
-    """The other side hangs up without a word."""
+    """Drop the connection without a goodbye."""
     connection = await dial(store.address, store.certified.credentials(PeerRole.ADMIN), N2)
     await store.until(lambda: store.alive)
     await connection._stream.aclose()
@@ -148,7 +148,7 @@ async def say_what_must_not_be(store: Store) -> None:
 
 @pytest.mark.parametrize("end", [leave, be_left, say_what_must_not_be])
 async def test_a_connection_that_ended_is_gone_without_a_search(certified, nursery, no_collection, end):
-    """Each holds 40 kB, and a node searches for what holds itself once in a very long while."""
+    """Each holds 40 kB, and a node runs the cycle collector rarely."""
     store = await Store(certified, nursery, keeps=False).start()
     for _ in range(3):
         await end(store)
