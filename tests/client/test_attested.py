@@ -56,7 +56,7 @@ async def quickly():
     assert trio.current_time() - began < lookups.TIMEOUT_S / 4
 
 
-async def test_the_leader_and_enough_others_are_asked_together(world, warm):
+async def test_a_quorum_read_asks_the_leader_and_enough_followers(world, warm):
     for _ in range(3):
         await read(warm)
     assert asked(world, "GetKeys") == {"n1": 3}
@@ -64,14 +64,14 @@ async def test_the_leader_and_enough_others_are_asked_together(world, warm):
     assert of_ordinary(world) == 0
 
 
-async def test_a_follower_gives_the_value_and_the_leader_is_one_of_the_others(world, warm):
+async def test_a_read_from_a_follower_is_attested_by_the_leader(world, warm):
     await read(warm, "n4")
     assert asked(world, "GetKeys") == {"n4": 1}
     assert asked(world) == {"n1": 1, "n2": 1}
     assert of_ordinary(world) == 0
 
 
-async def test_the_leader_is_asked_wherever_it_stands(world):
+async def test_the_leader_is_asked_even_if_it_is_listed_last(world):
     await world.start(leader="n5")
     async with connected(world) as cluster:
         await cluster.kv.put("color", "green")
@@ -80,7 +80,7 @@ async def test_the_leader_is_asked_wherever_it_stands(world):
     assert of_ordinary(world) == 0
 
 
-async def test_a_client_that_reads_once_dials_nobody_for_it(world, monkeypatch):
+async def test_a_single_read_opens_only_one_connection(world, monkeypatch):
     monkeypatch.setattr(hedged_requests, "QUIET_S", 60.0)  # so that a busy machine does not trigger hedging
     await world.start()
     async with connect(world.directory) as cluster:
@@ -90,7 +90,7 @@ async def test_a_client_that_reads_once_dials_nobody_for_it(world, monkeypatch):
     assert asked(world) == {}
 
 
-async def test_who_is_missing_is_dialled_meanwhile_and_the_ordinary_way_is_used_until_then(world):
+async def test_reads_are_confirmed_by_the_manager_while_other_peers_are_dialled(world):
     await world.start()
     async with connect(world.directory) as cluster:
         for _ in range(2):
@@ -106,7 +106,7 @@ async def test_who_is_missing_is_dialled_meanwhile_and_the_ordinary_way_is_used_
         assert of_ordinary(world) == ordinary
 
 
-async def test_who_only_reads_learns_of_the_leader_from_what_is_said(world):
+async def test_a_reading_client_learns_the_leader_from_attestations(world):
     await world.start(leader="n4")
     async with connected(world) as cluster:
         for _ in range(2):
@@ -115,7 +115,7 @@ async def test_who_only_reads_learns_of_the_leader_from_what_is_said(world):
     assert len(world.nodes["n4"].confirmed) == 1, "the first, asked of somebody else, who said that this one leads"
 
 
-async def test_a_later_term_is_believed_and_the_new_leader_asked_from_then_on(world, warm):
+async def test_an_attestation_of_a_later_term_switches_to_the_new_leader(world, warm):
     """The deposed leader does not know it yet, and still claims to lead."""
     await read(warm)
     world.nodes["n5"].role = "leader"
@@ -127,7 +127,7 @@ async def test_a_later_term_is_believed_and_the_new_leader_asked_from_then_on(wo
     assert (asked(world, "GetKeys"), len(world.nodes["n5"].confirmed)) == ({"n1": 2, "n5": 2}, 1)
 
 
-async def test_a_follower_that_lags_confirms_by_itself_and_is_left_alone_for_a_while(world, warm, monkeypatch):
+async def test_a_lagging_follower_confirms_reads_itself_for_a_while(world, warm, monkeypatch):
     monkeypatch.setattr(quorum_reads, "SKIP_S", 0.2)
     world.nodes["n3"].index = 1
     for _ in range(3):
@@ -142,7 +142,7 @@ async def test_a_follower_that_lags_confirms_by_itself_and_is_left_alone_for_a_w
     assert len(world.nodes["n3"].confirmed) == 3
 
 
-async def test_a_silent_peer_costs_one_delay_and_another_takes_its_place(world, warm, impatient, monkeypatch):
+async def test_a_silent_peer_delays_one_read_and_is_then_replaced(world, warm, impatient, monkeypatch):
     monkeypatch.setattr(quorum_reads, "SKIP_S", 0.05)
     world.nodes["n2"].deaf_to = (Attest,)
     async with quickly():
@@ -168,7 +168,7 @@ async def test_a_silent_peer_is_asked_again_once_it_has_answered(world, warm, im
     assert of_ordinary(world) == 1
 
 
-async def test_without_another_peer_the_managers_confirm_by_themselves(world, warm, impatient):
+async def test_too_few_responsive_peers_fall_back_to_confirmed_reads(world, warm, impatient):
     for name in ("n2", "n3", "n4"):
         world.nodes[name].deaf_to = (Attest,)
     async with quickly():
@@ -178,7 +178,7 @@ async def test_without_another_peer_the_managers_confirm_by_themselves(world, wa
     assert asked(world) == {"n2": 1, "n3": 1, "n4": 1, "n5": 1}
 
 
-async def test_a_peer_that_dies_under_a_question_costs_no_patience(world, warm):
+async def test_a_peer_that_dies_during_a_read_causes_no_delay(world, warm):
     world.nodes["n2"].deaf_to = (Attest,)
     async with quickly(), trio.open_nursery() as nursery:
         nursery.start_soon(read, warm)
@@ -190,7 +190,7 @@ async def test_a_peer_that_dies_under_a_question_costs_no_patience(world, warm):
     assert of_ordinary(world) == 1
 
 
-async def test_a_peer_that_is_no_manager_any_more_is_left_alone(world, warm):
+async def test_a_demoted_peer_is_not_asked_again(world, warm):
     world.nodes["n2"].refuses = (Attest,)
     await read(warm)
     await read(warm)
@@ -198,7 +198,7 @@ async def test_a_peer_that_is_no_manager_any_more_is_left_alone(world, warm):
     assert of_ordinary(world) == 1
 
 
-async def test_the_rows_have_more_time_than_the_words(world, warm, impatient):
+async def test_the_attestation_timeout_does_not_apply_to_the_rows(world, warm, impatient):
     world.nodes["n1"].paused = trio.Event()
     async with trio.open_nursery() as nursery:
         nursery.start_soon(read, warm)
@@ -207,7 +207,7 @@ async def test_the_rows_have_more_time_than_the_words(world, warm, impatient):
     assert of_ordinary(world) == 0
 
 
-async def test_a_hundred_reads_of_one_moment_are_confirmed_by_a_few_words(world, warm):
+async def test_a_hundred_concurrent_reads_share_a_few_attestations(world, warm):
     async with trio.open_nursery() as nursery:
         for _ in range(100):
             nursery.start_soon(read, warm)
@@ -215,7 +215,7 @@ async def test_a_hundred_reads_of_one_moment_are_confirmed_by_a_few_words(world,
     assert of_ordinary(world) == 0
 
 
-async def test_words_of_others_than_the_leader_counted_are_no_quorum(world, warm, monkeypatch):
+async def test_attestations_from_outside_the_leaders_quorum_do_not_confirm_a_read(world, warm, monkeypatch):
     ids = (node_id("n1"), node_id("n4"), node_id("n5"))
     monkeypatch.setattr(world.nodes["n1"], "word", lambda asked: Attestation(ids[0], 3, ids[0], 0, ids))
     await read(warm)

@@ -38,7 +38,7 @@ def lead(world, name: str) -> None:
 # ---------------------------------------------------------------------------------------------------------- sent again
 
 
-async def test_a_write_whose_answer_died_with_the_leader_is_applied_once(world, cluster):
+async def test_a_write_whose_answer_is_lost_with_the_leader_is_applied_once(world, cluster):
     await cluster.kv.put("warm", "")
     old = world.nodes["n1"]
     old.swallows = 1
@@ -59,7 +59,7 @@ async def test_a_write_whose_answer_died_with_the_leader_is_applied_once(world, 
 
 
 @pytest.mark.parametrize("answers_other_calls", [False, True])
-async def test_a_leader_that_falls_silent_is_given_up_when_another_leads(world, cluster, hasty, answers_other_calls):
+async def test_a_write_to_a_silent_leader_is_retried_once_another_leads(world, cluster, hasty, answers_other_calls):
     await cluster.kv.put("warm", "")
     world.nodes["n1"].swallows = 1
     index = world.store.index
@@ -84,7 +84,7 @@ async def test_a_slow_leader_that_still_leads_is_waited_for(world, cluster, hast
     assert [name for name, _ in world.batches] == ["n1", "n1"]
 
 
-async def test_a_refusal_of_the_first_time_is_answered_again(world, cluster):
+async def test_a_retried_conflict_returns_the_original_conflict(world, cluster):
     await cluster.kv.put("a", "1")
     old = world.nodes["n1"]
     old.swallows = 1
@@ -104,7 +104,7 @@ async def test_a_refusal_of_the_first_time_is_answered_again(world, cluster):
     assert found == [index]
 
 
-async def test_what_a_deposed_leader_had_not_kept_is_asked_of_the_next(world, cluster):
+async def test_an_overwritten_write_is_retried(world, cluster):
     await cluster.kv.put("warm", "")
     old = world.nodes["n1"]
     old.refuse = Outcome(Fate.REFUSED, None, "overwritten", "the entry 7 of term 3 was overwritten")
@@ -115,7 +115,7 @@ async def test_what_a_deposed_leader_had_not_kept_is_asked_of_the_next(world, cl
     assert world.store.get(KeyValue, "a") is not None
 
 
-async def test_in_doubt_nothing_is_called_refused(world, cluster):
+async def test_a_refused_retry_of_an_unanswered_write_raises_unknown(world, cluster):
     """The first attempt may have been applied, so a refusal of the second proves nothing."""
     await cluster.kv.put("warm", "")
     old = world.nodes["n1"]
@@ -142,7 +142,7 @@ async def test_in_doubt_nothing_is_called_refused(world, cluster):
 # ------------------------------------------------------------------------------------------------- sessions that ended
 
 
-async def test_a_session_that_the_store_forgot_is_replaced_by_another(world, cluster):
+async def test_an_expired_session_is_replaced(world, cluster):
     await cluster.kv.put("a", "1")
     world.store._sessions.advance(world.store._sessions.clock + stored.SESSION_IDLE_S + 1)
     assert len(world.store._sessions) == 0
@@ -151,7 +151,7 @@ async def test_a_session_that_the_store_forgot_is_replaced_by_another(world, clu
     assert len(world.store._sessions) == 1
 
 
-async def test_a_session_that_ended_in_doubt_leaves_the_outcome_unknown(world, cluster):
+async def test_an_unanswered_write_whose_session_expires_raises_unknown(world, cluster):
     await cluster.kv.put("warm", "")
     old = world.nodes["n1"]
     old.swallows = 1
@@ -170,14 +170,14 @@ async def test_a_session_that_ended_in_doubt_leaves_the_outcome_unknown(world, c
     assert world.store.get(KeyValue, "a").version == index + 1
 
 
-async def test_results_that_arrived_are_discarded(world, cluster):
+async def test_the_store_discards_results_that_the_client_has_received(world, cluster):
     for number in range(20):
         await cluster.kv.put("a", str(number))
     ((*_, results),) = world.store._sessions.freeze().sessions
     assert len(results) == 1
 
 
-async def test_more_in_flight_than_a_session_holds_take_another_session(world, cluster, monkeypatch):
+async def test_a_full_session_is_followed_by_a_new_one(world, cluster, monkeypatch):
     await cluster.kv.put("warm", "")
     monkeypatch.setattr(sessions, "IN_FLIGHT_MAX", 10)
     async with trio.open_nursery() as nursery:
@@ -187,7 +187,7 @@ async def test_more_in_flight_than_a_session_holds_take_another_session(world, c
     assert len(world.store._sessions) >= 3
 
 
-async def test_writes_that_were_given_up_do_not_fill_the_session(world, cluster):
+async def test_cancelled_writes_do_not_fill_the_session(world, cluster):
     await cluster.kv.put("warm", "")
     world.nodes["n1"].deaf_to = (Propose,)
     with trio.move_on_after(0.05):
@@ -202,7 +202,7 @@ async def test_writes_that_were_given_up_do_not_fill_the_session(world, cluster)
 
 
 @given(st.lists(st.booleans()), st.randoms())
-def test_the_lowest_is_the_lowest_that_is_unanswered(steps: list[bool], random) -> None:
+def test_lowest_is_always_the_lowest_unanswered_serial(steps: list[bool], random) -> None:
     session, open_serials, given_out = Session(1), set(), 0
     for begins in steps:
         if begins or not open_serials:

@@ -21,12 +21,12 @@ from swarmtui.wire.queues import Queue
 from tests.client.conftest import connected
 
 
-async def test_a_write_goes_to_whoever_leads(world, cluster):
+async def test_a_write_goes_to_the_leader(world, cluster):
     assert await cluster.kv.put("color", "green") == world.store.index
     assert world.batches == [("n1", 1)]
 
 
-async def test_writes_of_one_moment_share_a_call_and_each_is_judged_alone(world, cluster):
+async def test_concurrent_writes_are_batched_but_succeed_or_fail_independently(world, cluster):
     await cluster.kv.put("warm", "")
     world.batches.clear()
     versions: list[int] = []
@@ -46,7 +46,7 @@ async def test_writes_of_one_moment_share_a_call_and_each_is_judged_alone(world,
     assert sum(size for _, size in world.batches) == 1000
 
 
-async def test_a_write_that_is_answered_leaves_nothing_to_the_garbage_collector(cluster):
+async def test_a_completed_write_leaves_no_reference_cycle(cluster):
     await cluster.kv.put("a", b"1")  # now the leader is known
     gc.collect()
     gc.disable()
@@ -57,7 +57,7 @@ async def test_a_write_that_is_answered_leaves_nothing_to_the_garbage_collector(
         gc.enable()
 
 
-async def test_a_write_that_is_given_up_before_it_left_does_not_leave(world, cluster):
+async def test_a_write_that_is_already_cancelled_is_not_sent(world, cluster):
     with trio.CancelScope() as scope:
         scope.cancel()
         await cluster.kv.put("never", "x")
@@ -65,7 +65,7 @@ async def test_a_write_that_is_given_up_before_it_left_does_not_leave(world, clu
     assert world.batches == []
 
 
-async def test_a_manager_that_is_gone_is_passed_over(world, cluster):
+async def test_a_dead_leader_is_skipped(world, cluster):
     await cluster.kv.put("a", "1")
     await world.nodes["n1"].die()
     world.nodes["n1"].role = "follower"
@@ -74,7 +74,7 @@ async def test_a_manager_that_is_gone_is_passed_over(world, cluster):
     assert world.batches == [("n1", 1), ("n3", 1)]
 
 
-async def test_when_the_leader_dies_under_a_write_it_goes_to_any_survivor_at_once(world, cluster):
+async def test_a_write_is_resent_to_any_manager_as_soon_as_the_leader_dies(world, cluster):
     """The survivor waits for the next leader, so polling the managers would only add delay."""
     await cluster.reports()
     await cluster.kv.put("a", "1")
@@ -90,14 +90,14 @@ async def test_when_the_leader_dies_under_a_write_it_goes_to_any_survivor_at_onc
     assert world.nodes["n2"].lost == world.nodes["n1"].entry.id
 
 
-async def test_many_that_look_for_a_leader_in_one_moment_ask_once(world, cluster):
+async def test_concurrent_writers_share_one_search_for_the_leader(world, cluster):
     async with trio.open_nursery() as nursery:
         for number in range(100):
             nursery.start_soon(cluster.propose, Transaction((Put(f"k{number}", b""),)))
     assert all(node.calls["GetStatus"] <= 1 for node in world.nodes.values())
 
 
-async def test_an_answer_that_does_not_come_in_time_is_unknown(world, cluster):
+async def test_an_unanswered_write_is_unknown_after_its_timeout(world, cluster):
     await cluster.kv.put("a", "1")
     world.nodes["n1"].deaf_to = (Propose,)
     (outcome,) = await cluster.propose(Transaction((Put("a", b"2"),)), timeout_s=-1.9)
@@ -122,7 +122,7 @@ def full(world, monkeypatch):
 
 
 @pytest.mark.parametrize("what", [no_leader, demoted, full])
-async def test_a_write_that_nobody_took_in_time_is_refused_for_want_of_a_leader(world, cluster, monkeypatch, what):
+async def test_a_write_that_no_leader_accepted_in_time_raises_no_leader(world, cluster, monkeypatch, what):
     await cluster.kv.put("a", "1")
     what(world, monkeypatch)
     with pytest.raises(NoLeader):
@@ -130,7 +130,7 @@ async def test_a_write_that_nobody_took_in_time_is_refused_for_want_of_a_leader(
     assert world.store.get(KeyValue, "a").value == b"1"
 
 
-async def test_a_leader_that_fell_silent_is_looked_at_before_it_is_given_a_write(world, cluster, monkeypatch):
+async def test_a_silent_leader_is_checked_before_it_is_sent_a_write(world, cluster, monkeypatch):
     await cluster.kv.put("a", "1")
     monkeypatch.setattr("swarmtui.client.requests.leader_finder.TRUST_SILENT_S", 0.0)
     world.nodes["n1"].fall_silent()
@@ -141,7 +141,7 @@ async def test_a_leader_that_fell_silent_is_looked_at_before_it_is_given_a_write
     assert cluster.leader == "n2"
 
 
-async def test_the_other_side_of_a_partition_is_asked_as_well(world, cluster):
+async def test_a_write_refused_by_a_partitioned_leader_goes_to_the_majority(world, cluster):
     """n1 is deposed but does not know it yet; n3 leads the majority."""
     await cluster.kv.put("a", "1")
     old = world.nodes["n1"]
@@ -152,7 +152,7 @@ async def test_the_other_side_of_a_partition_is_asked_as_well(world, cluster):
     assert [name for name, _ in world.batches] == ["n1", "n1", "n3"]
 
 
-async def test_a_manager_that_lost_its_leader_between_the_look_and_the_write_is_not_the_last_word(world, cluster):
+async def test_a_no_leader_refusal_is_retried_on_the_next_leader_in_the_same_attempt(world, cluster):
     first, next_leader = world.nodes["n1"], world.nodes["n3"]
 
     def loses(call: Propose) -> tuple[Outcome, ...]:
@@ -180,7 +180,7 @@ async def test_without_a_quorum_a_write_is_refused_with_the_count(world):
     assert caught.value.exit_code == 4
 
 
-async def test_nobody_answers_with_and_without_a_host(world):
+async def test_unreachable_managers_raise_no_host_or_no_quorum(world):
     async with connected(world) as cluster:
         with pytest.raises(NoHost, match="swarmtui up"):
             await cluster.kv.put("a", "1")
@@ -189,7 +189,7 @@ async def test_nobody_answers_with_and_without_a_host(world):
             await cluster.kv.put("a", "1")
 
 
-async def test_silence_of_all_is_no_lack_of_a_quorum(world, monkeypatch):
+async def test_the_quorum_is_unknown_if_all_managers_are_silent(world, monkeypatch):
     monkeypatch.setattr("swarmtui.client.requests.leader_finder.DIAL_TIMEOUT_S", 0.05)
     async with contextlib.AsyncExitStack() as sockets:
         for node in world.nodes.values():
@@ -209,7 +209,7 @@ async def test_a_conflict_names_both_versions(cluster):
     assert (caught.value.expected, caught.value.found, caught.value.exit_code) == (first, second, 1)
 
 
-async def test_an_observer_cannot_write_and_is_told_so(world):
+async def test_an_observer_cannot_write(world):
     await world.start()
     async with connected(world, "observer") as cluster:
         assert (await cluster.status()).leader == "n1"
@@ -217,20 +217,20 @@ async def test_an_observer_cannot_write_and_is_told_so(world):
             await cluster.kv.put("a", "1")
 
 
-async def test_what_bytes_cannot_hold_is_refused_here(world, cluster):
+async def test_a_transaction_that_cannot_be_encoded_is_refused_by_the_client(world, cluster):
     with pytest.raises(Refused) as caught:
         await cluster.transact(Transaction((Put("a", b"", expected=2**70),)))
     assert caught.value.rule == "invalid"
     assert world.batches == []
 
 
-async def test_a_fault_of_the_node_leaves_the_outcome_unknown(world, cluster):
+async def test_an_internal_error_of_the_node_leaves_the_outcome_unknown(world, cluster):
     world.nodes["n1"]._propose = lambda call: 1 / 0
     with pytest.raises(Unknown, match="ZeroDivisionError"):
         await cluster.kv.put("a", "1")
 
 
-async def test_an_answer_that_no_frame_holds_leaves_the_outcome_unknown(world, cluster):
+async def test_an_oversized_answer_leaves_the_outcome_unknown(world, cluster):
     """The write may have been applied; only the answer failed."""
     refused = Outcome(Fate.REFUSED, None, "conflict", "." * FRAME_BYTES_MAX)
     world.nodes["n1"].refuse = refused
@@ -238,13 +238,13 @@ async def test_an_answer_that_no_frame_holds_leaves_the_outcome_unknown(world, c
         await cluster.kv.put("a", "1")
 
 
-async def test_one_look_finds_the_leader_for_many_writes(world, cluster):
+async def test_the_leader_is_remembered_between_writes(world, cluster):
     for _ in range(5):
         await cluster.kv.put("a", "1")
     assert world.nodes["n1"].calls["GetStatus"] <= 1
 
 
-async def test_during_an_election_a_manager_that_hears_a_quorum_is_enough(world):
+async def test_during_an_election_a_write_goes_to_any_manager_that_reaches_a_quorum(world):
     """That manager can forward the write, so the client need not wait for the silent ones."""
     await world.start(leader="")
     for name in ("n1", "n2"):

@@ -36,7 +36,7 @@ async def follower():
     return consensus
 
 
-async def test_rows_are_given_with_a_word_and_nobody_is_asked(follower):
+async def test_a_quorum_read_returns_rows_and_an_attestation_without_contacting_peers(follower):
     follower.store.apply(1, 1, encode_transactions([encode(Transaction((Put("color", b"red"),)))], 1.0))
     asked = answers(SimpleNamespace(consensus=follower))(GetKeys(("color", "shape"), asked=("a", "b")), None)
     rows = await asked
@@ -46,7 +46,7 @@ async def test_rows_are_given_with_a_word_and_nobody_is_asked(follower):
     assert not follower.core.has_effects
 
 
-async def test_as_many_rows_are_given_as_one_answer_has_room_for(follower, monkeypatch):
+async def test_rows_are_truncated_to_the_size_limit_of_an_answer(follower, monkeypatch):
     puts = [encode(Transaction((Put(key, bytes(10)),))) for key in "abc"]
     follower.store.apply(1, 1, encode_transactions(puts, 1.0))
     ask = answers(SimpleNamespace(consensus=follower))
@@ -57,12 +57,12 @@ async def test_as_many_rows_are_given_as_one_answer_has_room_for(follower, monke
         assert rows.refused == ""
 
 
-async def test_a_node_is_known_by_its_own_id_whatever_member_it_is(follower, monkeypatch):
+async def test_an_attestation_maps_node_ids_to_member_ids(follower, monkeypatch):
     monkeypatch.setattr(follower.core, "quorum_among", lambda asked: tuple(asked))
     assert (await answers(SimpleNamespace(consensus=follower))(Attest(("a", "b")), None)).quorum == ("a", "b.1")
 
 
-async def test_a_worker_has_no_word_and_a_crowd_is_refused(follower):
+async def test_a_quorum_read_is_refused_on_a_worker_or_with_too_many_nodes(follower):
     for call in (Attest(("a",)), GetKeys(("k",), asked=("a",))):
         with pytest.raises(CallRejected, match="worker"):
             await answers(None)(call, None)
@@ -74,7 +74,7 @@ async def test_a_worker_has_no_word_and_a_crowd_is_refused(follower):
 
 
 @pytest.mark.parametrize(("role", "reachable"), [(Role.LEADER, ["a"]), (Role.FOLLOWER, ["a", "b.1", "c"])])
-def test_a_leader_that_is_cut_off_vouches_for_nobody_who_spoke_some_seconds_ago(role, reachable):
+def test_a_leader_counts_reachable_voters_by_raft_and_a_follower_by_its_connections(role, reachable):
     status = SimpleNamespace(role=role, heard=("a",), holds_quorum=False, configuration=THREE)
     asked = answers(SimpleNamespace(consensus=SimpleNamespace(status=lambda: status)))
     asked.peers = cast(Any, SimpleNamespace(heard_within=lambda seconds: ["b.1", "c"]))

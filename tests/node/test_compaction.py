@@ -30,7 +30,7 @@ from swarmtui.store.snapshot import Frozen
 from tests.node.conftest import AtOnce
 
 
-def test_a_long_work_rests_for_as_long_as_it_computed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_background_work_sleeps_as_long_as_it_computed(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = 0.0
     rests: list[float] = []
     monkeypatch.setattr(time, "thread_time", lambda: clock)
@@ -51,7 +51,7 @@ def filled(*keys: str) -> Store:
     return store
 
 
-def test_what_is_let_go_leaves_the_process(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_releasing_a_frozen_state_returns_its_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     frozen = filled("a", "b").freeze()
     done: list[str] = []
     monkeypatch.setattr(
@@ -64,7 +64,7 @@ def test_what_is_let_go_leaves_the_process(monkeypatch: pytest.MonkeyPatch) -> N
     assert done == ["given back, 0 rows are held"]
 
 
-def test_entries_are_forgotten_part_by_part(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_compacted_entries_are_freed_in_slices(monkeypatch: pytest.MonkeyPatch) -> None:
     """Releasing 300 MB at once would stall writes for over 100 ms."""
     done: list[str] = []
     entries = [Entry(number, 1, EntryKind.TRANSACTIONS, b"x" * 20_000) for number in range(1, 5_001)]
@@ -83,7 +83,7 @@ def test_entries_are_forgotten_part_by_part(monkeypatch: pytest.MonkeyPatch) -> 
 
 
 @pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="other libraries have no such call")
-def test_memory_that_was_freed_is_given_back() -> None:
+def test_trimming_the_heap_shrinks_the_process() -> None:
     held = [bytes(16_000) for _ in range(5_000)]
     last = held.pop()  # pins the end of the heap, which would otherwise shrink without help
     del held
@@ -93,7 +93,7 @@ def test_memory_that_was_freed_is_given_back() -> None:
     assert len(last) == 16_000
 
 
-async def test_a_snapshot_that_is_asked_for_while_another_is_written_is_taken_too(nursery: trio.Nursery) -> None:
+async def test_a_snapshot_requested_during_another_is_taken_afterwards(nursery: trio.Nursery) -> None:
     store, taken = filled("a"), list[int]()
     consensus: Any = SimpleNamespace(
         store=store,
@@ -121,7 +121,7 @@ async def test_a_snapshot_that_is_asked_for_while_another_is_written_is_taken_to
 
 
 @pytest.mark.parametrize(("own", "due_mib"), [("a", 32.0), ("b", 37.4), ("c", 42.7)])
-def test_managers_take_turns_though_all_apply_the_same(own: str, due_mib: float) -> None:
+def test_managers_stagger_their_snapshots(own: str, due_mib: float) -> None:
     """Simultaneous snapshots on all managers would cut the write rate to a third."""
     rung = list[float]()
     written = 0.0
@@ -150,7 +150,7 @@ def test_managers_take_turns_though_all_apply_the_same(own: str, due_mib: float)
     ],
     ids=["compacted", "installed"],
 )
-async def test_the_bytes_of_what_was_discarded_are_freed_beside_the_log(
+async def test_discarded_files_and_entries_are_freed_off_the_log_thread(
     nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch, effect: Compact | InstallSnapshot, steps: list[str]
 ) -> None:
     """Deleting them on the log's thread would stall it for up to 300 ms."""
@@ -182,7 +182,7 @@ async def test_the_bytes_of_what_was_discarded_are_freed_beside_the_log(
     assert done == steps
 
 
-async def test_a_state_that_was_saved_is_let_go_beside_the_event_loop_also_when_nobody_reads_it_to_the_end() -> None:
+async def test_an_abandoned_state_stream_releases_its_frozen_state() -> None:
     async def vouched(patience_s: float) -> str:
         return ""
 
@@ -196,7 +196,7 @@ async def test_a_state_that_was_saved_is_let_go_beside_the_event_loop_also_when_
     assert list(frozen.tables["kv"]) == ["a"]
 
 
-async def test_a_follower_keeps_its_own_rows_where_its_leaders_snapshot_has_the_same() -> None:
+async def test_installing_a_snapshot_reuses_unchanged_rows() -> None:
     """Otherwise unchanged rows would be in memory twice."""
     leader, follower = filled("a", "b"), filled("a", "b")
     leader.apply(2, 1, encode_transactions([encode(Transaction((Put("b", b"changed"),)))], 2.0))

@@ -19,7 +19,7 @@ from swarmtui.store import Store
 from tests.node.conftest import UNWIRED, lead_alone, put
 
 
-async def test_a_manager_attests_under_its_nodes_ids_and_no_more_once_it_must_stop(alone):
+async def test_a_manager_attests_until_it_has_failed(alone):
     consensus, _ = alone
     await consensus.reads.confirm(1.0)
     core = consensus.core
@@ -60,7 +60,7 @@ def driven(core: Beating, store: Store | None = None) -> Consensus:
     return Consensus(core, store or Store(), Events("n1"), election_timeout_s=0.5)
 
 
-async def test_a_machine_that_slept_is_one_gap_and_one_tick(nursery, autojump_clock):
+async def test_a_suspended_machine_causes_one_gap_and_one_tick(nursery, autojump_clock):
     core = Beating()
     consensus = driven(core)
     nursery.start_soon(consensus.run, UNWIRED)
@@ -71,7 +71,7 @@ async def test_a_machine_that_slept_is_one_gap_and_one_tick(nursery, autojump_cl
     assert core.fed == [Gap, Tick, Tick, Tick]
 
 
-async def test_a_deadline_that_was_put_off_wakes_nobody_for_nothing(nursery, autojump_clock):
+async def test_a_postponed_deadline_causes_no_early_tick(nursery, autojump_clock):
     core = Beating()
     consensus = driven(core)
     nursery.start_soon(consensus.run, UNWIRED)
@@ -85,7 +85,7 @@ async def test_a_deadline_that_was_put_off_wakes_nobody_for_nothing(nursery, aut
     assert core.fed == [Tick]
 
 
-async def test_a_deadline_that_would_soon_have_come_is_put_off_at_once(nursery, autojump_clock):
+async def test_postponing_an_imminent_deadline_resets_the_timer(nursery, autojump_clock):
     """Otherwise a leader that keeps postponing a commit notice would wake up needlessly every few milliseconds."""
     core = Beating()
     core.deadline = core.now + SOON_S / 2
@@ -135,7 +135,7 @@ async def test_heartbeats_go_on_while_a_long_log_is_applied(nursery, autojump_cl
     assert Gap not in core.fed  # being busy is not a gap
 
 
-async def test_of_heavy_entries_few_are_applied_at_once(nursery):
+async def test_large_entries_are_applied_in_small_slices(nursery):
     core = LongLog(long_log(8, bytes(APPLY_SLICE_BYTES // 2)))
     consensus = driven(core)
     nursery.start_soon(consensus.run, UNWIRED)
@@ -149,7 +149,7 @@ def broken(*_: object) -> list:
 
 
 @pytest.mark.parametrize("verb", ["drain", "feed"])
-async def test_a_violation_that_a_call_brings_to_light_ends_the_node_and_is_not_the_callers(verb, monkeypatch):
+async def test_an_invariant_violation_ends_the_node_instead_of_reaching_the_caller(verb, monkeypatch):
     core = Beating()
     core.role, core.log = SimpleNamespace(kind=Role.FOLLOWER), SimpleNamespace(oldest_write_at=None)
     consensus = driven(core)
@@ -168,7 +168,7 @@ async def test_a_violation_that_a_call_brings_to_light_ends_the_node_and_is_not_
     assert raised.group_contains(InvariantViolation)
 
 
-async def test_a_turn_that_a_call_began_and_that_failed_half_way_is_the_last():
+async def test_no_turn_runs_after_one_has_failed():
     """Its Write never reached the disk, so acknowledging a later Write would wrongly cover it."""
 
     def fail(effect) -> None:

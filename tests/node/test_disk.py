@@ -67,7 +67,7 @@ def want(disk: Disk, *sequences: int) -> Written | None:
     return disk.begin(lambda: True)
 
 
-async def test_what_a_good_disk_writes_is_reported_in_the_step_that_wants_it(disk, thread, reported):
+async def test_a_fast_write_is_reported_synchronously(disk, thread, reported):
     assert want(disk, 1, 2) == Written(2)
     assert want(disk, 3) == Written(3)
     assert disk.begin(lambda: True) is None  # nothing is queued
@@ -75,7 +75,7 @@ async def test_what_a_good_disk_writes_is_reported_in_the_step_that_wants_it(dis
     assert reported == []  # they were already returned by `begin`
 
 
-async def test_what_a_slow_disk_writes_is_reported_later_with_what_has_come_meanwhile(disk, thread, reported):
+async def test_writes_queued_behind_a_slow_one_are_merged_and_reported_later(disk, thread, reported):
     thread.is_quick = False
     assert want(disk, 1) is None
     assert want(disk, 2) is None
@@ -86,7 +86,7 @@ async def test_what_a_slow_disk_writes_is_reported_later_with_what_has_come_mean
     assert thread.told == ["waits for [1]", "begins [2, 3]"]
 
 
-async def test_a_slow_disk_is_not_waited_for_again_before_a_rest(disk, thread, autojump_clock):
+async def test_after_a_slow_write_the_loop_does_not_wait_for_a_while(disk, thread, autojump_clock):
     thread.is_quick = False
     assert want(disk, 1) is None
     thread.finish()
@@ -101,7 +101,7 @@ async def test_a_slow_disk_is_not_waited_for_again_before_a_rest(disk, thread, a
     assert thread.told == ["waits for [1]", "begins [2]", "begins [3]", "waits for [4]"]
 
 
-async def test_a_loop_with_better_to_do_does_not_wait(disk, thread, reported):
+async def test_a_busy_loop_does_not_wait_for_the_write(disk, thread, reported):
     disk.want(Write(1, None, None, ()))
     assert disk.begin(lambda: False) is None
     assert thread.told == ["begins [1]"]
@@ -109,7 +109,7 @@ async def test_a_loop_with_better_to_do_does_not_wait(disk, thread, reported):
     assert reported == [Written(1)]
 
 
-async def test_what_is_no_write_keeps_its_place_and_is_waited_for_by_a_task(disk, thread, reported, nursery):
+async def test_compaction_keeps_its_place_among_the_writes(disk, thread, reported, nursery):
     nursery.start_soon(disk.run)
     disk.want(Compact(1))
     assert want(disk, 1) is None
@@ -121,7 +121,7 @@ async def test_what_is_no_write_keeps_its_place_and_is_waited_for_by_a_task(disk
     assert want(disk, 2) == Written(2)
 
 
-async def test_a_failure_ends_the_run_and_nothing_more_is_begun(disk, thread, reported):
+async def test_a_disk_failure_ends_the_run_and_stops_further_writes(disk, thread, reported):
     thread.fails = True
     assert want(disk, 1) is None
     assert want(disk, 2) is None

@@ -35,7 +35,7 @@ def gone() -> int:
     ],
     ids=["well", "full", "closed", "closed and nearly at its end", "hidden"],
 )
-def test_what_is_wrong_with_a_disk_is_said_and_writes_are_refused_only_when_they_must_be(
+def test_disk_problems_are_reported_and_refuse_writes_only_when_space_is_short(
     free: int | None, may_change: bool, room: float, said: str, refuses: bool
 ) -> None:
     storage = SimpleNamespace(
@@ -50,7 +50,7 @@ def test_what_is_wrong_with_a_disk_is_said_and_writes_are_refused_only_when_they
     assert closed is refuses
 
 
-def test_writes_go_on_in_the_small_first_segment_of_a_closed_directory(tmp_path: Path, monkeypatch) -> None:
+def test_writes_continue_in_the_first_segment_of_a_read_only_directory(tmp_path: Path, monkeypatch) -> None:
     RaftStorage.create(
         tmp_path, "n1", Configuration((Member("n1", "n1", "127.0.0.1:1"),)), segment_bytes=FIRST_SEGMENT_BYTES
     )

@@ -11,7 +11,7 @@ from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import StretchedClock
 
 
-async def test_an_age_is_told_in_real_time(monkeypatch, autojump_clock):
+async def test_an_age_in_an_event_is_in_real_time(monkeypatch, autojump_clock):
     clock = StretchedClock()
     monkeypatch.setattr(refusals, "NODE_CLOCK", clock)
     clock.set(20)

@@ -57,7 +57,7 @@ async def settled() -> None:
     await trio.testing.wait_all_tasks_blocked()
 
 
-async def test_it_opens_only_when_the_first_entry_is_applied(keeper):
+async def test_the_loops_start_only_when_the_first_entry_is_applied(keeper):
     keeper, consensus, leaderships, _ = keeper
     keeper.role_changed(leads(2, first_index=5))
     await settled()
@@ -68,7 +68,7 @@ async def test_it_opens_only_when_the_first_entry_is_applied(keeper):
     assert leaderships.open == [2]
 
 
-async def test_the_next_one_waits_until_the_last_has_ended(keeper):
+async def test_a_new_terms_loops_wait_until_the_previous_ones_have_exited(keeper):
     keeper, consensus, leaderships, _ = keeper
     consensus.store.index = 9
     keeper.role_changed(leads(2))
@@ -83,7 +83,7 @@ async def test_the_next_one_waits_until_the_last_has_ended(keeper):
     assert leaderships.open == [4]
 
 
-async def test_stepping_down_ends_it(keeper):
+async def test_stepping_down_cancels_the_loops(keeper):
     keeper, consensus, leaderships, _ = keeper
     consensus.store.index = 9
     keeper.role_changed(leads(2))
@@ -93,7 +93,7 @@ async def test_stepping_down_ends_it(keeper):
     assert leaderships.open == []
 
 
-async def test_a_loop_that_fails_is_told_and_begun_anew(keeper):
+async def test_a_failed_loop_is_reported_and_restarted(keeper):
     keeper, consensus, leaderships, events = keeper
     consensus.store.index = 9
     leaderships.fail_first = True

@@ -6,7 +6,7 @@ from swarmtui.node.reporting.log_lines import log_lines
 from tests.node.conftest import put
 
 
-async def test_a_refused_compare_and_swap_says_that_it_changed_nothing(alone):
+async def test_a_failed_compare_and_swap_is_shown_as_no_change(alone):
     consensus, _ = alone
     for transaction in (put("a", b"1"), put("a", b"2", expected=9)):
         await consensus.proposals.submit([transaction], consensus.status().term, 5.0)

@@ -38,13 +38,13 @@ STATUS = Status(
 )
 
 
-def test_a_member_is_its_node_until_that_is_promoted_again():
+def test_a_member_id_equals_its_node_id_until_another_promotion():
     assert member_id("abc", 0) == "abc"
     assert node_of(member_id("abc", 7)) == node_of("abc") == "abc"
     assert member_id("abc", 1) != member_id("abc", 2)
 
 
-def test_the_status_speaks_of_nodes():
+def test_the_status_uses_node_ids():
     told = by_nodes(STATUS)
     assert (told.vote, told.leader, told.heard, set(told.peers)) == ("c", "c", ("a", "c"), {"b", "c"})
     assert told.configuration.voter_ids == ("a", "b", "c")
@@ -54,27 +54,27 @@ def test_the_status_speaks_of_nodes():
     assert by_nodes(plain) is plain
 
 
-def test_a_node_that_leaves_as_one_member_while_it_enters_as_another_is_one_node():
+def test_a_node_with_a_leaving_and_a_joining_member_is_listed_once():
     both = Configuration((A, Member("c.1", "n3", "h:3")), outgoing=(A, B), learners=(C2,))
     told = by_nodes(attrs.evolve(STATUS, configuration=both))
     assert [member.id for member in told.configuration.members] == ["a", "b", "c"]
 
 
-def test_a_node_that_was_removed_and_is_back_is_told_of_like_any_other():
+def test_a_node_that_was_removed_and_rejoined_is_listed_as_a_voter():
     """A configuration that listed the node as both voter and removed would be invalid."""
     back = Configuration((A, B, C2), removed=("c", "c.1"))
     told = by_nodes(attrs.evolve(STATUS, configuration=back))
     assert [member.id for member in told.configuration.voters] == ["a", "b", "c"]
 
 
-def test_wishes_are_changes_of_raft():
+def test_membership_requests_map_to_raft_changes():
     membership = Membership("c.2", "n3", "h:3")
     assert change_of(AddMember(membership)) == AddVoter(C2)
     assert change_of(RemoveMember(membership)) == Remove("c.2")
     assert change_of(MoveMember(membership)) == Move(C2)
 
 
-def test_who_joins_knows_all_managers_but_itself_and_so_never_votes_by_it():
+def test_a_joining_managers_initial_configuration_has_all_managers_but_itself():
     entries = (
         NodeEntry(id="a", name="n1", role=NodeRole.MANAGER, address="h:1"),
         NodeEntry(id="c", name="n3", role=NodeRole.MANAGER, address="h:3", promotions=2),
@@ -98,7 +98,7 @@ def order(term: int, index: int, **managers: str) -> Assignment:
     return Assignment("s", term, index, False, (), managers=managers)
 
 
-def test_who_manages_no_more_passes_on_who_does():
+def test_a_former_manager_redirects_to_the_current_managers():
     former, lost = ManagerAddresses({"a": "h:1"}), ManagerAddresses({"a": "h:1"})
     lost.told(order(3, 5, a="h:1"))
     assert not lost.told(former.directions("s", "no manager"))  # the former manager knows nothing newer yet
@@ -117,13 +117,13 @@ def test_a_worker_dials_the_managers_that_the_newest_leader_names():
     assert known.to_dial(None) == {"a": "h:1", "b": "h:2"}
 
 
-def test_a_member_dials_the_members_and_who_is_none_yet_everybody_it_has_heard_of():
+def test_a_member_dials_the_members_and_a_joining_node_every_known_manager():
     known = ManagerAddresses({"a": "h:1", "z": "h:9"})
     assert known.to_dial(Side({"a": "h:1", "b": "h:2"})) == {"a": "h:1", "b": "h:2"}
     assert known.to_dial(Side({"b": "h:2"}, is_member=False)) == {"a": "h:1", "z": "h:9", "b": "h:2"}
 
 
-def test_a_node_that_moved_is_found_where_the_host_says_until_the_log_knows_better():
+def test_the_hosts_address_is_used_until_the_log_changes_it():
     known = ManagerAddresses({"b": "h:22"})
     assert known.to_dial(Side({"a": "h:1", "b": "h:2"}))["b"] == "h:22"
     assert known.to_dial(Side({"a": "h:1", "b": "h:2"}))["b"] == "h:22"

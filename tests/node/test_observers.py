@@ -18,7 +18,7 @@ def observers() -> tuple[Observers, Events]:
     return Observers("n1", events), events
 
 
-async def test_more_events_than_are_read_at_once_are_told_without_waiting_for_another() -> None:
+async def test_a_backlog_of_several_batches_is_sent_without_waiting_for_a_new_event() -> None:
     node, _ = observers()
     told = []
     with trio.fail_after(10):
@@ -29,7 +29,7 @@ async def test_more_events_than_are_read_at_once_are_told_without_waiting_for_an
     assert told == list(range(1, HELD + 1))
 
 
-async def test_who_does_not_follow_is_told_all_that_is_held_and_no_more() -> None:
+async def test_without_follow_the_stream_ends_after_the_buffered_events() -> None:
     node, _ = observers()
     with trio.fail_after(10):
         told = [event.seq async for event in node.observe(Observe(after_seq=-1, marks=False, follow=False))]

@@ -77,7 +77,7 @@ async def lead(heard: Heard) -> None:
     [Entry(3, 3, EntryKind.NOOP), Entry(3, 3, EntryKind.CONFIGURATION, encode_configuration(FIVE))],
     ids=["the first entry of a leader", "a change of members"],
 )
-async def test_a_write_in_whose_place_no_transactions_stand_is_refused_at_once(consensus, heard, instead):
+async def test_a_write_replaced_by_another_kind_of_entry_is_refused_once_that_is_applied(consensus, heard, instead):
     await lead(heard)
     outcomes: list = []
     consensus.proposals.begin(Bundle.of([put("k", b"1"), put("k", b"2")]), 2, outcomes.extend)
@@ -90,9 +90,7 @@ async def test_a_write_in_whose_place_no_transactions_stand_is_refused_at_once(c
     assert consensus.proposals.count == 0
 
 
-async def test_a_write_in_whose_place_this_node_appended_again_is_not_refused_while_another_may_have_it(
-    consensus, heard
-):
+async def test_a_locally_overwritten_write_stays_pending_because_another_leader_may_commit_it(consensus, heard):
     """As leader, a replicates two writes only to c. b is elected by d and e, and overwrites them on a. a is elected
     again and appends at the same indexes, but reaches no majority. Then c is elected by d and e, and commits the first
     writes after all.

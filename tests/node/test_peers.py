@@ -41,30 +41,30 @@ async def dialled(*answers: Exception) -> tuple[list[float], list[float]]:
     return dials, [at - began for at in told.refused_at]
 
 
-async def test_a_refused_dial_is_told_at_once(autojump_clock):
+async def test_a_refused_dial_is_reported_immediately(autojump_clock):
     _, told = await dialled(Refused("nobody"))
     assert told[0] == 0
 
 
-async def test_a_process_that_dies_under_the_dial_is_dialled_again_at_once(autojump_clock):
+async def test_a_peer_that_hangs_up_is_redialled_immediately(autojump_clock):
     """A dying process closes its listener last, so the first dial is accepted and dropped, and the next is refused."""
     _, told = await dialled(HungUp("reset"), Refused("nobody"))
     assert told
     assert told[0] < REDIAL_FIRST_S / 4
 
 
-async def test_one_that_always_hangs_up_is_not_dialled_in_a_tight_loop(autojump_clock):
+async def test_a_peer_that_always_hangs_up_is_not_dialled_in_a_tight_loop(autojump_clock):
     dials, told = await dialled(HungUp("a stranger's manners"))
     assert not told
     assert len(dials) < 12
 
 
-async def test_silence_is_no_evidence(autojump_clock):
+async def test_a_dial_timeout_is_not_reported_as_a_refusal(autojump_clock):
     _, told = await dialled(DialFailed("no answer in 5 s"))
     assert not told
 
 
-async def test_a_dial_refused_while_another_connection_stands_is_not_told(autojump_clock):
+async def test_a_refused_dial_is_not_reported_if_the_peer_has_connected_meanwhile(autojump_clock):
     told = Told()
     peers: Peers
 
@@ -86,7 +86,7 @@ async def test_a_dial_refused_while_another_connection_stands_is_not_told(autoju
     assert not told.refused_at
 
 
-async def test_who_is_wanted_no_more_is_dialled_no_more_and_who_moved_is_dialled_there(autojump_clock):
+async def test_dials_follow_the_wanted_peers_and_their_addresses(autojump_clock):
     dials: list[tuple[str, str]] = []
 
     async def dial(node_id: str, address: str):

@@ -40,7 +40,7 @@ async def test_nothing_is_acknowledged_before_the_disk_has_it(alone):
     assert outcomes[0].fate is Fate.DONE
 
 
-async def test_whoever_wants_clients_to_go_first_is_told_when_the_last_is_answered(alone):
+async def test_all_answered_waits_for_the_last_pending_write(alone):
     consensus, disk = alone
     await consensus.proposals.all_answered()  # returns at once
     disk.held = True
@@ -62,7 +62,7 @@ async def test_whoever_wants_clients_to_go_first_is_told_when_the_last_is_answer
     assert answered.is_set()
 
 
-async def test_what_is_asked_while_the_disk_is_at_work_shares_the_next_entry(alone):
+async def test_writes_proposed_during_a_disk_write_share_the_next_entry(alone):
     consensus, disk = alone
     term = consensus.status().term
     disk.held = True
@@ -82,7 +82,7 @@ async def test_what_is_asked_while_the_disk_is_at_work_shares_the_next_entry(alo
     assert indexes["second"] == indexes["third"] == indexes["fourth"] == indexes["first"] + 1
 
 
-async def test_of_those_that_wait_for_the_disk_who_gives_up_was_certainly_not_appended(alone):
+async def test_a_write_that_times_out_while_queued_is_refused_and_not_appended(alone):
     consensus, disk = alone
     term = consensus.status().term
     disk.held = True
@@ -104,7 +104,7 @@ async def test_of_those_that_wait_for_the_disk_who_gives_up_was_certainly_not_ap
     assert {key.id for key in consensus.store.keys("")} == {"a", "a!", "b", "b!", "c", "c!"}
 
 
-async def test_each_transaction_of_a_call_gets_its_own_outcome_over_however_many_entries(alone):
+async def test_each_transaction_gets_its_own_outcome_even_across_entries(alone):
     consensus, _ = alone
     asked = [put("k", b"1"), put("", b"bad"), put("j", b"1"), put("k", b"2"), put("k", b"3", 77), put("l", b"1")]
     outcomes = await consensus.proposals.submit(asked, consensus.status().term, 5)
@@ -163,7 +163,7 @@ async def test_malformed_transactions_never_reach_the_log(alone):
     assert len(disk.writes) == before
 
 
-async def test_a_call_that_cannot_be_told_apart_is_refused_as_a_whole(alone):
+async def test_a_malformed_bundle_is_refused_as_a_whole(alone):
     consensus, disk = alone
     before = len(disk.writes)
     bundle = Bundle.of([encode(put("k", b"v")), b"\xc1"])
@@ -172,14 +172,14 @@ async def test_a_call_that_cannot_be_told_apart_is_refused_as_a_whole(alone):
     assert (len(disk.writes), consensus.proposals.count, consensus.proposals.calls) == (before, 0, 0)
 
 
-async def test_what_no_bytes_can_hold_is_refused_alone(alone):
+async def test_an_unencodable_transaction_is_refused_without_affecting_the_others(alone):
     consensus, _ = alone
     asked = [put("k", b"v", 2**70), put("k", b"v")]
     outcomes = await consensus.proposals.submit(asked, consensus.status().term, 5)
     assert [outcome.fate for outcome in outcomes] == [Fate.REFUSED, Fate.DONE]
 
 
-async def test_a_full_disk_refuses_by_name(alone):
+async def test_a_full_disk_refuses_writes_with_the_rule_disk(alone):
     consensus, _ = alone
     consensus.proposals.closed = "n1's disk has 3 bytes free, 10 are reserved; free some space"
     (outcome,) = await consensus.proposals.submit([put("k", b"v")], consensus.status().term, 5)

@@ -51,7 +51,7 @@ async def until_index(steps: AsyncIterator[RecordsChanged], index: int) -> list[
 
 
 @pytest.mark.parametrize("seed", range(20))
-async def test_each_change_is_told_once_in_order_from_wherever_one_goes_on(seed, monkeypatch):
+async def test_each_change_arrives_once_in_order_wherever_the_watch_resumes(seed, monkeypatch):
     chance = random.Random(seed)
     monkeypatch.setattr(record_steps, "RECORDS_PER_ANSWER_MAX", chance.choice((1, 3, 1000)))
     store, expected = Store(), []
@@ -72,7 +72,7 @@ async def test_each_change_is_told_once_in_order_from_wherever_one_goes_on(seed,
     assert told == expected
 
 
-async def test_who_goes_on_behind_what_is_forgotten_is_told_everything():
+async def test_resuming_before_the_start_of_the_history_yields_a_reset():
     store = Store()
     for number in range(3):
         write(store, Put("a", bytes([number])))
@@ -83,7 +83,7 @@ async def test_who_goes_on_behind_what_is_forgotten_is_told_everything():
     assert (step.reset, step.index, [key.value for key in step.records]) == (True, 3, [b"\2"])
 
 
-async def test_who_wants_each_change_hears_how_far_it_is_though_others_are_changed(monkeypatch):
+async def test_a_watcher_gets_index_updates_while_only_other_records_change(monkeypatch):
     monkeypatch.setattr("swarmtui.node.reporting.observers.PROGRESS_S", 0.0)
     store = Store()
     write(store, Put("a", b""))

@@ -83,7 +83,7 @@ class Leader:
         return [message for message, kind in zip(self.asked, kinds, strict=True) if EntryKind.TRANSACTIONS in kind]
 
 
-async def test_what_is_proposed_while_a_round_is_on_its_way_shares_the_next(nursery, autojump_clock):
+async def test_proposals_made_during_a_round_share_the_next_round(nursery, autojump_clock):
     leader = await Leader().lead(nursery)
     async with trio.open_nursery() as writers:
         for keys in (("a", "b", "c"), ("second",), ("third",)):  # each in its own scheduler pass
@@ -100,7 +100,7 @@ async def test_what_is_proposed_while_a_round_is_on_its_way_shares_the_next(nurs
     assert (second, third) == (first + 1, first + 1)
 
 
-async def test_as_much_as_is_on_its_way_follows_at_once(nursery, autojump_clock):
+async def test_a_batch_as_large_as_the_one_in_flight_is_sent_immediately(nursery, autojump_clock):
     """So two clients with one write each never wait for each other."""
     leader = await Leader().lead(nursery)
     async with trio.open_nursery() as writers:
@@ -113,7 +113,7 @@ async def test_as_much_as_is_on_its_way_follows_at_once(nursery, autojump_clock)
             leader.answer(message)
 
 
-async def test_some_dozens_follow_at_once_however_many_are_on_their_way(nursery, autojump_clock):
+async def test_a_large_enough_batch_is_sent_immediately_however_much_is_in_flight(nursery, autojump_clock):
     leader = await Leader().lead(nursery)
     many = [f"key-{number}" for number in range(10 * ROUND_ENOUGH)]
     async with trio.open_nursery() as writers:
@@ -129,7 +129,7 @@ async def test_some_dozens_follow_at_once_however_many_are_on_their_way(nursery,
             leader.answer(message)
 
 
-async def test_a_round_that_takes_long_holds_nobody_up(nursery, autojump_clock):
+async def test_a_slow_round_delays_the_next_only_briefly(nursery, autojump_clock):
     """This happens on a slow link, or if a follower is down."""
     leader = await Leader().lead(nursery)
     began = trio.current_time()
@@ -155,7 +155,7 @@ async def test_a_lone_write_waits_for_no_round(nursery, autojump_clock):
     assert trio.current_time() == began
 
 
-async def test_writes_that_come_long_after_the_last_round_are_no_sign_that_the_machine_slept(nursery, autojump_clock):
+async def test_writes_after_an_idle_period_are_not_mistaken_for_a_gap(nursery, autojump_clock):
     """The driver can check the clock before it flushes them, for example while applying a long log."""
     leader = await Leader().lead(nursery)
     leader.answers = True

@@ -125,7 +125,7 @@ async def test_refusals_and_step_downs_are_events_with_rule_and_operands(nursery
     assert votes
 
 
-async def test_of_one_reason_there_is_one_event_in_a_while(autojump_clock):
+async def test_refusals_with_the_same_reason_are_rate_limited(autojump_clock):
     events = Events("n1")
     refusals = ConsensusRefusals(events)
     for _ in range(1000):
@@ -140,7 +140,7 @@ async def test_of_one_reason_there_is_one_event_in_a_while(autojump_clock):
     ]
 
 
-async def test_a_refused_transfer_names_a_worker_as_people_do(nursery, autojump_clock):
+async def test_a_refused_transfer_to_a_worker_shows_its_name(nursery, autojump_clock):
     """The core knows only its members, so the worker's name must come from the store."""
     _, consensus = await led(nursery)
     worker = Node(id="w" * 25, spec=NodeSpec("n4"))
@@ -156,7 +156,7 @@ async def test_a_refused_transfer_names_a_worker_as_people_do(nursery, autojump_
     assert told == ["n4 is not a reachable voter"]
 
 
-async def test_a_dropped_message_names_its_sender_as_people_do(nursery, autojump_clock):
+async def test_a_dropped_message_shows_its_senders_name(nursery, autojump_clock):
     _, consensus = await led(nursery)
     worker = Node(id="w" * 25, spec=NodeSpec("n4"))
     await consensus.proposals.submit([Transaction((Create(worker),))], consensus.status().term, 5.0)

@@ -41,7 +41,7 @@ def received(port) -> list:
             return got
 
 
-async def test_a_manager_that_leads_hands_its_own_agent_to_the_dispatcher():
+async def test_the_leader_passes_its_own_agents_messages_to_the_dispatcher():
     wired = Wired()
     port = wired.sessions.lead()
     wired.sessions.from_agent(HERE, register(HERE))
@@ -50,7 +50,7 @@ async def test_a_manager_that_leads_hands_its_own_agent_to_the_dispatcher():
     assert wired.to_agent == [Registered("s", 1, 1.0, 3.0)]
 
 
-async def test_a_manager_that_does_not_lead_relays_both_ways():
+async def test_a_follower_relays_in_both_directions():
     wired = Wired()
     wired.sessions.leader_changed(LEADER)
     wired.sessions.from_agent(WORKER, register(WORKER))
@@ -60,7 +60,7 @@ async def test_a_manager_that_does_not_lead_relays_both_ways():
     assert wired.sent[-1] == (WORKER, answer)
 
 
-async def test_the_leader_answers_over_the_manager_that_relays():
+async def test_the_leader_answers_through_the_relaying_manager():
     wired = Wired()
     port = wired.sessions.lead()
     wired.sessions.from_manager("n2", Relay(WORKER, register(WORKER)))
@@ -88,7 +88,7 @@ async def test_relayed_sessions_end_when_the_leader_changes():
     assert ended.leader_id == "another"
 
 
-async def test_what_a_deposed_leader_still_sends_is_not_passed_on():
+async def test_messages_from_a_deposed_leader_are_dropped():
     wired = Wired()
     wired.sessions.leader_changed(LEADER)
     wired.sessions.from_agent(HERE, register(HERE))
@@ -98,7 +98,7 @@ async def test_what_a_deposed_leader_still_sends_is_not_passed_on():
     assert wired.to_agent == []
 
 
-async def test_an_agent_cannot_speak_as_the_dispatcher():
+async def test_an_agent_cannot_send_dispatcher_messages():
     wired = Wired()
     wired.sessions.leader_changed(LEADER)
     wired.sessions.from_agent(WORKER, Assignment("s", 9, 9, True, ()))
@@ -130,14 +130,14 @@ async def test_a_lost_connection_breaks_the_sessions_that_it_carried_and_no_othe
     assert [key.session for key, _ in received(port)] == ["direct"]
 
 
-async def test_without_a_leader_the_agent_is_told_at_once():
+async def test_without_a_leader_the_session_ends_immediately():
     wired = Wired()
     wired.sessions.from_agent(HERE, Beat("s"))
     (ended,) = wired.to_agent
     assert isinstance(ended, SessionEnded)
 
 
-async def test_a_relay_that_cannot_leave_ends_the_session():
+async def test_a_relay_that_cannot_be_sent_ends_the_session():
     wired = Wired(connected=False)
     wired.sessions.leader_changed(LEADER)
     wired.sessions.from_agent(HERE, register(HERE))

@@ -27,13 +27,13 @@ def consensus():
     return SimpleNamespace(reads=Unvouched(), store=store)
 
 
-async def test_without_a_quorum_there_is_no_state(consensus):
+async def test_the_state_is_refused_without_a_quorum(consensus):
     pieces = stream_state(consensus, 0.1, lambda frozen: None)
     with pytest.raises(CallRejected, match="1 of 3 managers answer"):
         await anext(pieces)
 
 
-async def test_a_stale_state_is_what_was_applied_here(consensus):
+async def test_a_stale_stream_sends_the_local_state(consensus):
     let_go = []
     pieces = [piece async for piece in stream_state(consensus, 0.1, let_go.append, stale=True)]
     assert {(piece.index, piece.term) for piece in pieces} == {(1, 1)}

@@ -44,7 +44,7 @@ async def leader(nursery) -> Chronicled:
     return leader
 
 
-async def test_what_an_agent_tells_as_well_is_told_as_a_record_of_it(leader):
+async def test_states_that_agents_also_report_are_worded_as_recorded(leader):
     """Otherwise the agent's event and the leader's would look like two occurrences."""
     leader.write(Advance("t1", TaskStatus(TaskState.RUNNING, 1.0, MESSAGES[TaskState.RUNNING], pid=42)))
     leader.write(Advance("t1", TaskStatus(TaskState.SHUTDOWN, 2.0, MESSAGES[TaskState.SHUTDOWN])))
@@ -57,7 +57,7 @@ async def test_what_an_agent_tells_as_well_is_told_as_a_record_of_it(leader):
     assert [(event.term, event.index) for event in leader.events.after(0)] == [(7, 4), (7, 5), (7, 6)]
 
 
-async def test_what_only_the_leader_tells_happened_as_it_says(leader):
+async def test_states_that_only_the_leader_reports_are_worded_plainly(leader):
     for state in (TaskState.PENDING, TaskState.ASSIGNED, TaskState.STARTING, TaskState.ORPHANED):
         leader.write(Advance("t1", TaskStatus(state, float(state))))
     assert await leader.told() == [

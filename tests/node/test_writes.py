@@ -66,7 +66,7 @@ def writes(consensus: FakeConsensus, peer: Peer, reachable=("id2", "id3", "id4")
     return Writes("id2", consensus, peer, lambda: reachable, 0.5)
 
 
-async def test_a_leader_judges_here(autojump_clock):
+async def test_a_leader_proposes_the_write_itself(autojump_clock):
     consensus, peer = FakeConsensus("id2"), Peer()
     assert (await writes(consensus, peer).propose(CALL)).outcomes == (DONE,)
     assert peer.calls == []
@@ -87,13 +87,13 @@ async def test_what_was_forwarded_is_not_forwarded_again(autojump_clock):
     assert peer.calls == []
 
 
-async def test_what_certainly_did_not_leave_is_tried_again(autojump_clock):
+async def test_a_write_that_was_certainly_not_appended_is_retried(autojump_clock):
     peer = Peer(NotSent("no connection"), Outcome(Fate.REFUSED, rule="not-leader", reason="n1 does not lead"), DONE)
     assert (await writes(FakeConsensus(), peer).propose(CALL)).outcomes == (DONE,)
     assert len(peer.calls) == 3
 
 
-async def test_what_left_and_was_not_answered_is_unknown_and_never_sent_again(autojump_clock):
+async def test_a_forwarded_write_without_an_answer_is_unknown_and_not_retried(autojump_clock):
     peer = Peer(Lost("the connection broke"), DONE)
     (outcome,) = (await writes(FakeConsensus(), peer).propose(CALL)).outcomes
     assert outcome.fate is Fate.UNKNOWN
@@ -101,7 +101,7 @@ async def test_what_left_and_was_not_answered_is_unknown_and_never_sent_again(au
 
 
 @pytest.mark.parametrize(("rule", "meaning"), [("internal", Lost), ("too-large", Lost), ("overload", NotSent)])
-async def test_what_failed_at_the_leader_may_have_been_done(rule, meaning):
+async def test_a_leaders_refusal_counts_as_lost_only_if_the_write_may_have_been_applied(rule, meaning):
     class Leader:
         async def call(self, call: Propose, timeout_s: float) -> Proposed:
             raise CallRefused(rule, "why")
@@ -111,13 +111,13 @@ async def test_what_failed_at_the_leader_may_have_been_done(rule, meaning):
         await Node._forward(node, "id1", CALL, 1.0)
 
 
-async def test_a_conflict_is_an_answer_and_no_reason_to_try_again(autojump_clock):
+async def test_a_conflict_is_not_retried(autojump_clock):
     refused = Outcome(Fate.REFUSED, Result(Verdict.CONFLICT, 9, "update out of sequence", 1, 2), rule="conflict")
     peer = Peer(refused, DONE)
     assert (await writes(FakeConsensus(), peer).propose(CALL)).outcomes == (refused,)
 
 
-async def test_without_a_quorum_it_is_refused_within_two_election_timeouts_with_the_count(autojump_clock):
+async def test_without_a_quorum_a_write_is_refused_within_two_election_timeouts(autojump_clock):
     began = trio.current_time()
     (outcome,) = (await writes(FakeConsensus(leader=""), Peer(), reachable=("id2", "id3")).propose(CALL)).outcomes
     assert trio.current_time() - began <= 2 * 0.5 + 0.1
@@ -125,12 +125,12 @@ async def test_without_a_quorum_it_is_refused_within_two_election_timeouts_with_
     assert "2 of 5 managers reachable, 3 needed" in outcome.reason
 
 
-async def test_with_a_quorum_but_no_leader_yet_it_says_so(autojump_clock):
+async def test_during_an_election_a_write_is_refused_with_no_leader(autojump_clock):
     (outcome,) = (await writes(FakeConsensus(leader=""), Peer()).propose(CALL)).outcomes
     assert outcome.rule == "no-leader"
 
 
-async def test_a_new_leader_meanwhile_is_asked(autojump_clock):
+async def test_a_waiting_write_is_forwarded_as_soon_as_a_leader_is_elected(autojump_clock):
     consensus, peer = FakeConsensus(leader=""), Peer(DONE)
     results = []
 
@@ -165,7 +165,7 @@ async def test_nothing_is_forwarded_to_a_leader_that_the_client_has_seen_die(aut
     assert results[0].outcomes == (DONE,)
 
 
-async def test_a_client_that_is_wrong_about_the_leaders_death_waits_no_longer_than_a_moment(autojump_clock):
+async def test_a_false_report_of_the_leaders_death_delays_a_write_only_briefly(autojump_clock):
     began, peer = trio.current_time(), Peer(DONE)
     call = Propose(CALL.bundle, 30.0, lost="id1")
     assert (await writes(FakeConsensus(leader="id1"), peer).propose(call)).outcomes == (DONE,)

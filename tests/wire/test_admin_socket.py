@@ -33,7 +33,9 @@ def sockets(monkeypatch: pytest.MonkeyPatch):
 @pytest.mark.parametrize(
     "obstacle", ["", "not wanted", "observer", "other key", "ended", "other user", "open directory", "no socket"]
 )
-async def test_it_is_taken_by_the_admin_alone(certified, sockets: Path, monkeypatch, obstacle: str) -> None:
+async def test_the_admin_socket_is_used_unless_an_obstacle_forces_tls(
+    certified, sockets: Path, monkeypatch, obstacle: str
+) -> None:
     role = PeerRole.OBSERVER if obstacle == "observer" else PeerRole.ADMIN
     caller = attrs.evolve(certified.credentials(role), prefers_socket=obstacle != "not wanted")
     node = certified.credentials(PeerRole.MANAGER, N1)

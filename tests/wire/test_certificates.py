@@ -26,7 +26,7 @@ def test_a_certificate_names_cluster_role_and_node():
 
 
 @pytest.mark.parametrize("role", [PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST])
-def test_those_who_are_no_nodes_are_named_by_their_role(role):
+def test_peers_that_are_not_nodes_use_their_role_as_their_id(role):
     identity = identity_of_pem(create_authority("c1").issue(role).pem)
     assert (identity.role, identity.node_id, identity.is_node) == (role, str(role), False)
 
@@ -42,7 +42,7 @@ def test_a_certificate_is_due_for_renewal_past_half_its_life(tmp_path):
     assert needs_renewal(pem, time.time())
 
 
-def test_an_authority_survives_its_files():
+def test_an_authority_can_be_reloaded_from_pem():
     made = create_authority("c1")
     read = Authority.from_pem(made.certificate_pem, made.key_pem)
     assert read == made
@@ -51,7 +51,7 @@ def test_an_authority_survives_its_files():
         Authority.from_pem(b"", b"")
 
 
-def test_both_contexts_speak_tls_1_3_only_and_check_the_other_side(certified):
+def test_both_contexts_require_tls_1_3_and_a_peer_certificate(certified):
     credentials = certified.credentials(PeerRole.MANAGER, "node0")
     for context in (credentials.server, credentials.client):
         assert context.minimum_version is ssl.TLSVersion.TLSv1_3
@@ -59,7 +59,7 @@ def test_both_contexts_speak_tls_1_3_only_and_check_the_other_side(certified):
     assert credentials.client.check_hostname
 
 
-def test_a_dial_costs_no_larger_curve_than_that_of_the_certificates(certified):
+def test_a_dial_offers_the_curve_of_the_certificates_first(certified):
     """Some systems prefer P-384, which is ten times slower. A P-256 server must accept the first ClientHello."""
     dialler, server = certified.credentials(PeerRole.ADMIN), certified.credentials(PeerRole.MANAGER, "small").server
     server.set_ecdh_curve("prime256v1")
@@ -72,14 +72,14 @@ def test_a_dial_costs_no_larger_curve_than_that_of_the_certificates(certified):
     client.do_handshake()
 
 
-def test_a_damaged_certificate_is_named(certified, tmp_path):
+def test_the_error_for_a_damaged_certificate_names_its_file(certified, tmp_path):
     damaged = tmp_path / "node.pem"
     damaged.write_text("rubbish")
     with pytest.raises(NotCertified, match=r"node\.pem"):
         load_credentials(damaged, certified.ca)
 
 
-def test_a_subject_that_does_not_say_who_it_is_is_refused():
+def test_a_certificate_without_a_valid_identity_is_refused():
     with pytest.raises(NotCertified, match="no certificate"):
         identity_of(None)
     with pytest.raises(NotCertified, match="commonName"):

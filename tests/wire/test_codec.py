@@ -124,7 +124,7 @@ MESSAGES = [
 
 
 @pytest.mark.parametrize("message", MESSAGES, ids=lambda message: type(message).__name__)
-def test_a_message_reads_back(message):
+def test_a_message_survives_encoding_and_decoding(message):
     assert decode_message(encode_message(message)) == message
 
 
@@ -138,7 +138,7 @@ def test_every_message_of_every_union_can_be_written_and_read():
     assert not set(CALLS) & set(ANSWERS)
 
 
-def test_what_was_prepared_is_not_made_again_at_the_first_message(monkeypatch):
+def test_no_codec_is_built_after_prepare(monkeypatch):
     """Building a codec would delay the first vote request by 5 ms."""
     prepare()
 
@@ -152,7 +152,7 @@ def test_what_was_prepared_is_not_made_again_at_the_first_message(monkeypatch):
         assert decode_message(encode_message(message)) == message
 
 
-def test_a_proposal_brings_the_very_bytes_of_its_transactions():
+def test_a_proposal_keeps_the_encoded_bytes_of_its_transactions():
     """The leader's log and a forwarding follower reuse these bytes."""
     encoded = [objects_codec.encode(transaction) for transaction in TRANSACTIONS]
     sent = encode_message(Request(1, Propose.of(*TRANSACTIONS)))
@@ -162,7 +162,7 @@ def test_a_proposal_brings_the_very_bytes_of_its_transactions():
     assert encode_message(Request(1, received.call)) == sent
 
 
-def test_outcomes_that_are_simply_done_cost_a_pair_of_numbers_an_entry():
+def test_plain_successes_are_run_length_encoded():
     done = [Outcome(Fate.DONE, Result(Verdict.DONE, index)) for index in (5, 5, 5, 6, 5)]
     odd = [
         Outcome(Fate.DONE, Result(Verdict.DONE, 5, skipped=1)),
@@ -187,7 +187,7 @@ def test_a_short_answer_cannot_claim_to_be_a_huge_one():
 @pytest.mark.parametrize(
     "fields", [1, ["a", "3", "", 0, []], ["a", 3, "", 0, [1]], ["a", 3, None, 0, []], ["a", 3, "", 0]]
 )
-def test_an_attestation_is_ids_and_numbers(fields):
+def test_an_attestation_with_wrong_types_is_refused(fields):
     for said, blob in ((["Attestation", fields], b""), (["KeyRows", [9, 3, "", fields]], NO_ROWS)):
         head = msgspec.msgpack.encode(["Reply", [1, False], *said])
         with pytest.raises(MalformedMessage):
@@ -203,7 +203,7 @@ def key_rows(rows, refused=""):
     return len(head).to_bytes(4, "big") + head + msgspec.msgpack.encode(rows)
 
 
-def test_rows_are_read_with_the_type_of_each():
+def test_key_rows_with_wrong_types_are_refused():
     assert decode_message(key_rows([ROW, None])).answer.rows == (KeyValue(*ROW), None)
     wrong = [[*ROW[:place], value, *ROW[place + 1 :]] for place, value in enumerate([7, "7", "1", "2", "v", 5])]
     for bad in (*wrong, ROW[:4], [*ROW, 1], 7, {}):
@@ -220,7 +220,7 @@ def read_vote_refusal(why):
     return decode_message(len(head).to_bytes(4, "big") + head).why
 
 
-def test_a_refusal_that_this_version_has_no_line_for_is_passed_on_as_the_peer_said_it():
+def test_an_unknown_reason_is_shown_with_its_raw_operands():
     assert str(read_vote_refusal(["moon-phase", {"wanted": "full"}])) == "moon-phase wanted=full"
     assert str(read_vote_refusal(["voted", {"vote": "n2"}])) == "voted vote=n2"
     assert (
@@ -242,19 +242,19 @@ def test_a_refusal_that_this_version_has_no_line_for_is_passed_on_as_the_peer_sa
     ],
     ids=lambda why: str(why)[:30],
 )
-def test_a_refusal_of_another_form_is_refused(why):
+def test_a_malformed_reason_is_refused(why):
     with pytest.raises(MalformedMessage):
         read_vote_refusal(why)
 
 
-def test_entries_cost_no_head_and_are_not_copied_into_msgpack():
+def test_entries_are_sent_raw_in_the_blob():
     entry = Entry(5, 3, EntryKind.TRANSACTIONS, b"x" * 10_000)
     body = encode_message(Append(**HEAD, session=1, previous_index=4, previous_term=2, commit=4, entries=(entry,)))
     assert body.endswith(entry.data)
 
 
 @given(st.binary(max_size=300))
-def test_no_bytes_crash_the_reader(body):
+def test_random_bytes_raise_only_malformed_message(body):
     with pytest.raises(MalformedMessage) as caught:
         decode_message(body)
     assert str(caught.value)
@@ -272,7 +272,7 @@ values = st.recursive(
     st.lists(values, max_size=4),
     st.binary(max_size=9),
 )
-def test_no_message_of_wrong_fields_crashes_the_reader(name, rest, blob):
+def test_random_fields_raise_only_malformed_message(name, rest, blob):
     head = msgspec.msgpack.encode([name, *rest])
     with suppress(MalformedMessage):
         decode_message(len(head).to_bytes(4, "big") + head + blob)
@@ -299,13 +299,13 @@ def test_a_message_with_one_value_changed_is_read_or_refused(message, data):
         ("Append", {"session": 1, "previous_index": 1, "previous_term": 1, "commit": 1}),
     ],
 )
-def test_a_number_is_never_converted(name, fields):
+def test_a_string_is_never_converted_to_a_number(name, fields):
     head = msgspec.msgpack.encode([name, {**HEAD, "term": "3", **fields}])
     with pytest.raises(MalformedMessage, match="int expected"):
         decode_message(len(head).to_bytes(4, "big") + head)
 
 
-def test_what_bytes_cannot_hold_is_refused_when_written():
+def test_encoding_an_unencodable_message_raises_malformed_message():
     with pytest.raises(MalformedMessage, match="VoteRequest"):
         encode_message(VoteRequest(**{**HEAD, "term": 2**70}, last_index=1, last_term=1))
     with pytest.raises(MalformedMessage):

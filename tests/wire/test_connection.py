@@ -48,7 +48,7 @@ async def test_messages_arrive_in_order_and_many_share_one_send():
         assert left.statistics().frames_waiting == left.statistics().bytes_waiting == 0
 
 
-async def test_what_is_urgent_overtakes_what_waits():
+async def test_higher_priority_channels_are_sent_first():
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     async with right:
         for number in range(3):
@@ -100,7 +100,7 @@ async def test_send_waits_for_room_and_ends_with_the_connection(autojump_clock):
         left._end("over")
 
 
-async def test_the_reason_of_a_farewell_arrives_after_what_was_sent_before():
+async def test_a_goodbye_arrives_after_the_messages_queued_before_it():
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     async with left, right:
         left.send_soon(Channel.AGENT, Beat("last words"))
@@ -113,7 +113,7 @@ async def test_the_reason_of_a_farewell_arrives_after_what_was_sent_before():
             await right.send(Channel.RAFT, read_request(1, N2))
 
 
-async def test_an_exception_of_the_body_passes_through_as_it_is():
+async def test_an_exception_in_the_with_block_propagates_unchanged():
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     async with right:
         with pytest.raises(KeyError, match="mine"):
@@ -151,7 +151,7 @@ async def test_a_bad_frame_ends_the_connection_with_a_reason_on_both_sides():
         (encode_frame(Channel.OUTPUT, b""), "channel"),
     ],
 )
-async def test_input_that_must_not_be_ends_that_connection_only(frame, rule):
+async def test_invalid_input_closes_the_connection_and_is_reported(frame, rule):
     refusals = []
     left, right = memory_pair(MANAGER_1, MANAGER_2, on_refused=refusals.append)
     async with right:
@@ -161,7 +161,7 @@ async def test_input_that_must_not_be_ends_that_connection_only(frame, rule):
         assert refusals[0].peer == MANAGER_1
 
 
-async def test_a_message_on_a_channel_that_is_not_for_it_is_refused():
+async def test_a_message_on_the_wrong_channel_is_refused():
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     async with left, right:
         left.send_soon(Channel.AGENT, read_request(1))
@@ -169,7 +169,7 @@ async def test_a_message_on_a_channel_that_is_not_for_it_is_refused():
         assert right.ended == "ReadRequest on the agent channel"
 
 
-async def test_who_speaks_as_somebody_else_is_not_heard_and_is_told_of():
+async def test_a_message_with_a_forged_sender_is_dropped_and_reported():
     refusals = []
     left, right = memory_pair(MANAGER_1, MANAGER_2, on_refused=refusals.append)
     async with left, right:
@@ -193,7 +193,7 @@ async def test_a_worker_registers_itself_only_and_relays_nothing():
     assert [refusal.rule for refusal in refusals] == ["forged-sender", "forged-sender", "channel"]
 
 
-def test_only_managers_speak_on_raft_and_only_answers_on_output():
+def test_only_managers_may_send_raft_and_admins_or_observers_never_output():
     for speaker in PeerRole:
         for listener in PeerRole:
             channels = may_speak(speaker, listener)
@@ -202,7 +202,7 @@ def test_only_managers_speak_on_raft_and_only_answers_on_output():
             assert (Channel.OUTPUT in channels) <= (speaker not in (PeerRole.ADMIN, PeerRole.OBSERVER))
 
 
-async def test_two_nodes_speak_over_tls(certified):
+async def test_two_nodes_exchange_messages_over_tls(certified):
     n1, n2 = certified.credentials(PeerRole.MANAGER, N1), certified.credentials(PeerRole.MANAGER, N2)
     async with tls_pair(n1, n2) as (left, right):
         assert (left.identity.node_id, right.identity.node_id) == (N2, N1)
@@ -215,7 +215,7 @@ async def test_two_nodes_speak_over_tls(certified):
         assert right.ended == "bye"
 
 
-async def test_a_torn_connection_is_an_end_and_no_exception(certified):
+async def test_a_dropped_socket_ends_the_connection_without_an_exception(certified):
     n1, n2 = certified.credentials(PeerRole.MANAGER, N1), certified.credentials(PeerRole.MANAGER, N2)
     async with tls_pair(n1, n2) as (left, right):
         left._stream.close()
@@ -224,7 +224,7 @@ async def test_a_torn_connection_is_an_end_and_no_exception(certified):
         assert right.ended == "the peer closed the connection"
 
 
-async def test_what_must_not_be_said_is_answered_also_in_one_piece_with_the_hello():
+async def test_invalid_input_that_arrives_with_the_hello_is_refused_with_a_reason():
     """On a busy machine both frames arrive together, before the connection is entered."""
     left, right = memory_pair(identity(PeerRole.WORKER, W1), MANAGER_2)
 
@@ -243,7 +243,7 @@ async def test_what_must_not_be_said_is_answered_also_in_one_piece_with_the_hell
         assert "raft" in left.ended
 
 
-async def test_whoever_hears_is_told_all_that_came_before_what_must_not_be_said(certified):
+async def test_messages_before_invalid_input_are_still_delivered(certified):
     n1, n2 = certified.credentials(PeerRole.MANAGER, N1), certified.credentials(PeerRole.MANAGER, N2)
     async with tls_pair(n1, n2) as (left, right):
         frames = [right._frame(Channel.RAFT, read_request(ticket, N2)) for ticket in (1, 2)]
@@ -253,7 +253,7 @@ async def test_whoever_hears_is_told_all_that_came_before_what_must_not_be_said(
         assert "channel 99" in left.ended
 
 
-async def test_hearing_ends_when_the_connection_is_closed_here(certified):
+async def test_receiving_ends_when_the_connection_is_closed_locally(certified):
     n1, n2 = certified.credentials(PeerRole.MANAGER, N1), certified.credentials(PeerRole.MANAGER, N2)
     async with tls_pair(n1, n2) as (left, _):
         with trio.fail_after(10):
@@ -264,7 +264,7 @@ async def test_hearing_ends_when_the_connection_is_closed_here(certified):
         assert left.ended == "enough"
 
 
-async def test_what_the_hearer_raises_comes_out_where_it_hears(certified):
+async def test_an_exception_in_the_receive_callback_propagates(certified):
     n1, n2 = certified.credentials(PeerRole.MANAGER, N1), certified.credentials(PeerRole.MANAGER, N2)
 
     def fails(_: object) -> None:

@@ -42,7 +42,7 @@ async def served(server: Server, count: int) -> None:
             await trio.sleep(0.001)
 
 
-async def test_who_leaks_connections_loses_its_own_and_everybody_else_comes_in(small, certified):
+async def test_a_client_that_leaks_connections_loses_only_its_own(small, certified):
     async with AsyncExitStack() as stack:
         leaked = await leak(small, certified.credentials(PeerRole.TASK, W1), 4, stack)
         (admin,) = await leak(small, certified.credentials(PeerRole.ADMIN), 1, stack)
@@ -57,7 +57,7 @@ async def test_who_leaks_connections_loses_its_own_and_everybody_else_comes_in(s
         assert {refusal.rule for refusal in small.refused} == {"too-many"}
 
 
-async def test_a_task_whose_connections_are_all_at_work_gets_no_more_and_hears_why(small, certified):
+async def test_a_task_whose_connections_are_all_busy_is_refused_another(small, certified):
     task = certified.credentials(PeerRole.TASK, W1)
     async with AsyncExitStack() as stack:
         busy = await leak(small, task, 4, stack)
@@ -69,7 +69,7 @@ async def test_a_task_whose_connections_are_all_at_work_gets_no_more_and_hears_w
         await leak(small, certified.credentials(PeerRole.TASK, N1), 1, stack)  # another node's tasks still get in
 
 
-async def test_an_admin_gets_in_whatever_its_own_programs_do(small, certified, monkeypatch):
+async def test_an_admin_is_admitted_even_if_all_its_connections_are_busy(small, certified, monkeypatch):
     """`status`, `heal` and `down` evict a recent connection, so that long-lived ones survive."""
     monkeypatch.setattr(connection_slots, "LATE_COMERS", 2)
     admin = certified.credentials(PeerRole.ADMIN)
@@ -84,7 +84,7 @@ async def test_an_admin_gets_in_whatever_its_own_programs_do(small, certified, m
         assert [watches[at].ended for at in (0, 1, 3)] == [None] * 3
 
 
-async def test_a_place_is_free_again_when_its_connection_ends(small, certified):
+async def test_a_slot_is_freed_when_its_connection_ends(small, certified):
     task = certified.credentials(PeerRole.TASK, W1)
     for _ in range(3):
         async with AsyncExitStack() as stack:

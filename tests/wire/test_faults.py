@@ -36,7 +36,7 @@ def beats(messages) -> list[str]:
     return [message.session for _, message in messages]
 
 
-async def test_a_cut_is_silence_in_that_direction_only():
+async def test_a_cut_drops_frames_in_its_direction_only():
     faults = LinkFaults()
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     set_faults(left, faults)
@@ -60,7 +60,7 @@ async def test_a_cut_is_silence_in_that_direction_only():
         assert left.heard_at > heard_at
 
 
-async def test_what_waits_when_the_link_is_cut_is_lost_too():
+async def test_queued_frames_are_lost_when_the_link_is_cut():
     faults = LinkFaults()
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     set_faults(left, faults)
@@ -93,7 +93,7 @@ async def test_the_death_of_a_peer_is_not_noticed_through_a_cut(certified):
         assert left.ended is not None
 
 
-async def test_a_farewell_does_not_pass_a_cut():
+async def test_a_goodbye_does_not_cross_a_cut():
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     set_faults(left, LinkFaults([LinkFault(N2, cut_out=True, cut_in=True)]))
     set_faults(right, LinkFaults([LinkFault(N1, cut_out=True, cut_in=True)]))
@@ -106,7 +106,7 @@ async def test_a_farewell_does_not_pass_a_cut():
         assert right.ended is None
 
 
-async def test_a_time_limit_is_enforced_here_whatever_is_done_to_the_clock():
+async def test_a_fault_expires_on_time_even_if_the_wall_clock_jumps():
     wall, clock = [100.0], [7.0]
     fault = LinkFault(N2, cut_out=True, until=110.0)
     faults = LinkFaults([fault], wall=lambda: wall[0], passing=lambda: clock[0])
@@ -119,7 +119,7 @@ async def test_a_time_limit_is_enforced_here_whatever_is_done_to_the_clock():
     assert faults.current() == ()
 
 
-async def test_who_waits_for_a_link_wakes_at_its_time_limit_and_when_it_is_healed():
+async def test_waiting_for_a_link_ends_when_its_fault_expires_or_is_healed():
     faults = LinkFaults([LinkFault(N2, cut_in=True, until=time.time() + 0.05)])
     with trio.fail_after(5):
         await faults.wait_hears(N2)
@@ -130,7 +130,7 @@ async def test_who_waits_for_a_link_wakes_at_its_time_limit_and_when_it_is_heale
         faults.set([])
 
 
-async def test_delay_keeps_the_order_and_lets_other_links_alone(autojump_clock):
+async def test_delayed_frames_keep_their_order(autojump_clock):
     draws = iter([1.0, 0.0, 0.5, 0.9])
     faults = LinkFaults([LinkFault(N2, delay_ms=200, jitter_ms=100)], draw=lambda: next(draws))
     left, right = memory_pair(MANAGER_1, MANAGER_2)
@@ -148,7 +148,7 @@ async def test_delay_keeps_the_order_and_lets_other_links_alone(autojump_clock):
         assert trio.current_time() - started == pytest.approx(0.3)
 
 
-async def test_loss_is_of_outgoing_frames():
+async def test_loss_drops_outgoing_raft_frames():
     draws = iter([0.1, 0.9, 0.05, 0.5, 0.0])
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     set_faults(left, LinkFaults([LinkFault(N2, loss=0.2)], draw=lambda: next(draws)))
@@ -162,7 +162,7 @@ async def test_loss_is_of_outgoing_frames():
 
 
 @pytest.mark.parametrize("role", [PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST])
-async def test_those_who_heal_are_never_cut_off(role):
+async def test_the_admin_the_observer_and_the_host_are_never_cut_off(role):
     everywhere = LinkFaults([LinkFault(str(role), cut_in=True, cut_out=True), LinkFault(N1, cut_in=True, cut_out=True)])
     left, right = memory_pair(identity(role), MANAGER_1, faults=everywhere)
     async with left, right:
@@ -171,13 +171,13 @@ async def test_those_who_heal_are_never_cut_off(role):
             assert await receive(right) == [(Channel.CLIENT, Request(1, GetStatus()))]
 
 
-def test_numbers_that_cannot_be_are_refused():
+def test_out_of_range_fault_values_are_refused():
     for bad in (LinkFault(N1, loss=1.5), LinkFault(N1, delay_ms=-1), LinkFault(N1, jitter_ms=float("nan"))):
         with pytest.raises(ValueError, match=r"loss|delay"):
             LinkFaults([bad])
 
 
-async def test_a_channel_that_promises_everything_ends_when_a_cut_swallowed_something():
+async def test_a_connection_closes_after_a_cut_dropped_a_frame_of_a_reliable_channel():
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     faults = set_faults(left, LinkFaults([LinkFault(N2, cut_out=True)]))
     async with left, right:
@@ -191,7 +191,7 @@ async def test_a_channel_that_promises_everything_ends_when_a_cut_swallowed_some
         assert right.ended == TORN
 
 
-async def test_loss_delays_what_must_not_be_lost(autojump_clock):
+async def test_loss_only_delays_frames_of_a_reliable_channel(autojump_clock):
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     set_faults(left, LinkFaults([LinkFault(N2, loss=1.0)]))
     async with left, right:
@@ -200,7 +200,7 @@ async def test_loss_delays_what_must_not_be_lost(autojump_clock):
         assert trio.current_time() >= RETRANSMIT_S
 
 
-async def test_an_end_for_want_of_frames_comes_about_though_the_other_side_is_still_deaf():
+async def test_a_connection_that_lost_frames_closes_even_if_the_other_end_is_healed_later():
     """The two ends are healed one after the other, so the second drops the first one's goodbye. The connection must
     still close on both sides.
     """

@@ -33,7 +33,7 @@ def test_frames_arrive_whole_however_they_are_cut(sent, data):
 
 
 @given(st.lists(st.binary(max_size=300), max_size=30))
-def test_any_bytes_end_in_frames_or_a_named_reason_and_bounded_memory(pieces):
+def test_any_input_yields_frames_or_bad_frame_in_bounded_memory(pieces):
     reader = FrameReader(body_bytes_max=1000)
     for piece in pieces:
         reader.feed(piece)
@@ -49,7 +49,7 @@ def test_an_oversized_frame_is_refused_by_its_head():
         reader.next_frame()
 
 
-def test_another_format_is_refused_naming_both():
+def test_an_unknown_frame_format_is_refused_naming_both_versions():
     reader = FrameReader()
     reader.feed(struct.pack(">IBB", 2, FRAME_FORMAT + 1, 1))
     with pytest.raises(BadFrame, match="format 2, this version reads 1"):

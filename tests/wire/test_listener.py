@@ -84,7 +84,7 @@ async def raw(server: Server) -> trio.SocketStream:
 
 
 @pytest.mark.parametrize("rubbish", [b"GET / HTTP/1.1\r\n\r\n", b"\xff" * 100_000, b"\x16\x03\x01\xff\xff" + bytes(50)])
-async def test_rubbish_is_refused_by_name_and_the_server_unharmed(server, certified, rubbish):
+async def test_garbage_is_refused_as_not_tls_and_the_server_survives(server, certified, rubbish):
     stream = await raw(server)
     with pytest.raises(trio.BrokenResourceError) if len(rubbish) > 99_999 else trio.move_on_after(5):
         await stream.send_all(rubbish)
@@ -100,7 +100,7 @@ async def stream_some(stream: trio.SocketStream) -> None:
     await stream.send_all(b"\x16\x03\x01\x02\x00\x01")
 
 
-async def test_a_caller_that_hangs_up_is_no_trouble_and_was_not_refused(server, certified):
+async def test_hanging_up_during_the_handshake_is_not_reported_as_a_refusal(server, certified):
     """A client that finishes early abandons its pending dials, which must not be logged as refusals."""
     stranger = await raw(server)
     await stream_some(stranger)
@@ -112,7 +112,7 @@ async def test_a_caller_that_hangs_up_is_no_trouble_and_was_not_refused(server, 
     assert not server.refused
 
 
-async def test_all_who_dial_in_the_same_moment_are_let_in(server, certified):
+async def test_simultaneous_dials_are_all_admitted(server, certified):
     n1, let_in = certified.credentials(PeerRole.ADMIN), 0
 
     async def call() -> None:
@@ -127,7 +127,7 @@ async def test_all_who_dial_in_the_same_moment_are_let_in(server, certified):
     assert not server.refused
 
 
-async def test_no_certificate_is_refused(server, certified):
+async def test_a_client_without_a_certificate_is_refused(server, certified):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(certified.ca)
     stream = trio.SSLStream(await raw(server), context, server_hostname=N2)
@@ -167,12 +167,12 @@ async def test_another_cluster_is_refused_on_both_sides(server, certified, stran
     await assert_unharmed(server, certified)
 
 
-async def test_a_dial_reaches_the_node_that_was_meant_or_none(server, certified):
+async def test_a_dial_fails_if_another_node_answers(server, certified):
     with pytest.raises(DialFailed, match=f"does not belong to node {W1}"):
         await dial(server.address, certified.credentials(PeerRole.MANAGER, N1), W1)
 
 
-async def test_refused_means_that_nobody_listens_and_nothing_else(certified, nursery):
+async def test_a_dial_raises_refused_only_if_nothing_listens(certified, nursery):
     listening = trio.socket.socket()
     await listening.bind(("127.0.0.1", 0))
     address = f"127.0.0.1:{listening.getsockname()[1]}"
@@ -188,7 +188,7 @@ async def test_refused_means_that_nobody_listens_and_nothing_else(certified, nur
     listening.close()
 
 
-async def test_silent_strangers_cannot_hold_the_door(certified, nursery):
+async def test_idle_handshakes_cannot_lock_out_a_node(certified, nursery):
     limits = ListenerLimits(handshakes_max=4, handshake_timeout_s=60)
     server = await Server(certified.credentials(PeerRole.MANAGER, N2), nursery, limits=limits).start()
     strangers = [await raw(server) for _ in range(20)]
@@ -251,7 +251,7 @@ async def test_a_flood_of_dials_leaves_working_connections_alone(server, certifi
             assert await server.heard() == (Channel.RAFT, message)
 
 
-async def test_a_probe_is_no_stranger_to_be_told_of(server):
+async def test_a_probe_is_not_reported_as_a_refusal(server):
     assert not await probe(server.address)
     with trio.socket.socket() as silent:
         await silent.connect(("127.0.0.1", int(server.address.rpartition(":")[2])))
@@ -259,7 +259,7 @@ async def test_a_probe_is_no_stranger_to_be_told_of(server):
     assert server.refused == []
 
 
-async def test_what_the_system_refuses_costs_that_connection_only(server, certified, monkeypatch):
+async def test_an_os_error_on_one_connection_does_not_affect_the_listener(server, certified, monkeypatch):
     n1 = certified.credentials(PeerRole.MANAGER, N1)
 
     def no_room(*_: object) -> None:
@@ -280,7 +280,7 @@ async def test_what_the_system_refuses_costs_that_connection_only(server, certif
     await assert_unharmed(server, certified)
 
 
-async def test_while_no_descriptor_is_left_callers_wait_and_it_is_told_once(server, certified, monkeypatch, caplog):
+async def test_running_out_of_descriptors_delays_clients_and_is_reported_once(server, certified, monkeypatch, caplog):
     accept, refusals = trio.SocketListener.accept, [errno.EMFILE, errno.ENFILE, errno.EMFILE]
 
     async def scarce(listener: trio.SocketListener) -> trio.SocketStream:

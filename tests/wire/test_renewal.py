@@ -41,7 +41,7 @@ class Issuer:
 @pytest.mark.parametrize(
     "made_at", [time.time() + 30 * YEAR_S, time.time() - 55 * YEAR_S], ids=["clock put back", "made on a board in 1971"]
 )
-async def test_the_dates_of_authority_and_listener_lock_nobody_out(tmp_path, made_at):
+async def test_the_validity_dates_of_the_authority_and_the_listener_are_ignored(tmp_path, made_at):
     issuer = Issuer(tmp_path, made_at)
     listener = issuer.credentials(PeerRole.MANAGER, N2, made_at)
     dialler = issuer.credentials(PeerRole.MANAGER, N1, max(made_at, time.time()))
@@ -49,7 +49,7 @@ async def test_the_dates_of_authority_and_listener_lock_nobody_out(tmp_path, mad
         assert (there.identity.node_id, here.identity.node_id) == (N2, N1)
 
 
-async def test_who_dials_in_with_a_certificate_that_has_ended_is_told(tmp_path, nursery):
+async def test_an_expired_client_certificate_is_refused_with_the_reason(tmp_path, nursery):
     now = 1_800_000_000.0  # 2027-01-15
     issuer = Issuer(tmp_path, now - YEAR_S)
     admin = issuer.credentials(PeerRole.ADMIN, "", now - 90 * DAY_S)
@@ -65,7 +65,7 @@ async def test_who_dials_in_with_a_certificate_that_has_ended_is_told(tmp_path, 
         assert connection.ended is None
 
 
-async def test_everybody_shows_the_certificate_that_is_in_the_file_by_now(tmp_path, nursery):
+async def test_new_connections_use_the_renewed_certificates(tmp_path, nursery):
     now = float(int(time.time()))
     issuer = Issuer(tmp_path, now)
     listener, dialler = issuer.credentials(PeerRole.MANAGER, N2, now), issuer.credentials(PeerRole.MANAGER, N1, now)
@@ -81,7 +81,7 @@ async def test_everybody_shows_the_certificate_that_is_in_the_file_by_now(tmp_pa
             assert server.connections.pop().identity.until == now + (90 + days) * DAY_S
 
 
-def test_neither_rubbish_nor_another_role_is_taken_from_the_file(tmp_path):
+def test_a_reload_ignores_a_damaged_file_or_a_different_role(tmp_path):
     """A node adopts a new role only when the host requests it."""
     issuer = Issuer(tmp_path, time.time())
     node = issuer.credentials(PeerRole.WORKER, N1, time.time())

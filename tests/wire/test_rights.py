@@ -79,19 +79,19 @@ def test_what_a_task_may_not(call: object, reason: str) -> None:
     assert objection(PeerRole.ADMIN, call) == ""  # type: ignore[arg-type]
 
 
-def test_every_role_has_a_row_and_a_task_no_more_than_it_needs() -> None:
+def test_every_role_is_in_the_table_and_a_task_has_only_the_kv_calls() -> None:
     assert set(ALLOWED) == set(PeerRole)
     assert set(ALLOWED[PeerRole.TASK]) == {GetStatus, GetKey, GetKeys, Attest, ListRecords, WatchRecords, Propose}
 
 
-def test_a_word_for_a_read_is_given_to_whoever_may_read() -> None:
+def test_every_role_that_may_read_keys_may_request_attestations() -> None:
     assert [role for role in PeerRole if Attest in ALLOWED[role]] == [
         role for role in PeerRole if GetKeys in ALLOWED[role]
     ]
 
 
 @pytest.mark.parametrize("call", [StopNode(), ListRecords(("secret",)), write(Remove("node", "n1"))])
-async def test_what_a_task_may_not_is_refused_before_it_is_answered_and_told(call: Call, nursery: trio.Nursery) -> None:
+async def test_a_forbidden_call_of_a_task_is_refused_unhandled_and_reported(call: Call, nursery: trio.Nursery) -> None:
     task = Identity(CLUSTER, PeerRole.TASK, N1, "n1")
     left, right = memory_pair(task, identity(PeerRole.MANAGER, N2))
     asked: list[Call] = []

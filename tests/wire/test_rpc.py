@@ -92,7 +92,7 @@ async def calling(role=ADMIN, refusals=None, node=None):
         nursery.cancel_scope.cancel()
 
 
-async def test_a_call_without_time_is_not_sent():
+async def test_a_call_with_no_time_left_is_not_sent():
     async with calling() as (caller, node):
         for timeout_s in (0.0, -1.0):
             with pytest.raises(NotSent, match="timed out after 0 s"):
@@ -101,13 +101,13 @@ async def test_a_call_without_time_is_not_sent():
         assert not node.cancelled
 
 
-async def test_a_call_is_answered_and_knows_who_asked():
+async def test_the_handler_gets_the_call_and_the_callers_identity():
     async with calling() as (caller, node):
         assert await caller.call(GetStatus()) == Done("GetStatus")
         assert node.calls == [(GetStatus(), ADMIN)]
 
 
-async def test_many_calls_are_under_way_at_once():
+async def test_many_calls_can_be_in_flight_at_once():
     async with calling() as (caller, _):
         answers = []
 
@@ -122,7 +122,7 @@ async def test_many_calls_are_under_way_at_once():
 
 
 @pytest.mark.parametrize("role", list(PeerRole))
-async def test_the_table_decides_who_may_ask_what(role):
+async def test_a_role_may_make_only_the_calls_in_its_table(role):
     refusals: list = []
     who = identity(role, W1 if role is PeerRole.WORKER else N1 if role is PeerRole.MANAGER else "")
     async with calling(who, refusals) as (caller, node):
@@ -139,7 +139,7 @@ async def test_the_table_decides_who_may_ask_what(role):
     assert all(refusal.rule == "call" and refusal.peer == who for refusal in refusals)
 
 
-async def test_a_refusal_arrives_by_name_and_a_fault_costs_one_call():
+async def test_a_rejection_keeps_its_rule_and_an_internal_error_fails_only_that_call():
     async with calling() as (caller, _):
         with pytest.raises(CallRefused, match="the disk is full") as caught:
             await caller.call(TakeSnapshot())
@@ -150,7 +150,7 @@ async def test_a_refusal_arrives_by_name_and_a_fault_costs_one_call():
         assert await caller.call(GetStatus()) == Done("GetStatus")
 
 
-async def test_a_call_that_takes_too_long_is_given_up_at_both_ends():
+async def test_a_timed_out_call_is_cancelled_at_both_ends():
     async with calling() as (caller, node):
         with pytest.raises(Broken, match=r"timed out after 0\.05 s"):
             await caller.call(StopNode(), timeout_s=0.05)
@@ -159,7 +159,7 @@ async def test_a_call_that_takes_too_long_is_given_up_at_both_ends():
         assert caller._waiting == {}
 
 
-async def test_when_the_connection_breaks_what_was_sent_is_unknown_and_the_rest_was_not_sent():
+async def test_a_closed_connection_raises_broken_for_sent_calls_and_not_sent_for_later_ones():
     async with calling() as (caller, _):
         async with trio.open_nursery() as nursery:
 
@@ -234,7 +234,7 @@ async def test_calls_of_one_connection_are_bounded():
         nursery.cancel_scope.cancel()
 
 
-async def test_answers_that_nobody_waits_for_are_ignored():
+async def test_answers_to_unknown_calls_are_ignored():
     left, _ = memory_pair(ADMIN, MANAGER)
     caller = Caller(left)
     assert caller.take(Reply(7, Done()))
@@ -242,7 +242,7 @@ async def test_answers_that_nobody_waits_for_are_ignored():
     assert not caller.take(Request(7, GetStatus()))
 
 
-async def test_an_answer_that_no_frame_holds_is_a_refusal():
+async def test_an_oversized_answer_fails_the_call():
     class Verbose(Node):
         async def one(self, call):
             return Done("x" * (9 << 20))
@@ -279,7 +279,7 @@ async def test_a_long_list_travels_in_parts_and_arrives_whole(count, size):
         assert await caller.call(GetStatus()) == Done()
 
 
-async def test_a_long_change_is_several_changes_of_which_the_first_resets():
+async def test_a_large_reset_is_split_into_parts_of_which_only_the_first_resets():
     everything = keys(30, 1 << 20)
 
     class Changing(Node):

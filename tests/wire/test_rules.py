@@ -9,5 +9,5 @@ from swarmtui.wire import rules
 
 
 @pytest.mark.parametrize("rule", [rules.NO_QUORUM, rules.NO_LEADER, rules.NOT_LEADER, rules.WRONG_TERM, rules.TRANSFER])
-def test_raft_gives_the_rules_that_others_decide_by(rule: str) -> None:
+def test_raft_uses_the_protocols_rule_names(rule: str) -> None:
     assert rule in {name.partition("/")[0] for name in REASONS}

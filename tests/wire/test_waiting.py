@@ -98,7 +98,7 @@ def no_collection():
     gc.enable()
 
 
-async def test_what_waits_for_clients_that_do_not_read_has_one_bound(certified, nursery, monkeypatch):
+async def test_data_queued_for_clients_that_do_not_read_shares_one_limit(certified, nursery, monkeypatch):
     monkeypatch.setattr(listener_module, "WAITING_BYTES_MAX", 8 * MIB)
     store = await Store(certified, nursery).start()
     for _ in range(10):
@@ -110,7 +110,7 @@ async def test_what_waits_for_clients_that_do_not_read_has_one_bound(certified, 
     nursery.cancel_scope.cancel()
 
 
-async def test_with_its_connection_goes_all_that_waited_for_it(store, no_collection):
+async def test_closing_a_connection_frees_its_queued_answers(store, no_collection):
     async with trio.open_nursery() as client:
         await client.start(store.ask_and_do_not_read)
         await store.until(lambda: store.bytes_waiting > PART_BYTES)
@@ -119,7 +119,7 @@ async def test_with_its_connection_goes_all_that_waited_for_it(store, no_collect
     await store.until(lambda: store.answers[0]() is None)
 
 
-async def test_an_answer_that_nobody_reads_is_given_up(store, nursery, monkeypatch, no_collection):
+async def test_a_connection_is_closed_if_its_answer_is_not_read(store, nursery, monkeypatch, no_collection):
     monkeypatch.setattr(responder_module, "UNREAD_LIMIT_S", 0.05)
     monkeypatch.setitem(QUEUES, Channel.CLIENT, QueueLimits(4096, MIB))
     await nursery.start(store.ask_and_do_not_read)
@@ -147,7 +147,7 @@ async def say_what_must_not_be(store: Store) -> None:
 
 
 @pytest.mark.parametrize("end", [leave, be_left, say_what_must_not_be])
-async def test_a_connection_that_ended_is_gone_without_a_search(certified, nursery, no_collection, end):
+async def test_a_closed_connection_is_freed_without_the_cycle_collector(certified, nursery, no_collection, end):
     """Each holds 40 kB, and a node runs the cycle collector rarely."""
     store = await Store(certified, nursery, keeps=False).start()
     for _ in range(3):
