@@ -270,7 +270,7 @@ def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
     }
 
 
-def _completed(tables: Tables) -> set[str]:
+def _completed_services(tables: Tables) -> set[str]:
     """Return the names of the services whose tasks have all finished successfully."""
     by_service = tables.tasks_by_service()
     standings = (convergence_of(one, by_service[one.id], tables.nodes) for one in tables.services if not one.schedule)
@@ -311,7 +311,7 @@ async def apply_services(
     refused_for: Changes | None = None
     for _ in range(ATTEMPTS_MAX):
         tables = await fetch(context, "service", "task", "node", consistent=True)
-        kept = set() if rerun else _completed(tables)
+        kept = set() if rerun else _completed_services(tables)
         ended = {name: tasks for name, tasks in ended_services(tables).items() if name not in kept}
         changes = plan_changes(wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack)
         if changes == refused_for:

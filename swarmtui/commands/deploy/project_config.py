@@ -29,14 +29,14 @@ async def show_config(context: Context, arguments: Arguments) -> None:
         context.out.show(Note(plan.introduction))
     for note in plan.file.notes:
         context.out.show(Note(note))
-    if (names := _listed(plan.file, arguments)) is not None:
+    if (names := _requested_list(plan.file, arguments)) is not None:
         for name in names:
             context.out.show(Line(name))
     elif not arguments.flag("quiet"):
         context.out.show(Document(effective_tables(plan.file), text=as_toml(plan.file).rstrip("\n"), escapable=True))
 
 
-def _listed(file: ClusterFile, arguments: Arguments) -> list[str] | None:
+def _requested_list(file: ClusterFile, arguments: Arguments) -> list[str] | None:
     containers = [one.task_template.container_spec for one in file.services.values() if one.task_template.is_container]
     volumes = {mount.source for one in containers for mount in one.mounts if mount.type is MountType.VOLUME}
     lists = {

@@ -28,13 +28,13 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
     for address in addresses:
         with suppress(NotReached):  # the tasks report an unreachable engine
             async with engine_at(address) as engine:
-                images = {name: await engine.image(name) for name in set(map(_name, pinned))}
+                images = {name: await engine.image(name) for name in set(map(_image_name, pinned))}
                 for service in pinned:
-                    image = images[_name(service)]
+                    image = images[_image_name(service)]
                     if image is not None and image["Id"] != service.image_id and await engine.image(service.image_id):
                         newer[service.id] = str(image["Id"])
     return newer
 
 
-def _name(service: Service) -> str:
+def _image_name(service: Service) -> str:
     return service.spec.task_template.container_spec.image

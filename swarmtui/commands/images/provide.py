@@ -15,7 +15,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def provide_images(
-    context: Context, file: ClusterFile, directory: Path, options: UpOptions, said: type[Line | Note] = Line
+    context: Context, file: ClusterFile, directory: Path, options: UpOptions, message_type: type[Line | Note] = Line
 ) -> ClusterFile:
     built = built_images(file)
     if options.pull:
@@ -32,5 +32,5 @@ async def provide_images(
     flags = ("--quiet",) if options.quiet_build else ()
     always = [name for name, spec in file.services.items() if spec.task_template.container_spec.pull_policy == "build"]
     return await with_built_images(
-        context, file, directory, options.build, said, flags, () if options.no_build else always
+        context, file, directory, options.build, message_type, flags, () if options.no_build else always
     )

@@ -50,7 +50,7 @@ def _signal(info: HostInfo, number: signal.Signals) -> None:
         processes.send(process, number)
 
 
-async def clear(directory: Path, cluster_id: str) -> list[str]:
+async def kill_leftovers(directory: Path, cluster_id: str) -> list[str]:
     """Kill the nodes, tasks and containers that have outlived their host, and return a description of each.
 
     Holds the host's lock meanwhile, so that no new host can start. Raises HostFailed if one already has.

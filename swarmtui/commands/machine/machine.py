@@ -160,11 +160,11 @@ class ThisMachine:
             signal_shutdown(info)
 
     async def end_leftovers(self, directory: Path) -> Sequence[str]:
-        from swarmtui.commands.machine.force_down import clear
+        from swarmtui.commands.machine.force_down import kill_leftovers
         from swarmtui.commands.machine.start_host import HostFailed
 
         try:
-            return await clear(directory, self.manifest(directory).id)
+            return await kill_leftovers(directory, self.manifest(directory).id)
         except HostFailed as error:
             raise CommandFailed(str(error)) from None
         except PermissionError:

@@ -24,14 +24,14 @@ async def stopped_container(directory: Path, cluster_id: str, task: Task) -> Asy
             found = await engine.containers({CLUSTER: cluster_id, SLOT: slot_key(task)})
             mounts = (await engine.inspect(found[0])).get("Mounts") or () if found else ()
         if found:
-            with _placeholders(directory, (Path(one["Source"]) for one in mounts if one.get("Type") == "bind")):
+            with _placeholder_sources(directory, (Path(one["Source"]) for one in mounts if one.get("Type") == "bind")):
                 yield TaskSurroundings(engine=address, container=found[0])
             return
     raise CommandFailed(f"{task.name} is not running, and its container was removed")
 
 
 @contextmanager
-def _placeholders(directory: Path, sources: Iterable[Path]) -> Iterator[None]:
+def _placeholder_sources(directory: Path, sources: Iterable[Path]) -> Iterator[None]:
     """Temporarily create the missing mount sources inside the cluster directory.
 
     A task's secrets are deleted when it ends, and the engine refuses to copy while the source of a mount is missing.

@@ -41,7 +41,7 @@ def main() -> None:
     root = state_directory() / "temporary"
     try:
         with open_reservations(root) as reservations, temporary_directory(context, root) as base:
-            trio.run(_until_released, partial(_keep_cluster, context, request, base, reservations, reply))
+            trio.run(_run_until_released, partial(_keep_cluster, context, request, base, reservations, reply))
     except (CommandFailed, ClientError) as error:
         reply(StartReply(error=str(error)))
         sys.exit(1)
@@ -59,7 +59,7 @@ async def _keep_cluster(
     await trio.sleep_forever()
 
 
-async def _until_released(work: Callable[[], Awaitable[None]]) -> None:
+async def _run_until_released(work: Callable[[], Awaitable[None]]) -> None:
     async def cancel_after(wait: Callable[[], Awaitable[object]]) -> None:
         await wait()
         nursery.cancel_scope.cancel()

@@ -130,13 +130,13 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
 async def _run_until(stopping: trio.Event, step: Step, context: Context) -> object:
     """Run `step` and return its result. If `stopping` is set first, cancel the step and return None."""
 
-    async def leave() -> None:
+    async def cancel_when_stopping() -> None:
         await stopping.wait()
         nursery.cancel_scope.cancel()
 
     result: object = None
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(leave)
+        nursery.start_soon(cancel_when_stopping)
         result = await step(context)
         nursery.cancel_scope.cancel()
     return result

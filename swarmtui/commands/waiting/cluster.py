@@ -224,9 +224,9 @@ class HealthWait:
         """Whether to wait for the service. Scheduled jobs are excluded, so that an earlier failed run does not fail
         `up`.
         """
-        return self._counts(service.name) and not service.schedule
+        return self._is_counted(service.name) and not service.schedule
 
-    def _counts(self, name: str) -> bool:
+    def _is_counted(self, name: str) -> bool:
         return self._services is None or name in self._services
 
     def _find_troubles(
@@ -262,7 +262,7 @@ class HealthWait:
         """Return the troubles of the ports that have been taken for at least PORT_TAKEN_TIMEOUT_S."""
         now = trio.current_time()
         self._taken_since = {
-            one.text: self._taken_since.get(one.text, now) for one in troubles if self._counts(one.service)
+            one.text: self._taken_since.get(one.text, now) for one in troubles if self._is_counted(one.service)
         }
         return [one for one in troubles if now - self._taken_since.get(one.text, now) >= PORT_TAKEN_TIMEOUT_S]
 

@@ -84,10 +84,10 @@ async def watch_files(
             for rule in (rule for rule in rules[name] if rule.initial_sync):
                 await _sync(context, name, matching(name, rule, [base / rule.path]), rule, base)
 
-    await gather(partial(_follow, base, rules, file.builds, on_changes), initial_sync_all)
+    await gather(partial(_follow_rules, base, rules, file.builds, on_changes), initial_sync_all)
 
 
-async def _follow(
+async def _follow_rules(
     base: Path,
     rules: Mapping[str, Sequence[WatchRule]],
     builds: Mapping[str, Build],

@@ -29,10 +29,10 @@ def container_paths(files: Iterable[Path], rule: WatchRule, base: Path) -> Synce
     """
     root = base / rule.path
 
-    def below(path: Path) -> Path:
+    def relative_path(path: Path) -> Path:
         return Path(path.name) if path == root and rule.target.endswith("/") else path.relative_to(root)
 
-    return {str(PurePosixPath("/", rule.target, below(path))): str(path) for path in files}
+    return {str(PurePosixPath("/", rule.target, relative_path(path))): str(path) for path in files}
 
 
 def existing_files(places: SyncedFiles) -> SyncedFiles:
@@ -42,7 +42,7 @@ def existing_files(places: SyncedFiles) -> SyncedFiles:
 async def record_synced(context: Context, name: str, places: SyncedFiles, *, replace: bool = False) -> SyncedFiles:
     """Record the synced files for future containers of the current image, and return the previous list.
 
-    `replace` replaces the list instead of extending it. Raises CommandFailed.
+    With `replace`, earlier entries are dropped. Raises CommandFailed.
     """
     service = find_service(name, (await fetch(context, "service")).services)
     image = await image_id(context.place.environment, service.spec.task_template.container_spec.image)

@@ -88,7 +88,7 @@ class _Watcher:
             path = Path(os.path.realpath(path.parent), path.name)
         deleted = change is Change.deleted
         self.lost_directory |= deleted and path in self._directories
-        if not (names := self.watched.names_of(path)):
+        if not (names := self.watched.watched_paths(path)):
             return names
         is_directory = os.path.isdir(path)
         self.needs_scan |= is_directory or deleted or path.name.endswith(_IGNORE_FILES)

@@ -51,7 +51,7 @@ class WatchedDirectories:
     def directories(self) -> set[Path]:
         return {*self.names, *(root.directory for root in self.roots.values() if root.directory)}
 
-    def names_of(self, real: Path) -> set[Path]:
+    def watched_paths(self, real: Path) -> set[Path]:
         """Return the watched paths that lead to the real path."""
         inside = {directory / real.name for directory in self.names.get(real.parent, ())}
         return inside | {path for path, root in self.roots.items() if root.real == real}
