@@ -38,11 +38,8 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
     )
     if request.only_read:
         steps = counted(len(lesson.steps), "step")
-        context.out.show(
-            Line(
-                f"{request.word} is a valid lesson with {steps}; test it with: swarmtui lesson run --check {request.word}"
-            )
-        )
+        advice = f"test it with: swarmtui lesson run --check {request.word}"
+        context.out.show(Line(f"{request.word} is a valid lesson with {steps}; {advice}"))
         return DONE
     if request.check:
         lesson = attrs.evolve(lesson, cluster=with_check_timings(lesson.cluster))

@@ -99,12 +99,12 @@ def run(
         from swarmtui.commands.machine.machine import ThisMachine
 
         machine = ThisMachine()
-    context = Context(out=terminal, place=place, machine=machine, read_input=cache(_standard_input))
+    context = Context(out=terminal, place=place, machine=machine, read_input=cache(_read_standard_input))
     # A change to a real swarm is confirmed even if its output goes to a pipe.
     can_ask = sys.stdin.isatty() and sys.stderr.isatty() if parsed.docker else place.is_terminal
-    context.confirm = _ask_person if can_ask else None
+    context.confirm = _confirm if can_ask else None
     try:
-        code = _obey(command, context, arguments, when_done)
+        code = _run_in_trio(command, context, arguments, when_done)
         if code == DONE and context.follow_up is not None:
             code = _follow_up(command, context, arguments, terminal)
     except BrokenPipeError:
@@ -114,12 +114,16 @@ def run(
     return code
 
 
-def _obey(command: Command, context: Context, arguments: Arguments, when_done: Callable[[], None] | None = None) -> int:
+def _run_in_trio(
+    command: Command, context: Context, arguments: Arguments, when_done: Callable[[], None] | None = None
+) -> int:
     """Run the command under trio, and turn an expected error into a message and an exit code."""
     terminal = context.out
     assert isinstance(terminal, Terminal)
     try:
-        trio.run(_follow if command.name in FOLLOWING else _execute, command, context, arguments, when_done)
+        trio.run(
+            _execute_until_closed if command.name in FOLLOWING else _execute, command, context, arguments, when_done
+        )
     except BaseException as group:
         error = leading_error(group)
         if isinstance(error, KeyboardInterrupt):
@@ -130,7 +134,7 @@ def _obey(command: Command, context: Context, arguments: Arguments, when_done: C
     return DONE
 
 
-async def _follow(
+async def _execute_until_closed(
     command: Command, context: Context, arguments: Arguments, when_done: Callable[[], None] | None
 ) -> None:
     assert isinstance(context.out, Terminal)
@@ -176,21 +180,21 @@ async def _execute(
 def _follow_up(command: Command, context: Context, arguments: Arguments, terminal: Terminal) -> int:
     from swarmtui.cli.share import share_if_asked
 
-    order = context.follow_up
+    request = context.follow_up
     try:
         with share_if_asked(context, arguments) as share:
-            if isinstance(order, MakeRecording | OpenReplay):
-                return _record_or_replay(order, terminal, share)
-            if isinstance(order, OpenDockerConsole | MakeDockerRecording):
-                return _observe_docker(order, terminal, share)
-            if isinstance(order, OpenLesson):
-                return _open_lesson(context, order, terminal, share)
-            if isinstance(order, ListLab | OpenLab):
+            if isinstance(request, MakeRecording | OpenReplay):
+                return _record_or_replay(request, terminal, share)
+            if isinstance(request, OpenDockerConsole | MakeDockerRecording):
+                return _observe_docker(request, terminal, share)
+            if isinstance(request, OpenLesson):
+                return _open_lesson(context, request, terminal, share)
+            if isinstance(request, ListLab | OpenLab):
                 from swarmtui.cli.lab import run_lab
 
-                return run_lab(context, order, share)
-            if isinstance(order, OpenConsole):
-                return _open_console(order, command, context, share)
+                return run_lab(context, request, share)
+            if isinstance(request, OpenConsole):
+                return _open_console(request, command, context, share)
     except CommandFailed as error:
         return _fail(error, terminal)
     return DONE
@@ -202,44 +206,44 @@ def _open_console(console: OpenConsole, command: Command, context: Context, shar
     rest = console.rest_of_up
 
     def finish() -> int:
-        return DONE if rest is None else _obey(attrs.evolve(command, run=rest.finish), context, Arguments({}))
+        return DONE if rest is None else _run_in_trio(attrs.evolve(command, run=rest.finish), context, Arguments({}))
 
     return open_console(console.directory, console.watch, rest, finish, share)
 
 
-def _record_or_replay(order: MakeRecording | OpenReplay, terminal: Terminal, share: Share | None) -> int:
+def _record_or_replay(request: MakeRecording | OpenReplay, terminal: Terminal, share: Share | None) -> int:
     try:
-        if isinstance(order, OpenReplay):
+        if isinstance(request, OpenReplay):
             from swarmtui.console.replay_app import replay
 
-            return replay(order, terminal, share)
+            return replay(request, terminal, share)
         from swarmtui.console.record import record
 
-        trio.run(record, order, terminal)
+        trio.run(record, request, terminal)
     except Exception as group:
         return _fail(leading_error(group), terminal)
     return DONE
 
 
-def _observe_docker(order: OpenDockerConsole | MakeDockerRecording, terminal: Terminal, share: Share | None) -> int:
+def _observe_docker(request: OpenDockerConsole | MakeDockerRecording, terminal: Terminal, share: Share | None) -> int:
     try:
-        if isinstance(order, OpenDockerConsole):
+        if isinstance(request, OpenDockerConsole):
             from swarmtui.console.start import open_docker_console
 
-            return open_docker_console(order, share)
+            return open_docker_console(request, share)
         from swarmtui.console.record import record_docker
 
-        trio.run(record_docker, order, terminal)
+        trio.run(record_docker, request, terminal)
     except Exception as group:
         return _fail(leading_error(group), terminal)
     return DONE
 
 
-def _open_lesson(context: Context, order: OpenLesson, terminal: Terminal, share: Share | None) -> int:
+def _open_lesson(context: Context, request: OpenLesson, terminal: Terminal, share: Share | None) -> int:
     from swarmtui.cli.lesson import open_lesson
 
     try:
-        return open_lesson(context, order, share)
+        return open_lesson(context, request, share)
     except BaseException as group:
         return _fail(leading_error(group), terminal)
 
@@ -269,12 +273,12 @@ def _report_unexpected(error: Exception, terminal: Terminal) -> int:
     return FAILED
 
 
-def _standard_input(limit: int) -> bytes:
+def _read_standard_input(limit: int) -> bytes:
     """Read standard input. The caller must cache the result, since a command may read its project several times."""
     return sys.stdin.buffer.read(limit)
 
 
-def _ask_person(question: str) -> bool:
+def _confirm(question: str) -> bool:
     """Ask a yes-or-no question on the terminal. Anything but yes, including end-of-file, means no."""
     sys.stderr.write(f"{question} [y/N] ")
     sys.stderr.flush()

@@ -306,7 +306,7 @@ class Engine:
             if error.status != 404:
                 raise
 
-    # -------------------------------------------------------------------------------------------------------------- exec
+    # ------------------------------------------------------------------------------------------------------------- exec
 
     async def create_exec(self, container: str, argv: Sequence[str], settings: Json | None = None) -> str:
         """Create an exec instance for a command in a container, and return its ID."""

@@ -68,7 +68,7 @@ def proposals() -> Iterator[tuple[str, str]]:
                     yield f"{file.relative_to(SOURCE)}", words
 
 
-def test_what_a_message_proposes_is_a_command():
+def test_every_suggested_command_can_be_parsed():
     found = sorted(set(proposals()))
     assert len(found) > 40
     problems = []

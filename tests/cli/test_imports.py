@@ -14,10 +14,10 @@ STATUS = "from swarmtui.cli.main import main; main(['status']); import swarmtui.
 """Imports the client explicitly, because without a cluster the command exits before it connects."""
 
 PACKAGES = {"attr", "attrs", "cattrs", "click", "cryptography", "msgspec", "platformdirs", "psutil", "trio"}
-OF_THOSE = {"idna", "outcome", "sniffio", "sortedcontainers", "typing_extensions"}
+THEIR_DEPENDENCIES = {"idna", "outcome", "sniffio", "sortedcontainers", "typing_extensions"}
 TOO_HEAVY = {"asyncio", "concurrent", "http", "multiprocessing", "pydoc", "tomllib", "unittest", "xml"}
 NOT_FOR_STATUS = {f"swarmtui.{name}" for name in ("console", "demo", "manager", "node", "sim", "store")}
-SOME_WORK = {"collections", "enum", "json", "pathlib", "re", "signal", "socket", "subprocess", "typing"}
+SLOW_STDLIB = {"collections", "enum", "json", "pathlib", "re", "signal", "socket", "subprocess", "typing"}
 
 
 def imported(program: str, directory: Path) -> set[str]:
@@ -40,7 +40,7 @@ def test_status_imports_no_more_than_it_needs(tmp_path: Path) -> None:
     assert "swarmtui.client.status" in modules
     tops = {name.partition(".")[0] for name in modules}
     foreign = {name for name in tops if name not in sys.stdlib_module_names and not name.startswith("_")}
-    assert foreign <= PACKAGES | OF_THOSE | {"swarmtui"}
+    assert foreign <= PACKAGES | THEIR_DEPENDENCIES | {"swarmtui"}
     assert not tops & TOO_HEAVY
     assert not modules & NOT_FOR_STATUS
 
@@ -48,4 +48,4 @@ def test_status_imports_no_more_than_it_needs(tmp_path: Path) -> None:
 @pytest.mark.skipif(sys.platform != "linux", reason="commands are ordinary processes elsewhere")
 def test_a_command_that_a_warm_process_runs_imports_next_to_nothing(tmp_path: Path) -> None:
     modules = imported("import swarmtui.cli.start; from swarmtui.cli.handover import hand_over", tmp_path)
-    assert not modules & SOME_WORK
+    assert not modules & SLOW_STDLIB

@@ -16,7 +16,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.cli import run_command as order
+from swarmtui.cli import run_command
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Column, Document, Failure, Inspection, Line, Listing, Note, Progress, Row
 from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
@@ -60,20 +60,20 @@ def swarmtui(machine: FakeMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPat
         except UsageProblem as problem:
             return Outcome(2, "", f"swarmtui: {problem}\n")
         terminal = Terminal(out, error, form=parsed.format, quiet=parsed.arguments.flag("quiet"))
-        code = order.run(parsed, terminal, machine)
+        code = run_command.run(parsed, terminal, machine)
         return Outcome(code, out.getvalue(), error.getvalue())
 
     return run
 
 
-def test_done_is_0_and_only_the_answer_is_on_standard_output(swarmtui):
+def test_success_exits_with_0_and_prints_only_the_result(swarmtui):
     outcome = swarmtui("kv put color green")
     assert (outcome.code, outcome.error) == (0, "")
     assert outcome.out.strip().isdecimal()
     assert swarmtui("kv get color").out == "green"
 
 
-def test_golden_texts_of_a_service(swarmtui, machine):
+def test_service_commands_print_the_expected_text_in_each_format(swarmtui, machine):
     assert swarmtui("service create -d --name web --replicas 2 -p 8080:auto app:1 -- sleep 100").code == 0
     id = machine.cluster.store.by_name(Service, "web").id
     first, second = swarmtui("service ls").out.splitlines()
@@ -108,7 +108,7 @@ def test_expected_errors_are_one_line_and_their_code(swarmtui, machine, error, c
     assert outcome == Outcome(code, "", f"swarmtui: {error}\n")
 
 
-def test_whatever_may_cost_the_quorum_goes_past_whoever_asks(swarmtui, monkeypatch):
+def test_only_risky_commands_go_through_the_confirmation(swarmtui, monkeypatch):
     async def refuse(*_: Any) -> None:
         raise CommandFailed("nothing was changed")
 
@@ -117,14 +117,14 @@ def test_whatever_may_cost_the_quorum_goes_past_whoever_asks(swarmtui, monkeypat
     assert swarmtui("status").code == 0
 
 
-def test_no_cluster_is_4(swarmtui, machine):
+def test_a_missing_cluster_exits_with_4(swarmtui, machine):
     machine.cluster = None
     outcome = swarmtui("status")
     assert outcome.code == 4
     assert outcome.error == "swarmtui: no cluster here; start one with: swarmtui up\n"
 
 
-def test_wrong_usage_is_2_even_when_found_later(swarmtui):
+def test_a_usage_error_found_at_run_time_exits_with_2(swarmtui):
     assert swarmtui("service ls --filter x=y").code == 2
     assert swarmtui("service ls --format {{.Nope}}").code == 0  # without rows, the field is never evaluated
     swarmtui("service create -d --name web -- sleep 1")
@@ -133,7 +133,7 @@ def test_wrong_usage_is_2_even_when_found_later(swarmtui):
     assert "unknown field .Nope; available: ID, Name" in outcome.error
 
 
-def test_some_failed_says_each_once_and_is_1(swarmtui):
+def test_a_partial_failure_is_reported_once_and_exits_with_1(swarmtui):
     swarmtui("kv put b 1")
     outcome = swarmtui("kv delete a b")
     assert outcome.code == 1
@@ -189,14 +189,14 @@ def test_stale_views_are_0_with_a_line_on_standard_error(swarmtui, machine):
     assert swarmtui("service ls --consistent").code == 4
 
 
-# -------------------------------------------------------------------------------------------------------------- terminals
+# ------------------------------------------------------------------------------------------------------------ terminals
 
 
 def terminal(**how: Any) -> Terminal:
     return Terminal(io.StringIO(), io.StringIO(), **how)
 
 
-def test_progress_redraws_on_a_terminal_and_is_said_once_elsewhere():
+def test_progress_is_redrawn_on_a_terminal_and_printed_once_to_a_pipe():
     slots = (SlotProgress("1", SlotMark.RUNNING, "running"), SlotProgress("2", SlotMark.FAILED, "no suitable node"))
     progress = Progress("web", slots, 1, 2)
     drawn = terminal(redraws=True, colours=True)
@@ -223,14 +223,14 @@ def test_progress_redraws_on_a_terminal_and_is_said_once_elsewhere():
     assert few.error.getvalue().count("\n") == 1
 
 
-def test_progress_is_wiped_before_anything_else_is_said():
+def test_progress_is_erased_before_other_output():
     drawn = terminal(redraws=True, width=20)
     drawn.show(Progress("web", (), 1, 200, text="a long text that would wrap around"))
     drawn.show(Note("stale"))
     assert drawn.error.getvalue() == "overall progress: 1\n\x1b[1F\x1b[Jstale\n"
 
 
-def test_what_a_task_said_last_sends_nothing_to_a_terminal_of_its_own():
+def test_control_characters_in_a_tasks_last_output_are_removed():
     """A failed task's last output appears in notes, errors and progress."""
     words = "web: non-zero exit (3): \x1b[31mred\ra"
     slots = (SlotProgress("1", SlotMark.FAILED, words, trouble=True),)
@@ -247,7 +247,9 @@ def test_what_a_task_said_last_sends_nothing_to_a_terminal_of_its_own():
 
 
 @pytest.mark.parametrize("line", ["events", "kv watch a"])
-def test_following_ends_when_nobody_reads_any_more(machine: FakeMachine, monkeypatch: pytest.MonkeyPatch, line: str):
+def test_a_streaming_command_ends_when_its_pipe_is_closed(
+    machine: FakeMachine, monkeypatch: pytest.MonkeyPatch, line: str
+):
     """The command must notice this even when it has nothing to write."""
 
     async def silence(*_: object, **__: object) -> AsyncIterator[None]:
@@ -263,14 +265,14 @@ def test_following_ends_when_nobody_reads_any_more(machine: FakeMachine, monkeyp
         ends = threading.Timer(0.2, os.close, (read,))
         ends.start()
         with pytest.raises(BrokenPipeError):
-            order.run(parse(split_line(line)), Terminal(out, io.StringIO()), machine)
+            run_command.run(parse(split_line(line)), Terminal(out, io.StringIO()), machine)
 
 
-def test_every_command_that_follows_is_one():
-    assert set(REGISTRY) >= order.FOLLOWING
+def test_every_listed_streaming_command_exists():
+    assert set(REGISTRY) >= run_command.FOLLOWING
 
 
-def test_items_in_every_format():
+def test_lines_and_documents_are_printed_in_every_format():
     line, document = Line("x"), Document({"a": 1}, "text")
     for form, expected in ((None, "x\ntext\n"), ("json", '{"Name":"x"}\n{"a":1}\n'), ("plain", "x\ntext\n")):
         shown = terminal(form=parse_format(form))
@@ -288,7 +290,7 @@ def test_several_errors_have_a_line_each(on_terminal: bool):
     assert shown.error.getvalue() == "swarmtui: line 2: a\n  line 4: b\n"
 
 
-def test_lines_of_standard_error_stay_there():
+def test_a_document_for_standard_error_is_not_printed_to_standard_output():
     shown = terminal()
     shown.show(Document({}, "oops", to_error=True))
     assert (shown.out.getvalue(), shown.error.getvalue()) == ("", "oops\n")
@@ -305,7 +307,7 @@ def test_bytes_reach_a_pipe_as_they_are_and_a_terminal_as_text(to_error: bool):
     assert screen.out.getvalue() + screen.error.getvalue() == "a\ufffd\n"
 
 
-def test_a_value_gets_its_line_s_end_on_a_terminal_only():
+def test_a_value_gets_a_trailing_newline_only_on_a_terminal():
     for width, text in ((None, "v"), (80, "v\n")):
         shown = terminal(width=width)
         shown.show(Document({}, data=b"v"))
@@ -313,7 +315,7 @@ def test_a_value_gets_its_line_s_end_on_a_terminal_only():
 
 
 @pytest.mark.parametrize("form", [None, "json", "{{.text}}"])
-def test_of_what_programs_print_only_colours_reach_a_terminal(form: str | None):
+def test_only_colour_escapes_in_task_output_reach_a_terminal(form: str | None):
     """The text sets the window title, clears the screen, returns the cursor and leaves a colour switched on."""
     words = "\x1b]0;mine\x07\x1b[2Jprefix\r\x1b[31mred"
     column = Column("TEXT", "text")
@@ -339,7 +341,7 @@ def test_of_what_programs_print_only_colours_reach_a_terminal(form: str | None):
         assert "\x1b[2Jprefix\r" in (pipe.out.getvalue() + pipe.error.getvalue()).encode().decode("unicode_escape")
 
 
-def test_no_program_writes_over_what_stands_in_front_of_its_line():
+def test_a_carriage_return_cannot_overwrite_the_line_prefix():
     words = "web.1@n1    | 10%\r100%"
     for form, shown in (("plain", "web.1@n1    | 100%\n"), ("{{.task}}: {{.text}}", "web.1: 100%\n")):
         for to_error in (False, True):
@@ -349,7 +351,7 @@ def test_no_program_writes_over_what_stands_in_front_of_its_line():
             assert screen.out.getvalue() + screen.error.getvalue() == shown
 
 
-def test_what_stands_in_front_of_a_line_has_its_colour_where_colours_are_wanted():
+def test_the_line_prefix_is_coloured_only_if_colours_are_on():
     line = Document({}, "web.1 | \x1b[1mhello", own=len("web.1 | "), shade=1)
     for shades, shown in (
         (True, "\x1b[33mweb.1 | \x1b[0m\x1b[1mhello\x1b[0m\n"),
@@ -360,7 +362,7 @@ def test_what_stands_in_front_of_a_line_has_its_colour_where_colours_are_wanted(
         assert screen.out.getvalue() == shown
 
 
-def test_a_live_table_stands_in_the_place_of_the_last_one_on_a_terminal_only():
+def test_a_live_table_clears_the_screen_only_on_a_terminal():
     table = Listing((Column("NAME", "Name"),), [Row({"Name": "web"})], live=True)
     for width, shown in ((80, "\x1b[H\x1b[JNAME\nweb\n"), (None, "NAME\nweb\n")):
         screen = terminal(width=width)
@@ -389,7 +391,7 @@ SLOW = ("trio", "attr", "attrs", "cattrs", "cryptography", "msgspec", "psutil", 
     "words",
     ["--help", "--version", "service", "service update --help", "statsu", "ps --nope", "kv get", "ps --format x"],
 )
-def test_help_and_mistakes_import_nothing_that_takes_long(words: str):
+def test_help_and_usage_errors_import_no_slow_package(words: str):
     code = (
         f"import sys; from swarmtui.cli.start import main; sys.argv[1:] = {words.split()}; main();"
         f"print([name for name in {SLOW} if name in sys.modules], file=sys.stderr)"
@@ -404,7 +406,7 @@ def test_a_command_imports_no_console():
     assert not {b"textual", b"rich", b"asyncio", b"click.testing"} & set(process.stderr.splitlines()[-1].split())
 
 
-def test_mistakes_and_versions_as_a_process():
+def test_a_real_process_reports_a_typo_and_prints_its_version():
     process = run_process("statu")
     assert process.returncode == 2
     assert process.stdout == b""
@@ -412,7 +414,7 @@ def test_mistakes_and_versions_as_a_process():
     assert run_process("--version").stdout.startswith(b"swarmtui ")
 
 
-def test_a_reader_that_has_had_enough_is_no_error():
+def test_a_closed_output_pipe_is_no_error():
     script = f"{sys.executable} -m swarmtui --help | head -1; echo ${{PIPESTATUS[0]}}"
     process = subprocess.run(["bash", "-c", script], capture_output=True, check=True)
     assert process.stdout.splitlines()[-1] == b"0"
@@ -437,7 +439,7 @@ def test_output_that_cannot_be_written_is_one_line(words: str):
     assert process.stderr == b"swarmtui: cannot write output: No space left on device\n"
 
 
-def test_a_stream_that_cannot_say_it_replaces_letters():
+def test_an_ascii_stream_replaces_other_characters():
     code = (
         "from swarmtui.interpreter.terminal import shell_terminal; from swarmtui.interpreter.formats import Format;"
         "from swarmtui.commands.framework.output import Line;"
@@ -448,9 +450,10 @@ def test_a_stream_that_cannot_say_it_replaces_letters():
     assert process.stdout == b"caf? ?\n"
 
 
-def test_json_stays_whole_where_a_stream_is_ascii():
+def test_json_on_an_ascii_stream_uses_escapes():
     code = (
-        "from swarmtui.interpreter.terminal import shell_terminal; from swarmtui.interpreter.formats import parse_format;"
+        "from swarmtui.interpreter.terminal import shell_terminal; "
+        "from swarmtui.interpreter.formats import parse_format;"
         "from swarmtui.commands.framework.output import Document;"
         "shell_terminal(parse_format('json'), quiet=False, environment={}).show(Document({'a': 'caf\\u00e9'}))"
     )
@@ -459,7 +462,7 @@ def test_json_stays_whole_where_a_stream_is_ascii():
     assert process.stdout == b'{"a":"caf\\u00e9"}\n'
 
 
-def test_words_that_are_no_text_are_refused_but_values_may_be_bytes(swarmtui, machine):
+def test_only_values_may_be_invalid_utf_8(swarmtui, machine):
     assert swarmtui("kv put k 'a\udcffb'").code == 0
     assert machine.cluster.store.keys()[0].value == b"a\xffb"
     for line in ("kv put 'k\udcff' v", "kill 'n\udcff'", "service create -d --name x -- 'p\udcff'"):

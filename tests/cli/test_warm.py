@@ -24,7 +24,7 @@ from swarmtui.commands.framework.command import Needs
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.util import local_sockets
 from swarmtui.util.local_sockets import fingerprint
-from tests.cli.warm_process import NOBODY
+from tests.cli.warm_process import NOT_RUN
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="commands are ordinary processes elsewhere")
 
@@ -95,14 +95,14 @@ def run(warm: subprocess.Popen[bytes], environment: dict[str, str], tmp_path: Pa
         ("nice -n 3", {}),
     ],
 )
-def test_a_copy_is_like_an_ordinary_process(run, before: str, changes: dict[str, str]) -> None:
-    (code, copy), (_, alone) = (run(*words, before=before, **changes) for words in (("ask", "ps"), ("alone",)))
+def test_a_fork_has_the_attributes_of_an_ordinary_process(run, before: str, changes: dict[str, str]) -> None:
+    (code, forked), (_, alone) = (run(*words, before=before, **changes) for words in (("ask", "ps"), ("alone",)))
     assert code == 7
-    assert json.loads(copy) == json.loads(alone)
+    assert json.loads(forked) == json.loads(alone)
 
 
 @pytest.mark.parametrize("words", ["node ls", "--cluster nope node ls", "service ls --help", "--version"])
-def test_it_prints_and_ends_alike(run, tmp_path: Path, words: str) -> None:
+def test_output_and_exit_code_match_those_of_an_ordinary_process(run, tmp_path: Path, words: str) -> None:
     (tmp_path / "cluster.toml").write_text("")  # makes the error message name this directory
     ordinary = subprocess.run(
         [sys.executable, "-m", "swarmtui", *words.split()],
@@ -115,8 +115,8 @@ def test_it_prints_and_ends_alike(run, tmp_path: Path, words: str) -> None:
 
 
 @pytest.mark.parametrize("words", ["up", "logs -f web", "kill n1", "ps --nope", "console", ""])
-def test_whatever_goes_on_asks_or_is_no_order_is_left_to_an_ordinary_process(run, words: str) -> None:
-    assert run("ask", *words.split()) == (NOBODY, b"")
+def test_long_running_interactive_and_invalid_commands_are_declined(run, words: str) -> None:
+    assert run("ask", *words.split()) == (NOT_RUN, b"")
 
 
 def test_a_command_that_is_declined_wakes_no_other_cluster(run, environment: dict[str, str], tmp_path: Path) -> None:
@@ -127,34 +127,34 @@ def test_a_command_that_is_declined_wakes_no_other_cluster(run, environment: dic
     with socket.socket(fileno=local_sockets.listen_at(str(path))) as other:
         result = run("ask", "kill", "n1", RESPONSE_TIMEOUT_S=str(LIMIT_S))
         path.unlink()
-        assert result == (NOBODY, b"")
+        assert result == (NOT_RUN, b"")
         other.setblocking(False)
         with pytest.raises(BlockingIOError):
             other.accept()
 
 
-def test_a_reader_that_has_had_enough_is_no_error(run) -> None:
+def test_a_closed_output_pipe_is_no_error(run) -> None:
     assert run("ask", "--help", after="| head -1; exit ${PIPESTATUS[0]}") == (0, b"Usage:  swarmtui COMMAND\n")
 
 
-def test_any_bytes_pass(run, tmp_path: Path) -> None:
+def test_binary_input_and_output_pass_unchanged(run, tmp_path: Path) -> None:
     data = bytes(range(256)) * 1000
     (tmp_path / "data").write_bytes(data)
     assert run("ask", "kv", "put", "key", "-", after="< data") == (7, data)
 
 
-def test_nothing_is_left_open(run) -> None:
+def test_a_handover_causes_no_resource_warning(run) -> None:
     assert b"ResourceWarning" not in run("ask", "ps", PYTHONWARNINGS="default")[1]
 
 
-def test_a_command_that_has_ended_is_nowhere(run) -> None:
+def test_a_finished_fork_has_left_the_callers_directory(run) -> None:
     """The caller must be able to unmount its working directory at once."""
-    look = "; read copy < key; here=$PWD; cd /; [[ ! /proc/$copy/cwd -ef $here ]]"
+    look = "; read forked < key; here=$PWD; cd /; [[ ! /proc/$forked/cwd -ef $here ]]"
     for _ in range(20):
         assert run("ask", "kv", "put", "key", "-", before="rm -f key;", after=look) == (0, b"")
 
 
-def test_many_and_long_words_arrive(run) -> None:
+def test_a_large_environment_arrives_complete(run) -> None:
     code, printed = run("ask", "ps", BIG="x" * 100_000, BIGGER="y" * 120_000, THIRD="z" * 120_000)
     assert (code, len(json.loads(printed)["environment"]["THIRD"])) == (7, 120_000)
 
@@ -191,54 +191,54 @@ def running(
         stdin=subprocess.PIPE,
         env=environment,
         process_group=0,  # like a shell job; SIGTSTP has no effect in an orphaned group, which ours may be
-    ) as asker:
+    ) as caller:
         wait(lambda: key.exists() and key.read_text())
-        yield asker, int(key.read_text())
-        asker.kill()
+        yield caller, int(key.read_text())
+        caller.kill()
 
 
 @pytest.mark.parametrize(
     ("number", "status"), [(signal.SIGINT, 130), (signal.SIGTERM, -signal.SIGTERM), (signal.SIGKILL, -signal.SIGKILL)]
 )
-def test_a_signal_ends_both(running, number: signal.Signals, status: int) -> None:
-    asker, copy = running
-    asker.send_signal(number)
-    assert asker.wait(LIMIT_S) == status
-    wait(lambda: state_of(copy) == "")
+def test_a_signal_to_the_caller_also_ends_the_fork(running, number: signal.Signals, status: int) -> None:
+    caller, forked = running
+    caller.send_signal(number)
+    assert caller.wait(LIMIT_S) == status
+    wait(lambda: state_of(forked) == "")
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
-def test_a_copy_that_is_killed_ends_who_asked_in_the_same_way(running, number: signal.Signals) -> None:
-    asker, copy = running
-    os.kill(copy, number)
-    assert asker.wait(LIMIT_S) == -number
+def test_the_caller_dies_of_the_signal_that_killed_the_fork(running, number: signal.Signals) -> None:
+    caller, forked = running
+    os.kill(forked, number)
+    assert caller.wait(LIMIT_S) == -number
 
 
-def test_both_stop_and_go_on(running) -> None:
-    asker, copy = running
-    asker.send_signal(signal.SIGTSTP)
-    wait(lambda: (state_of(asker.pid), state_of(copy)) == ("T", "T"))
-    asker.send_signal(signal.SIGCONT)
-    wait(lambda: state_of(copy) == "S")
-    asker.communicate(b"", LIMIT_S)
-    assert asker.returncode == 7
+def test_suspending_and_resuming_the_caller_also_affects_the_fork(running) -> None:
+    caller, forked = running
+    caller.send_signal(signal.SIGTSTP)
+    wait(lambda: (state_of(caller.pid), state_of(forked)) == ("T", "T"))
+    caller.send_signal(signal.SIGCONT)
+    wait(lambda: state_of(forked) == "S")
+    caller.communicate(b"", LIMIT_S)
+    assert caller.returncode == 7
 
 
 # ------------------------------------------------------------------------------------------------------- not taken
 
 
-def test_it_is_turned_off_by_a_variable(run) -> None:
-    assert run("ask", "ps", SWARMTUI_WARM="0") == (NOBODY, b"")
+def test_swarmtui_warm_0_disables_the_handover(run) -> None:
+    assert run("ask", "ps", SWARMTUI_WARM="0") == (NOT_RUN, b"")
 
 
-def test_one_that_cannot_take_our_files_has_done_nothing(run) -> None:
+def test_a_fork_that_cannot_receive_the_files_runs_nothing(run) -> None:
     for room in (7, 8, 9):
         code, printed = run("ask", "ps", before=f"ulimit -S -n {room};")
-        assert (code, printed) == (NOBODY, b"")
+        assert (code, printed) == (NOT_RUN, b"")
 
 
 @pytest.mark.parametrize("options", ["-X importtime", "-i", "-m cProfile"])
-def test_whoever_looks_into_the_interpreter_sees_the_command(
+def test_there_is_no_handover_under_a_profiler_or_interpreter_options(
     warm: subprocess.Popen[bytes], environment: dict[str, str], options: str
 ) -> None:
     done = subprocess.run(
@@ -251,22 +251,22 @@ def test_whoever_looks_into_the_interpreter_sees_the_command(
     assert b"environment" not in done.stdout
 
 
-def test_nobody_is_asked_in_a_directory_that_others_may_look_into(run, environment: dict[str, str]) -> None:
+def test_sockets_in_a_directory_readable_by_others_are_not_used(run, environment: dict[str, str]) -> None:
     directory = Path(environment["XDG_RUNTIME_DIR"], "swarmtui")
     directory.chmod(0o755)
-    assert run("ask", "ps") == (NOBODY, b"")
+    assert run("ask", "ps") == (NOT_RUN, b"")
     directory.chmod(0o700)
 
 
-def test_other_modules_are_not_those_of_the_warm_process(run) -> None:
-    assert run("ask", "ps", PYTHONPATH=f"{ROOT}:/elsewhere") == (NOBODY, b"")
+def test_a_different_pythonpath_prevents_the_handover(run) -> None:
+    assert run("ask", "ps", PYTHONPATH=f"{ROOT}:/elsewhere") == (NOT_RUN, b"")
 
 
-def test_nor_are_other_libraries(run) -> None:
-    assert run("ask", "ps", LD_PRELOAD="libc.so.6") == (NOBODY, b"")
+def test_a_different_ld_preload_prevents_the_handover(run) -> None:
+    assert run("ask", "ps", LD_PRELOAD="libc.so.6") == (NOT_RUN, b"")
 
 
-def test_a_directory_for_sockets_is_this_user_s_and_has_one_place(
+def test_the_socket_directory_is_absolute_and_owned_by_this_user(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The XDG specification requires this, and `sudo -E` keeps another user's variable."""
@@ -306,23 +306,23 @@ def test_a_changed_file_makes_another_fingerprint(tmp_path: Path, monkeypatch: p
     assert fingerprint() == seen[-1]
 
 
-def test_one_that_is_stopped_costs_a_moment_and_runs_nothing_later(
+def test_a_suspended_warm_process_times_out_and_does_not_run_the_command_later(
     run, warm: subprocess.Popen[bytes], tmp_path: Path
 ) -> None:
     warm.send_signal(signal.SIGSTOP)
     first = run("ask", "kv", "put", "first", "-", RESPONSE_TIMEOUT_S="0.01")
     warm.send_signal(signal.SIGCONT)
-    assert first == (NOBODY, b"")
+    assert first == (NOT_RUN, b"")
     assert run("ask", "kv", "put", "second", "-")[0] == 7
     assert not (tmp_path / "first").exists()
 
 
-def test_it_survives_the_loss_of_the_copy_that_waits(run, warm: subprocess.Popen[bytes]) -> None:
+def test_the_warm_process_survives_the_loss_of_its_spare_fork(run, warm: subprocess.Popen[bytes]) -> None:
     wait(psutil.Process(warm.pid).children)
-    for copy in psutil.Process(warm.pid).children():
+    for forked in psutil.Process(warm.pid).children():
         with contextlib.suppress(psutil.NoSuchProcess):
-            copy.kill()
-        wait(lambda copy=copy: not copy.is_running())
+            forked.kill()
+        wait(lambda forked=forked: not forked.is_running())
     assert run("ask", "ps")[0] == 7
 
 
@@ -333,21 +333,23 @@ def test_lower_limits_of_the_cluster_matter_only_where_a_command_could_reach_the
     may_raise = subprocess.run(["bash", "-c", "ulimit -f 10; ulimit -f 20"], capture_output=True, check=False)
     for limit, code in (
         (resource.RLIMIT_NOFILE, 7),
-        (resource.RLIMIT_FSIZE, NOBODY if may_raise.returncode else 7),
+        (resource.RLIMIT_FSIZE, NOT_RUN if may_raise.returncode else 7),
     ):
         resource.prlimit(warm.pid, limit, (200, 200))
         run("ask", "ps")  # uses up the spare fork, which has the old limits
         assert run("ask", "ps")[0] == code
 
 
-def test_it_ends_with_its_cluster(run, warm: subprocess.Popen[bytes], environment: dict[str, str]) -> None:
+def test_the_warm_process_exits_with_its_cluster(
+    run, warm: subprocess.Popen[bytes], environment: dict[str, str]
+) -> None:
     assert warm.stdin is not None
     warm.stdin.close()
     assert warm.wait(LIMIT_S) == 0
-    assert run("ask", "ps") == (NOBODY, b"")
+    assert run("ask", "ps") == (NOT_RUN, b"")
 
 
-def test_one_that_need_not_stay_ends_when_it_is_idle(environment: dict[str, str]) -> None:
+def test_a_warm_process_with_an_idle_timeout_exits_when_idle(environment: dict[str, str]) -> None:
     with (
         tempfile.TemporaryDirectory() as runtime,
         subprocess.Popen(
@@ -357,7 +359,7 @@ def test_one_that_need_not_stay_ends_when_it_is_idle(environment: dict[str, str]
         assert idle.wait(LIMIT_S) == 0
 
 
-def test_what_is_run_there_only_reads_or_makes_one_write() -> None:
+def test_brief_commands_need_a_cluster_and_are_neither_risky_nor_long_running() -> None:
     brief = [command for command in REGISTRY.values() if command.brief]
     assert {command.words for command in brief} >= {"ps", "service ls", "kv get", "kv put", "logs"}
     assert all(command.effect is None and command.needs is Needs.CLUSTER for command in brief)

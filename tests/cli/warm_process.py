@@ -1,7 +1,7 @@
 """Helper processes for `test_warm`: `python -m tests.cli.warm_process ROLE [ARGUMENT...]`.
 
 serve [SECONDS]  run a warm process, with fake `ps` and `kv put`, until stdin closes or it is idle for SECONDS
-ask ARGUMENT...  hand a command to the warm process, and exit with its code, or NOBODY if it was not run
+ask ARGUMENT...  hand a command to the warm process, and exit with its code, or NOT_RUN if it was not run
 alone            print the result of `probe` in an ordinary process
 """
 
@@ -18,8 +18,8 @@ from typing import Any
 
 from swarmtui.cli import handover
 
-NOBODY = 99
-PATIENT_S = 60.0
+NOT_RUN = 99
+DEFAULT_TIMEOUT_S = 60.0
 
 
 def probe() -> dict[str, Any]:
@@ -42,7 +42,7 @@ def probe() -> dict[str, Any]:
     }
 
 
-def obey_for_tests(parsed: Any, when_done: Any = None) -> int:
+def run_fake_command(parsed: Any, when_done: Any = None) -> int:
     from swarmtui.cli.main import run_parsed
 
     if parsed.help is not None or parsed.name not in (("ps",), ("kv", "put")):
@@ -64,11 +64,10 @@ def main(role: str, words: list[str]) -> int:
     if role == "serve":
         from pathlib import Path
 
-        from swarmtui.cli import warm
-        from swarmtui.cli import warm_fork as warm_copy
+        from swarmtui.cli import warm, warm_fork
         from swarmtui.util.local_sockets import fingerprint, listen_at, warm_socket_path
 
-        warm_copy.run_parsed = obey_for_tests
+        warm_fork.run_parsed = run_fake_command
         warm.prepare(Path(os.devnull))
         listener = warm.socket.socket(fileno=listen_at(warm_socket_path("c", 1)))
         warm.Server(listener, 0, fingerprint()).serve(None, float(words[0]) if words else None)
@@ -76,13 +75,13 @@ def main(role: str, words: list[str]) -> int:
     if role == "alone":
         print(json.dumps(probe()))
         return 7
-    handover.RESPONSE_TIMEOUT_S = float(os.environ.get("RESPONSE_TIMEOUT_S", PATIENT_S))
+    handover.RESPONSE_TIMEOUT_S = float(os.environ.get("RESPONSE_TIMEOUT_S", DEFAULT_TIMEOUT_S))
     code = handover.hand_over(words)
     if code is not None:
         os._exit(code)  # as `cli.start` does
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler, "the command would not be interrupted"
     assert signal.getsignal(signal.SIGTSTP) is signal.SIG_DFL
-    return NOBODY
+    return NOT_RUN
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 FILE = "disk hangs"
-LOOK_S = 0.005
+POLL_INTERVAL_S = 0.005
 
 
 def main(arguments: list[str]) -> int:
@@ -25,7 +25,7 @@ def main(arguments: list[str]) -> int:
 
     def wait() -> None:
         while hangs.exists():
-            time.sleep(LOOK_S)
+            time.sleep(POLL_INTERVAL_S)
 
     def sync_when_it_may(self: RealFile) -> None:
         wait()

@@ -21,7 +21,7 @@ from tests.cluster.conftest import RealCluster, wait_for
 
 pytestmark = pytest.mark.cluster
 
-ANEW = "swarmtui swarm init --force-new-cluster"
+FORCE_NEW_CLUSTER = "swarmtui swarm init --force-new-cluster"
 
 
 class Adviser:
@@ -37,7 +37,7 @@ class Adviser:
         program.chmod(0o700)
         self.environment = {**cluster.environment, "PATH": f"{program.parent}{os.pathsep}{os.environ['PATH']}"}
 
-    def says(self, *words: str) -> str:
+    def output_of(self, *words: str) -> str:
         """Run a command and return all its output, whatever its exit code."""
         run = self.cluster.run(*words, expect=None)
         return run.stdout + run.stderr
@@ -58,7 +58,7 @@ class Adviser:
         )
         assert done.returncode == 0, (found[0], done.stdout, done.stderr)
 
-    def up_is_content(self, managers: int = 3) -> None:
+    def assert_up_succeeds(self, managers: int = 3) -> None:
         self.cluster.run("up", "-d")
         quorum = self.cluster.status()["quorum"]
         assert (quorum["voters"], quorum["held"]) == (managers, True)
@@ -75,10 +75,12 @@ def adviser(cluster: RealCluster) -> Adviser:
 
 
 @pytest.mark.soak
-def test_a_lost_manager_and_a_lost_majority(adviser: Adviser) -> None:
+def test_the_advice_for_a_lost_manager_and_a_lost_majority_works(adviser: Adviser) -> None:
     adviser.lose("n2")
-    adviser.follow(adviser.says("start", "n2"), r"swarmtui node rm --force n2 && swarmtui swarm join .*--name n2.*")
-    adviser.up_is_content()
+    adviser.follow(
+        adviser.output_of("start", "n2"), r"swarmtui node rm --force n2 && swarmtui swarm join .*--name n2.*"
+    )
+    adviser.assert_up_succeeds()
     adviser.lose("n2", "n3")
     commands = (
         "status",
@@ -90,17 +92,17 @@ def test_a_lost_manager_and_a_lost_majority(adviser: Adviser) -> None:
         "up -d",
     )
     for words in commands:
-        assert ANEW in (said := adviser.says(*words.split())), (words, said)
-    begun = adviser.says("swarm", "init", "--force-new-cluster", "--yes")
+        assert FORCE_NEW_CLUSTER in (said := adviser.output_of(*words.split())), (words, said)
+    begun = adviser.output_of("swarm", "init", "--force-new-cluster", "--yes")
     for name in ("n2", "n3"):  # the advice matches that of `status`
-        recipe = adviser.says("status").partition(f"NOTE: {name}: ")[2]
+        recipe = adviser.output_of("status").partition(f"NOTE: {name}: ")[2]
         assert recipe.partition("leaders: ")[2].partition("\n")[0] in begun
     adviser.follow(begun, r"swarmtui node rm --force n2 && .*")
-    adviser.up_is_content()
+    adviser.assert_up_succeeds()
 
 
 @pytest.mark.soak
-def test_older_copies_of_managers(adviser: Adviser) -> None:
+def test_the_advice_for_managers_replaced_by_older_copies_works(adviser: Adviser) -> None:
     """Restores an old copy of one manager's directory, and then of a majority."""
     cluster = adviser.cluster
 
@@ -114,20 +116,23 @@ def test_older_copies_of_managers(adviser: Adviser) -> None:
     cluster.run("up", "-d")
     cluster.run("stop", "n2")
     put_back("n2")
-    said = adviser.says("start", "n2")
+    said = adviser.output_of("start", "n2")
     for step in ("node demote", "start", "node promote"):
         adviser.follow(said, f"swarmtui {step} n2")
-    adviser.up_is_content()
+    adviser.assert_up_succeeds()
     cluster.run("down")
     put_back("n1", "n3")
-    said = adviser.says("up", "-d")
-    assert ANEW in said
-    adviser.follow(adviser.says("status").replace(ANEW, f"{ANEW} --yes"), f"{ANEW} --yes")
+    said = adviser.output_of("up", "-d")
+    assert FORCE_NEW_CLUSTER in said
+    adviser.follow(
+        adviser.output_of("status").replace(FORCE_NEW_CLUSTER, f"{FORCE_NEW_CLUSTER} --yes"),
+        f"{FORCE_NEW_CLUSTER} --yes",
+    )
     assert cluster.status()["leader"] == "n2"
 
 
 @pytest.mark.slow
-def test_managers_that_are_off(adviser: Adviser) -> None:
+def test_the_advice_for_killed_paused_or_partitioned_managers_works(adviser: Adviser) -> None:
     cluster = adviser.cluster
     for break_it in (("kill", "n2", "n3"), ("pause", "n2", "n3"), ("partition", "n1", "/", "n2", "/", "n3")):
         cluster.run(*break_it)
@@ -135,38 +140,38 @@ def test_managers_that_are_off(adviser: Adviser) -> None:
         cluster.wait_leaderless(*(("n1", "n2", "n3") if break_it[0] == "partition" else ("n1",)))
         adviser.follow(cluster.run("kv", "put", "a", "b", expect=4).stderr, "swarmtui heal")
         wait_for("a quorum", lambda: cluster.status()["quorum"]["held"])
-        adviser.up_is_content()
+        adviser.assert_up_succeeds()
 
 
 @pytest.mark.soak
-def test_orders_that_are_refused_name_the_one_that_is_not(adviser: Adviser) -> None:
-    says, follow, run = adviser.says, adviser.follow, adviser.cluster.run
-    follow(says("node", "rm", "n3"), "swarmtui node demote n3")
-    follow(says("node", "rm", "n3"), r"swarmtui node rm --force n3")
+def test_refused_commands_suggest_one_that_works(adviser: Adviser) -> None:
+    output_of, follow, run = adviser.output_of, adviser.follow, adviser.cluster.run
+    follow(output_of("node", "rm", "n3"), "swarmtui node demote n3")
+    follow(output_of("node", "rm", "n3"), r"swarmtui node rm --force n3")
     run("stop", "n4")
-    said = says("node", "promote", "n4")
+    said = output_of("node", "promote", "n4")
     follow(said, "swarmtui node promote -d n4")
     follow(said, "swarmtui start n4")
     wait_for("n4 to vote", lambda: adviser.cluster.status()["quorum"]["voters"] == 3)
-    follow(says("swarm", "leave", "n4"), "swarmtui swarm leave --force n4")
+    follow(output_of("swarm", "leave", "n4"), "swarmtui swarm leave --force n4")
     run("down")
-    follow(says("kv", "get", "a"), "swarmtui up")
-    adviser.up_is_content(managers=2)
+    follow(output_of("kv", "get", "a"), "swarmtui up")
+    adviser.assert_up_succeeds(managers=2)
 
 
 @pytest.mark.slow
-def test_a_taken_port(adviser: Adviser) -> None:
+def test_the_advice_for_a_taken_port_works(adviser: Adviser) -> None:
     adviser.cluster.run("stop", "n2")
     host, _, port = adviser.cluster.node("n2")["address"].rpartition(":")
     with socket.create_server((host, int(port))):
-        said = adviser.says("start", "n2")
+        said = adviser.output_of("start", "n2")
         adviser.follow(said, "swarmtui node update --address auto n2")
         adviser.follow(said, "swarmtui start n2")
-        adviser.up_is_content()
+        adviser.assert_up_succeeds()
 
 
 @pytest.mark.soak
-def test_a_damaged_log_and_a_damaged_name(adviser: Adviser) -> None:
+def test_the_advice_for_a_damaged_log_or_node_json_works(adviser: Adviser) -> None:
     def flip(path: Path) -> None:
         data = bytearray(path.read_bytes())
         data[100] ^= 0xFF
@@ -179,16 +184,16 @@ def test_a_damaged_log_and_a_damaged_name(adviser: Adviser) -> None:
     for damage in damages:
         adviser.cluster.run("kill", "n3")
         damage(adviser.nodes / "n3")
-        said = adviser.says("start", "n3")
+        said = adviser.output_of("start", "n3")
         adviser.follow(said, r"swarmtui node rm --force n3 && swarmtui swarm join [^;\n]*--name n3[^;\n]*")
-        adviser.up_is_content()
+        adviser.assert_up_succeeds()
 
 
 @pytest.mark.slow
-def test_all_managers_are_lost(adviser: Adviser) -> None:
+def test_the_advice_after_losing_all_managers_restores_a_backup(adviser: Adviser) -> None:
     adviser.cluster.run("kv", "put", "color", "green")
     adviser.cluster.run("raft", "snapshot", "save", "my.swarm")
     adviser.lose("n1", "n2", "n3")
-    adviser.follow(adviser.says("status").replace("FILE", "my.swarm"), r"swarmtui down --volumes && .* my\.swarm")
-    adviser.up_is_content()
-    assert adviser.says("kv", "get", "color") == "green"
+    adviser.follow(adviser.output_of("status").replace("FILE", "my.swarm"), r"swarmtui down --volumes && .* my\.swarm")
+    adviser.assert_up_succeeds()
+    assert adviser.output_of("kv", "get", "color") == "green"

@@ -105,7 +105,7 @@ def test_images_are_pulled_and_only_named_builds_are_pushed(cluster, engine):
     assert "nothing to push" in cluster.run("push").stderr
 
 
-def test_a_makefile_with_processes(cluster):
+def test_a_makefile_scales_stops_and_removes_processes(cluster):
     here, run = cluster.directory, runner(cluster)
     stubborn = """  web: {command: [sh, -c, "trap '' TERM; echo ready; sleep 999"], stop_grace_period: 100s}\n"""
     (here / "compose.yaml").write_text(f"services:\n{stubborn}  a: {{command: sleep 999}}\n  b: {{command: sleep 999}}")

@@ -94,7 +94,7 @@ def test_a_program_that_leaks_connections_locks_nobody_out(cluster: RealCluster)
     subprocess.run(up, cwd=cluster.directory, env=cluster.environment, check=True, capture_output=True, timeout=90)
     before = {node["name"]: node["pid"] for node in cluster.status()["nodes"]}
     host = json.loads((cluster.data / "host.json").read_text())["address"]
-    doors = [(node["address"], node["id"]) for node in cluster.status()["nodes"]] + [(host, "host")]
+    endpoints = [(node["address"], node["id"]) for node in cluster.status()["nodes"]] + [(host, "host")]
     raise_limit()
 
     async def leak(certificate: Path, check: Callable[[], None]) -> None:
@@ -108,8 +108,8 @@ def test_a_program_that_leaks_connections_locks_nobody_out(cluster: RealCluster)
                     held.append(await dial(address, credentials, id, timeout_s=30))  # noqa: PERF401
 
         async with trio.open_nursery() as nursery:
-            for door in doors:
-                nursery.start_soon(hold, *door)
+            for endpoint in endpoints:
+                nursery.start_soon(hold, *endpoint)
         await trio.to_thread.run_sync(check)
         for connection in held:
             await connection.aclose()

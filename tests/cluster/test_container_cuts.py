@@ -155,7 +155,7 @@ def test_a_partition_of_nodes_reaches_their_containers(shop: Shop) -> None:
     shop.wait_reaches("web", "third")
 
 
-def test_what_cannot_be_applied_is_refused_between_services_and_a_warning_between_nodes(shop: Shop) -> None:
+def test_an_inapplicable_fault_is_refused_between_services_and_warns_between_nodes(shop: Shop) -> None:
     assert "cannot be delayed" in shop.run("link", "web", "db", "delay=10ms", expect=1).stderr
     assert "sidecar shares the network of third" in shop.run("cut", "sidecar", "db", expect=1).stderr
     shop.engine.docker("rmi", HELPER_IMAGE)

@@ -85,7 +85,9 @@ services:
 
 
 @pytest.mark.soak
-def test_an_engine_that_is_away_is_told_and_its_tasks_come_up_with_it(project: RealCluster, engine: OwnEngine) -> None:
+def test_an_unreachable_engine_is_reported_and_tasks_start_when_it_returns(
+    project: RealCluster, engine: OwnEngine
+) -> None:
     (project.directory / "compose.yaml").write_text(
         f"services: {{db: {{image: {IMAGE}, command: sleep 100, stop_signal: SIGKILL}}}}"
     )
@@ -98,7 +100,7 @@ def test_an_engine_that_is_away_is_told_and_its_tasks_come_up_with_it(project: R
 
 
 @pytest.mark.soak
-def test_an_image_is_built_when_it_is_missing_and_anew_when_asked_for(project: RealCluster, engine: OwnEngine) -> None:
+def test_an_image_is_built_when_missing_and_rebuilt_with_build(project: RealCluster, engine: OwnEngine) -> None:
     (project.directory / "Dockerfile").write_text(f'FROM {IMAGE}\nCOPY word /word\nCMD ["cat", "/word"]\n')
     (project.directory / ".dockerignore").write_text("*\n!word\n")
     (project.directory / "word").write_text("first\n")
@@ -125,7 +127,7 @@ def server(ports: str) -> dict[str, object]:
     return {"command": "python -m tests.web_server $PORT", "ports": [ports], "healthcheck": {"http": "/"}}
 
 
-def begun(project: RealCluster, *words: str) -> subprocess.Popen[str]:
+def start_command(project: RealCluster, *words: str) -> subprocess.Popen[str]:
     pipes = dict.fromkeys(("stdin", "stdout"), subprocess.PIPE)
     return subprocess.Popen(
         [*project.command, *words], cwd=project.directory, env=project.environment, text=True, **pipes
@@ -158,7 +160,7 @@ def test_containers_reach_processes_by_name_and_their_volumes_go_with_the_cluste
 
 
 @pytest.mark.soak
-def test_a_container_that_runs_finds_a_process_that_comes_later(project: RealCluster, engine: OwnEngine) -> None:
+def test_a_running_container_resolves_a_process_service_added_later(project: RealCluster, engine: OwnEngine) -> None:
     port = free_port()
     compose(project, {"old": box(user="12")})
     project.run("up", "-d")
@@ -179,11 +181,11 @@ def test_a_container_that_runs_finds_a_process_that_comes_later(project: RealClu
 def test_run_needs_no_cluster_and_leaves_no_container_even_when_killed(project: RealCluster, engine: OwnEngine) -> None:
     (project.directory / "Dockerfile").write_text(f"FROM {IMAGE}\n")
     compose(project, {"tool": {"build": ".", "environment": {"A": "1", "B": "1"}}, "lost": {"image": "nosuch:1"}})
-    with begun(project, "run", "-e", "B=2", "tool", "sh", "-c", "cat; echo $A$B {{x}}; exit 3") as run:
+    with start_command(project, "run", "-e", "B=2", "tool", "sh", "-c", "cat; echo $A$B {{x}}; exit 3") as run:
         assert (run.communicate("typed\n")[0], run.returncode) == ("typed\n12 {{x}}\n", 3)
     assert "cannot pull image nosuch:1" in project.run("run", "lost", expect=125).stderr
     assert engine.names() == []
-    with begun(project, "run", "tool", "sh", "-c", "echo up; sleep 300") as run:
+    with start_command(project, "run", "tool", "sh", "-c", "echo up; sleep 300") as run:
         assert run.stdout.readline() == "up\n"
         run.kill()
     wait_for("its removal", lambda: engine.names() == [])
@@ -192,18 +194,18 @@ def test_run_needs_no_cluster_and_leaves_no_container_even_when_killed(project: 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("key", ["tty", "stdin_open"])
-def test_who_attaches_answers_a_container_and_gets_its_exit_code(project: RealCluster, key: str) -> None:
+def test_attach_sends_input_to_a_container_and_returns_its_exit_code(project: RealCluster, key: str) -> None:
     compose(project, {"asks": box("read word; test -t 0; echo got $$word $$?; exit 5", **{key: True})})
     project.run("up", "-d")
     said = f"got this {int(key != 'tty')}\n"
-    with begun(project, "attach", "asks") as attach:
+    with start_command(project, "attach", "asks") as attach:
         assert attach.communicate("this\n")[0].endswith(said)
     assert attach.returncode == 5
     wait_for("its log", lambda: said in project.run("logs", "asks").stdout)
 
 
 @pytest.mark.soak
-def test_volumes_outlive_a_killed_host_and_an_engine_that_is_away(project: RealCluster, engine: OwnEngine) -> None:
+def test_volumes_outlive_a_killed_host_and_an_unreachable_engine(project: RealCluster, engine: OwnEngine) -> None:
     compose(project, {"db": box("echo run >> /data/runs; exec sleep 300", volumes=["data:/data"])})
     project.run("up", "-d")
     psutil.Process(project.host_pid()).kill()
@@ -236,7 +238,7 @@ def test_an_engine_with_a_full_disk_says_so_and_the_next_up_succeeds(project: Re
 
 
 @pytest.mark.soak
-def test_other_names_lead_to_a_container_and_our_path_is_nothing_to_it(project: RealCluster) -> None:
+def test_container_name_resolves_and_a_changed_path_restarts_no_container(project: RealCluster) -> None:
     compose(project, {"db": box("httpd -f -h /etc", container_name="pg", hostname="one")})
     project.run("up", "-d")
     assert project.run("run", "db", "wget", "-qO-", "http://pg/hostname").stdout == "one\n"
@@ -246,7 +248,7 @@ def test_other_names_lead_to_a_container_and_our_path_is_nothing_to_it(project: 
 
 
 @pytest.mark.soak
-def test_watch_copies_files_into_a_container_and_builds_it_anew(project: RealCluster, engine: OwnEngine) -> None:
+def test_watch_copies_files_into_a_container_and_rebuilds_it(project: RealCluster, engine: OwnEngine) -> None:
     source, dockerfile = project.directory / "src", project.directory / "Dockerfile"
     rules = [
         {
@@ -269,7 +271,7 @@ def test_watch_copies_files_into_a_container_and_builds_it_anew(project: RealClu
     def inside() -> list[str]:
         return project.run("exec", "web", "ls", "/app", expect=None).stdout.split()
 
-    with begun(project, "watch") as watch:
+    with start_command(project, "watch") as watch:
         try:
             wait_for("a copy", lambda: (source / "new").touch() or inside() == ["new", "old", "told"])
             (source / "old").unlink()
@@ -282,7 +284,7 @@ def test_watch_copies_files_into_a_container_and_builds_it_anew(project: RealClu
 
 
 @pytest.mark.soak
-def test_containers_are_drained_and_rebalanced_and_up_brings_back_what_a_drain_took(project: RealCluster) -> None:
+def test_containers_are_drained_and_rebalanced_and_up_restarts_drained_tasks(project: RealCluster) -> None:
     port, both = free_port(), free_port()
     (project.directory / "Dockerfile").write_text(
         f"FROM {IMAGE}\nHEALTHCHECK CMD echo checked > /word && wget -q -O- http://127.0.0.1/word\n"

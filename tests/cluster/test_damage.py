@@ -7,7 +7,7 @@ from tests.cluster.conftest import RealCluster, wait_for
 pytestmark = pytest.mark.cluster
 
 
-def test_a_flipped_bit_refuses_the_manager_to_whoever_starts_it_and_a_new_one_takes_its_place(cluster: RealCluster):
+def test_a_manager_with_a_flipped_bit_is_refused_and_can_be_replaced(cluster: RealCluster):
     cluster.up(managers=3)
     cluster.run("kv", "put", "kept", "yes")
     cluster.run("stop", "n2")
@@ -31,7 +31,7 @@ def test_a_flipped_bit_refuses_the_manager_to_whoever_starts_it_and_a_new_one_ta
 
 
 @pytest.mark.slow
-def test_a_file_that_is_missing_is_named_with_what_to_do(cluster: RealCluster):
+def test_a_missing_file_is_reported_with_advice(cluster: RealCluster):
     cluster.up(managers=3)
     cluster.run("stop", "n2")
     missing = cluster.data / "nodes" / "n2" / "ca.pem"

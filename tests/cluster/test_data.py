@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 IN_FOREGROUND = "import os, sys; os.login_tty(0); os.execv(sys.argv[1], sys.argv[1:])"
 
 
-def test_tasks_write_into_the_project_where_it_is_now(cluster: RealCluster) -> None:
+def test_tasks_of_a_moved_or_copied_project_use_its_new_directory(cluster: RealCluster) -> None:
     first, moved, copy = (cluster.directory / name for name in ("first", "moved", "copy"))
     script = "touch {{.Service.Name}}.ran; exec sleep 300"
 
@@ -59,7 +59,7 @@ def decline_down(cluster: RealCluster) -> str:
         os.close(theirs)
 
 
-def test_down_volumes_asks_only_about_what_no_file_brings_back(cluster: RealCluster) -> None:
+def test_down_volumes_asks_only_about_data_that_no_file_recreates(cluster: RealCluster) -> None:
     first = cluster.directory = cluster.directory / "first"
     first.mkdir()
     (first / "token").write_text("t")

@@ -30,14 +30,16 @@ def shell(script: str, **more: object) -> dict[str, object]:
         ({"command": "not-installed"}, "not-installed"),
     ],
 )
-def test_up_fails_with_the_reason_and_the_others_stay(cluster: RealCluster, service: dict, said: str) -> None:
+def test_up_reports_a_failing_service_and_the_others_keep_running(
+    cluster: RealCluster, service: dict, said: str
+) -> None:
     write(cluster, api=service, other=shell("exec sleep 300"))
     last = cluster.run("up", "-d", "-f", "docker-compose.yml", expect=1).stderr.splitlines()[-1]
     assert all(word in last for word in ("api", said, "swarmtui ")), last
     cluster.wait_running("other", 1)
 
 
-def test_a_port_that_is_held_and_replicas_that_cannot_have_theirs(cluster: RealCluster) -> None:
+def test_a_taken_port_and_replicas_on_one_fixed_port_are_reported(cluster: RealCluster) -> None:
     published, fixed = free_port(), free_port()
     command = f"python -m tests.web_server {fixed}"
     health = {"output": "Serving HTTP"}
@@ -48,7 +50,7 @@ def test_a_port_that_is_held_and_replicas_that_cannot_have_theirs(cluster: RealC
     assert "Address already in use" in cluster.run("service", "scale", "web=2", expect=1).stderr
 
 
-def test_a_later_up_brings_its_path_and_keeps_a_count_set_by_hand(cluster: RealCluster) -> None:
+def test_a_later_up_applies_a_new_path_and_keeps_a_manual_scale(cluster: RealCluster) -> None:
     write(cluster, tool={"command": "sleep 300"}, worker=shell("exec /bin/sleep 300"))
     cluster.run("up", "-d")
     cluster.run("service", "scale", "worker=4")
@@ -66,7 +68,7 @@ def test_a_later_up_brings_its_path_and_keeps_a_count_set_by_hand(cluster: RealC
     assert cluster.wait_running("worker", 4) != workers
 
 
-def test_what_ended_well_runs_again_and_logs_begin_at_the_last_start(cluster: RealCluster) -> None:
+def test_a_completed_service_runs_again_and_logs_begin_at_the_last_start(cluster: RealCluster) -> None:
     (cluster.directory / "own.env").write_text("GREETING=hello {{name}}\n")
     write(cluster, migrate=shell('echo "$$GREETING" >&2', env_file="own.env"))
     cluster.run("up", "-d")

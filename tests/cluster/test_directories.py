@@ -24,7 +24,7 @@ def others(cluster: RealCluster, tmp_path_factory: pytest.TempPathFactory) -> It
 
 
 @pytest.mark.slow
-def test_a_copy_of_a_running_cluster_becomes_one_of_its_own_and_can_be_moved(
+def test_a_copy_of_a_running_cluster_becomes_a_separate_cluster_and_can_be_moved(
     cluster: RealCluster, others: Path
 ) -> None:
     cluster.up()

@@ -65,7 +65,7 @@ RUBBISH = {
 
 
 @pytest.mark.parametrize("what", sorted(RUBBISH))
-def test_rubbish_at_any_port_is_refused_and_harms_nobody(guarded: RealCluster, what: str):
+def test_invalid_data_at_any_port_is_refused_and_the_nodes_keep_running(guarded: RealCluster, what: str):
     pids = {node["name"]: node["pid"] for node in guarded.status()["nodes"]}
     targets = [address(guarded, name) for name in ("n1", "n4")]
     host, _, port = guarded.ask(read_host_address(guarded)).rpartition(":")
@@ -90,7 +90,7 @@ def read_host_address(real: RealCluster):
     return read
 
 
-def test_a_stranger_without_a_certificate_is_refused(guarded: RealCluster):
+def test_a_client_without_a_certificate_is_refused(guarded: RealCluster):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
@@ -137,7 +137,7 @@ def test_observers_and_workers_cannot_change_anything(guarded: RealCluster, work
     wait_for("the refusal", lambda: f"may not make the call {type(call).__name__}" in refusals(guarded))
 
 
-def test_an_observer_may_look(guarded: RealCluster):
+def test_an_observer_may_read_the_status(guarded: RealCluster):
     assert call_with(guarded, guarded.data / "observer.pem", GetStatus()).name == "n1"
 
 
@@ -147,7 +147,7 @@ def test_an_admin_of_another_cluster_is_refused(guarded: RealCluster, cluster: R
         call_with(guarded, cluster.data / "admin.pem", GetStatus())
 
 
-def test_a_worker_may_not_speak_raft(guarded: RealCluster, worker: Path):
+def test_a_worker_may_not_send_raft_messages(guarded: RealCluster, worker: Path):
     credentials = load_credentials(worker, guarded.data / "ca" / "ca.pem")
     entry = guarded.node("n1")
 

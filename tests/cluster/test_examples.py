@@ -111,14 +111,14 @@ def greeting(cluster: RealCluster, port: int, files: dict[str, str]) -> str:
         return text
 
 
-def test_a_node_app(cluster: RealCluster) -> None:
+def test_a_node_app_serves_after_the_first_up(cluster: RealCluster) -> None:
     need(("node",))
     web = free_port()
     assert greeting(cluster, web, {"compose.yaml": NODE.format(web=web), "server.js": SERVER_JS}) == "hello"
 
 
 @pytest.mark.slow
-def test_flask_with_redis_and_a_worker(cluster: RealCluster) -> None:
+def test_flask_with_redis_and_a_worker_serves_after_the_first_up(cluster: RealCluster) -> None:
     need(("redis-server", "redis-cli"), ("flask", "redis"))
     web, redis = free_port(), free_port()
     files = {"compose.yaml": FLASK.format(web=web, redis=redis), "app.py": APP_PY, "worker.py": WORKER_PY}
@@ -136,7 +136,7 @@ def open_cluster() -> Iterator[RealCluster]:
 
 
 @pytest.mark.slow
-def test_fastapi_with_postgres(open_cluster: RealCluster) -> None:
+def test_fastapi_with_postgres_serves_after_the_first_up(open_cluster: RealCluster) -> None:
     """Postgres refuses to run as root."""
     need(("postgres", "pg_isready"), ("fastapi", "uvicorn", "psycopg"))
     web, db = free_port(), free_port()

@@ -38,7 +38,7 @@ def journal(cluster: RealCluster, node: str = "") -> str:
     return (journal_directory(cluster.data, node) / "journal.jsonl").read_text()
 
 
-def test_a_console_opened_after_the_accident_goes_back(cluster: RealCluster) -> None:
+def test_the_journals_let_a_later_console_go_back_to_a_failure(cluster: RealCluster) -> None:
     cluster.up(FILE)
     old = cluster.leader()
     cluster.write_many([("colour", "green")])

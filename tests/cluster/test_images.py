@@ -11,7 +11,7 @@ import pytest
 from swarmtui.commands.images.build_context import BuildContext
 from swarmtui.project.compose.build import Build
 from tests.cluster.conftest import RealCluster, wait_for
-from tests.cluster.test_containers import begun, box, compose, engine, project
+from tests.cluster.test_containers import box, compose, engine, project, start_command
 from tests.commands.images.test_build import IGNORED, make_files
 from tests.container_engine import IMAGE, OwnEngine, why_none
 
@@ -67,7 +67,7 @@ def test_synced_files_are_there_when_a_container_starts_again(project: RealClust
     ]
     compose(project, {"web": box("test -e /conf/start && . /conf/start; exec sleep 300", develop={"watch": rules})})
     project.run("up", "-d")
-    with begun(project, "watch") as watch:
+    with start_command(project, "watch") as watch:
         try:
             wait_for("the first copy", lambda: project.run("exec", "web", "cat", "/static/page", expect=None).stdout)
             (project.directory / "conf" / "start").write_text("echo a typo >&2; exit 1")
@@ -99,7 +99,9 @@ def test_a_built_image_reaches_the_services_that_name_it_or_build_on_it(project:
 
 
 @pytest.mark.parametrize("target", ["/bin", "/closed/file"], ids=["over a directory", "into a read-only volume"])
-def test_a_file_that_a_container_refuses_keeps_no_later_one_from_starting(project: RealCluster, target: str) -> None:
+def test_a_file_that_cannot_be_synced_does_not_keep_the_next_container_from_starting(
+    project: RealCluster, target: str
+) -> None:
     rules = [
         {"path": name, "action": "sync", "target": place, "initial_sync": True}
         for name, place in {"refused": target, "taken": "/taken"}.items()
@@ -108,7 +110,7 @@ def test_a_file_that_a_container_refuses_keeps_no_later_one_from_starting(projec
         (project.directory / rule["path"]).write_text("text")
     compose(project, {"web": box(develop={"watch": rules}, volumes=["closed:/closed:ro"])}, volumes={"closed": {}})
     project.run("up", "-d")
-    with begun(project, "watch") as watch:
+    with start_command(project, "watch") as watch:
         try:
             wait_for("the second copy", lambda: project.run("exec", "web", "cat", "/taken", expect=None).stdout)
         finally:

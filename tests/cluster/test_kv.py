@@ -27,7 +27,7 @@ def test_of_eight_writers_with_one_version_exactly_one_succeeds(cluster: RealClu
     assert cluster.run("kv", "cas", "new", "0", "first")
 
 
-def test_a_manager_that_was_away_catches_up_by_snapshot(cluster: RealCluster):
+def test_a_restarted_manager_catches_up_by_snapshot(cluster: RealCluster):
     cluster.up(
         '[cluster]\nname = "short"\nmanagers = 3\n[raft]\nsnapshot_every = 50\nkeep_entries = 10\n',
     )

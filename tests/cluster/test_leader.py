@@ -58,7 +58,7 @@ def test_leadership_is_handed_over_before_a_leader_stops(healed: RealCluster):
 
 
 @pytest.mark.slow
-def test_a_paused_leader_is_replaced_and_steps_down_when_it_goes_on(healed: RealCluster):
+def test_a_paused_leader_is_replaced_and_steps_down_when_resumed(healed: RealCluster):
     leader = healed.leader()
     healed.run("pause", leader)
     wait_for("another leader", lambda: healed.status()["leader"] not in (leader, None))

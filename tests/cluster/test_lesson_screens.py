@@ -165,7 +165,7 @@ def student_of(cluster: RealCluster, name: str) -> Iterator[Student]:
 
 
 @pytest.mark.parametrize("name", packaged_lessons())
-def test_what_the_text_points_at_is_on_the_screen(cluster, name):
+def test_the_screen_shows_what_the_lesson_describes(cluster, name):
     with student_of(cluster, name) as student:
         student.checks(CLAIMS[name])
         student.read_until("That was the lesson")

@@ -21,7 +21,7 @@ def test_a_lesson_passes_its_check_and_leaves_nothing(cluster, name):
 
 
 @pytest.mark.soak
-def test_a_condition_that_does_not_come_fails_with_its_line(cluster):
+def test_an_unmet_condition_times_out_with_its_line_number(cluster):
     (cluster.directory / "mine.toml").write_text(BEGINNING + 'until = "term > 99"\nwithin = "2s"\n')
     said = cluster.run("lesson", "run", "--check", "mine.toml", expect=1).stderr
     assert "line 7: timed out after 2 s waiting for term to be above 99 (it is " in said

@@ -54,7 +54,7 @@ class Holder:
 
 
 @pytest.mark.slow
-def test_one_holder_at_a_time_whatever_dies(cluster: RealCluster):
+def test_a_lock_has_one_holder_when_the_leader_or_the_holder_dies(cluster: RealCluster):
     cluster.up(managers=3)
     assert cluster.run("lock", "once", "--", "sh", "-c", "exit 5", expect=5).stderr == ""
     holders: list[Holder] = []
@@ -96,7 +96,7 @@ def lock_keys(cluster: RealCluster) -> list[str]:
 
 
 @pytest.mark.soak
-def test_a_holder_that_can_write_no_more_ends_its_command_before_anybody_else_has_the_lock(cluster: RealCluster):
+def test_a_holder_that_cannot_renew_its_lease_stops_its_command(cluster: RealCluster):
     cluster.up(managers=3)
     holder = Holder(cluster, "holder")
     try:
@@ -114,7 +114,7 @@ def test_a_holder_that_can_write_no_more_ends_its_command_before_anybody_else_ha
         holder.end()
 
 
-def test_nothing_of_a_killed_holders_script_runs_beside_the_next_holder(cluster: RealCluster):
+def test_a_killed_holders_children_are_gone_before_the_next_holder_starts(cluster: RealCluster):
     cluster.up(managers=1)
     step = Path(cluster.directory) / "step"
     (cluster.directory / "deploy.sh").write_text(f"sh -c 'echo $$ > {step}; exec sleep 300'\necho never\n")

@@ -94,7 +94,7 @@ def record(real: RealCluster, name: str) -> Node:
     return real.ask(lambda cluster: cluster.nodes.inspect(name))
 
 
-def enough(real: RealCluster, count: int) -> None:
+def ensure_managers(real: RealCluster, count: int) -> None:
     """Add managers until there are at least `count`."""
     for _ in range(count - len(wait_for("a leader's voters", lambda: voters(real)))):
         real.run("swarm", "join", "--role", "manager")
@@ -127,7 +127,7 @@ def test_a_fourth_and_a_fifth_manager_join_under_writes(shared: RealCluster):
 
 
 @pytest.mark.slow
-def test_a_promoted_workers_tasks_are_not_touched_nor_are_they_when_it_is_demoted(shared: RealCluster):
+def test_promotion_and_demotion_leave_a_nodes_tasks_running(shared: RealCluster):
     only_there = ("--replicas", "2", "--constraint", "node.hostname==n4")
     shared.run("service", "create", "-d", "--name", "stays", *only_there, "--", "sleep", "3600")
     before, process = pids(shared, "stays", 2), shared.node("n4")["pid"]
@@ -147,7 +147,7 @@ def test_a_promoted_workers_tasks_are_not_touched_nor_are_they_when_it_is_demote
 
 
 def test_the_leader_is_demoted_under_writes_and_removed(shared: RealCluster):
-    enough(shared, 4)
+    ensure_managers(shared, 4)
     leader = shared.leader()
     with writing(shared):
         assert shared.run("node", "demote", leader).stdout == f"Manager {leader} demoted in the swarm.\n"
@@ -159,9 +159,9 @@ def test_the_leader_is_demoted_under_writes_and_removed(shared: RealCluster):
 
 
 @pytest.mark.slow
-def test_kill_9_of_the_leader_in_the_middle_of_a_demotion(shared: RealCluster):
+def test_a_demotion_completes_after_the_leader_is_killed(shared: RealCluster):
     """The next leader completes the demotion."""
-    enough(shared, 4)
+    ensure_managers(shared, 4)
     leader = shared.leader()
     victim = shared.followers()[0]
     with writing(shared):
@@ -175,8 +175,8 @@ def test_kill_9_of_the_leader_in_the_middle_of_a_demotion(shared: RealCluster):
 
 
 @pytest.mark.slow
-def test_a_manager_with_a_lost_directory_is_replaced_by_the_commands_that_are_named(shared: RealCluster):
-    enough(shared, 3)
+def test_the_suggested_commands_replace_a_manager_with_a_lost_directory(shared: RealCluster):
+    ensure_managers(shared, 3)
     lost = shared.followers()[0]
     shared.run("kill", lost)
     shutil.rmtree(shared.data / "nodes" / lost)
@@ -192,10 +192,10 @@ def test_a_manager_with_a_lost_directory_is_replaced_by_the_commands_that_are_na
 
 
 @pytest.mark.slow
-def test_a_removed_manager_that_comes_back_with_its_old_directory_is_told_and_disturbs_nobody(
+def test_a_demoted_manager_with_its_old_directory_becomes_a_worker_without_an_election(
     shared: RealCluster, tmp_path: Path
 ):
-    enough(shared, 4)
+    ensure_managers(shared, 4)
     removed = shared.followers()[0]
     directory = shared.data / "nodes" / removed
     shared.run("kill", removed)
@@ -213,7 +213,7 @@ def test_a_removed_manager_that_comes_back_with_its_old_directory_is_told_and_di
 
 
 @pytest.mark.slow
-def test_a_change_that_would_lose_the_quorum_is_refused_with_the_arithmetic(cluster: RealCluster):
+def test_a_demotion_that_would_lose_the_quorum_is_refused_with_the_vote_counts(cluster: RealCluster):
     cluster.up(managers=3)
     down, up = cluster.followers()
     cluster.run("kill", down)

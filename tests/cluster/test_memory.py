@@ -14,7 +14,7 @@ pytestmark = pytest.mark.cluster
 REMOVED = Path(__file__).with_name("removed")
 
 
-def test_a_running_cluster_needs_its_package_no_more(cluster: RealCluster):
+def test_a_running_cluster_works_after_its_package_is_removed(cluster: RealCluster):
     own, gone = dict(cluster.environment), cluster.directory / "removed.txt"
     path = os.pathsep.join((str(REMOVED), own["PYTHONPATH"]))
     cluster.environment |= {"PYTHONPATH": path, "SWARMTUI_REMOVED": str(gone)}

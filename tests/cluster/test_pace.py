@@ -11,7 +11,7 @@ from tests.cluster.conftest import wait_for
 pytestmark = [pytest.mark.cluster, pytest.mark.soak]
 
 
-def test_changes_of_pace_cost_no_leader_no_node_and_no_lock(cluster):
+def test_changing_the_pace_loses_no_leader_node_or_lock(cluster):
     cluster.up(workers=1)
 
     async def vary(client):
@@ -59,7 +59,7 @@ def test_clients_outwait_a_slow_election_and_a_lock_has_one_holder(cluster):
     assert story == ["lost", "written"]
 
 
-def test_a_node_starts_at_the_pace_of_the_others_which_ends_with_its_holder(cluster):
+def test_a_restarted_node_gets_the_current_pace_and_a_held_pace_ends_with_its_client(cluster):
     cluster.up()
 
     async def hold(client):

@@ -20,7 +20,7 @@ def page(port: int) -> str:
         return text
 
 
-def heard(port: int) -> str:
+def page_or_empty(port: int) -> str:
     """Return the page, or "" if nothing listens yet."""
     try:
         return page(port)
@@ -65,4 +65,4 @@ def test_a_procfile_comes_up_and_is_scaled(cluster: RealCluster) -> None:
     cluster.run("service", "scale", "web=2")
     cluster.wait_running("web", 2)
     for one in (port, port + 1):
-        wait_for(f"a page at {one}", lambda one=one: heard(one) == "hello")
+        wait_for(f"a page at {one}", lambda one=one: page_or_empty(one) == "hello")

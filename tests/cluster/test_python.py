@@ -46,7 +46,7 @@ def end_lease(client: swarmtui.BlockingCluster, lock: str) -> None:
 
 
 @pytest.mark.parametrize("page", ["python-scripts.md", "python-asyncio.md"])
-def test_the_examples_of_the_manual_print_what_they_say(page, place, monkeypatch, capsys) -> None:
+def test_the_manuals_examples_print_the_documented_output(page, place, monkeypatch, capsys) -> None:
     monkeypatch.chdir(place)
     examples = re.findall(r"```python\n(.*?)```", (ROOT / "docs/guides" / page).read_text(), flags=re.DOTALL)
     text = "\n".join(example for example in examples if "fastapi" not in example)
@@ -63,7 +63,7 @@ def test_every_method_has_its_blocking_type(client) -> None:
         assert {line.targets[0].id for line in body} == set(dir(getattr(client, part))), "see client/blocking.py"
 
 
-def test_errors_arrive_as_they_are_and_threads_share_a_connection(client, place) -> None:
+def test_blocking_calls_raise_the_original_errors_and_work_from_many_threads(client, place) -> None:
     with ThreadPoolExecutor(4) as pool:
         versions = list(pool.map(lambda n: client.kv.put(f"many/{n}", "x"), range(10)))
     assert [one.version for one in client.kv.list("many/")] == versions
@@ -79,7 +79,7 @@ def test_errors_arrive_as_they_are_and_threads_share_a_connection(client, place)
         client.services.update("idle", lambda spec: client.status())
 
 
-def test_closing_ends_what_waits_and_releases_what_is_held(client, place) -> None:
+def test_closing_ends_pending_calls_and_releases_locks(client, place) -> None:
     with ThreadPoolExecutor(1) as pool, swarmtui.connect(place) as cluster:
         waiting = pool.submit(next, cluster.kv.watch("never"))
         lock = cluster.kv.lock("forgotten")
@@ -102,7 +102,7 @@ def test_a_lost_lock_stops_a_blocking_body_at_its_next_call(client) -> None:
     assert client.kv.get("never") is None
 
 
-def test_under_asyncio_a_lost_lock_cancels_its_body_alone(client, place) -> None:
+def test_under_asyncio_a_lost_lock_cancels_only_its_body(client, place) -> None:
     async def body(cluster: swarmtui.Cluster) -> None:
         async with cluster.kv.lock("lost", **SHORT):
             end_lease(client, "lost")
@@ -150,7 +150,7 @@ def test_ctrl_c_ends_a_script_and_frees_its_lock(client, place) -> None:
 
 
 @pytest.mark.soak
-def test_a_connection_that_nobody_closes_stays_open_and_lets_python_end(place) -> None:
+def test_an_unclosed_connection_keeps_working_and_does_not_block_exit(place) -> None:
     script = (
         "import swarmtui; c = swarmtui.connect().__enter__(); lock = c.kv.lock('left'); lock.__enter__()\n"
         "events = c.events(since=1); next(events); assert list(c.events(follow=False))"

@@ -57,7 +57,7 @@ async def run(real: RealCluster, *words: str) -> None:
 
 
 @pytest.mark.slow
-def test_everybody_reads_what_was_written_before(cluster: RealCluster, counted: dict[str, int]):
+def test_a_read_from_any_manager_sees_the_latest_write(cluster: RealCluster, counted: dict[str, int]):
     cluster.up(managers=3)
     names = [cluster.leader(), *cluster.followers()]
 
@@ -82,7 +82,7 @@ def test_everybody_reads_what_was_written_before(cluster: RealCluster, counted: 
 
 @pytest.mark.parametrize("managers", [1, 5])
 @pytest.mark.slow
-def test_one_manager_needs_nobody_and_five_need_two_others(
+def test_reads_are_attested_with_five_managers_but_not_with_one(
     cluster: RealCluster, counted: dict[str, int], managers: int
 ):
     cluster.up(managers=managers)
@@ -100,7 +100,7 @@ def test_one_manager_needs_nobody_and_five_need_two_others(
 
 
 @pytest.mark.soak
-def test_a_paused_peer_costs_a_moment_and_no_more(cluster: RealCluster, counted: dict[str, int]):
+def test_a_paused_follower_delays_reads_only_briefly(cluster: RealCluster, counted: dict[str, int]):
     cluster.up(managers=3)
     followers = cluster.followers()
 
@@ -164,7 +164,7 @@ def test_a_client_that_still_believes_in_a_deposed_leader_reads_nothing_stale(cl
 
 
 @pytest.mark.slow
-def test_a_named_follower_that_is_resumed_gives_nothing_old(cluster: RealCluster):
+def test_a_read_from_a_resumed_follower_is_not_stale(cluster: RealCluster):
     cluster.up(managers=3)
     follower = cluster.followers()[0]
 

@@ -25,7 +25,7 @@ def get(cluster: RealCluster) -> str:
 
 
 @pytest.mark.soak
-def test_a_survivor_begins_anew_twice_and_those_put_out_stay_out(cluster: RealCluster):
+def test_force_new_cluster_works_twice_and_removed_managers_stay_out(cluster: RealCluster):
     """In swarmkit#2670, recovery worked only once."""
     cluster.up(FILE.format(name="lost", managers=3, workers=1, web=3))
     version = put(cluster, "green")

@@ -20,7 +20,7 @@ def service(name: str, **more: object) -> dict[str, object]:
     return {"command": command, "restart": "always", "healthcheck": {"test": f"grep -qx {name} begun"}, **more}
 
 
-def describe(cluster: RealCluster, name: str = "compose.yaml", **services: object) -> None:
+def write_project(cluster: RealCluster, name: str = "compose.yaml", **services: object) -> None:
     (cluster.directory / name).write_text(json.dumps({"services": services}))
 
 
@@ -30,8 +30,8 @@ def running(cluster: RealCluster) -> list[str]:
 
 def test_a_renamed_service_takes_over_the_port_and_the_old_one_returns_with_its_branch(cluster: RealCluster) -> None:
     port, begun = free_port(), cluster.directory / "begun"
-    describe(cluster, old=service("old", ports=[f"{port}:auto"]))
-    describe(cluster, "extra.yaml", extra={"command": "sleep 300"})
+    write_project(cluster, old=service("old", ports=[f"{port}:auto"]))
+    write_project(cluster, "extra.yaml", extra={"command": "sleep 300"})
     cluster.run("up", "-d")
     cluster.run("service", "create", "--name", "manual", "--", "sleep", "300")
     cluster.run("stack", "deploy", "-c", "extra.yaml", "tools")
@@ -39,13 +39,13 @@ def test_a_renamed_service_takes_over_the_port_and_the_old_one_returns_with_its_
     identity = cluster.run("service", "inspect", "--format", "{{.ID}}", "old").stdout
     cluster.run("down")
 
-    describe(cluster, new=service("new", ports=[f"{port}:auto"]))
+    write_project(cluster, new=service("new", ports=[f"{port}:auto"]))
     assert "old is no longer in the file and is stopped" in cluster.run("up", "-d").stderr
     wait_for("the other services", lambda: running(cluster) == ["extra", "manual", "new", "tools_extra"])
     cluster.run("down")
     assert begun.read_text().split() == ["old", "new"]
 
-    describe(cluster, old=service("old", ports=[f"{port}:auto"]))
+    write_project(cluster, old=service("old", ports=[f"{port}:auto"]))
     cluster.run("up", "-d")
     wait_for("the old service", lambda: begun.read_text().split() == ["old", "new", "old"])
     assert cluster.run("service", "inspect", "--format", "{{.ID}}", "old").stdout == identity
@@ -54,7 +54,7 @@ def test_a_renamed_service_takes_over_the_port_and_the_old_one_returns_with_its_
 
 def test_an_alternative_takes_the_port_of_a_stopped_service_only(cluster: RealCluster) -> None:
     ports = [f"{free_port()}:auto"]
-    describe(cluster, **{name: service(name, ports=ports, profiles=[name]) for name in ("mysql", "mariadb")})
+    write_project(cluster, **{name: service(name, ports=ports, profiles=[name]) for name in ("mysql", "mariadb")})
     cluster.run("up", "-d", "mysql")
     assert "already in use by service 'mysql'" in cluster.run("up", "-d", "mariadb", expect=1).stderr
     cluster.run("stop", "mysql")
@@ -67,23 +67,23 @@ def test_an_alternative_takes_the_port_of_a_stopped_service_only(cluster: RealCl
 
 def test_a_service_that_has_left_the_file_is_stopped_after_a_crash_too(cluster: RealCluster) -> None:
     ports = [f"{free_port()}:auto"]
-    describe(cluster, old=service("old", ports=ports))
+    write_project(cluster, old=service("old", ports=ports))
     cluster.run("up", "-d")
     host = psutil.Process(running_host(cluster.directory / ".swarmtui").pid)
     processes = [host, *host.children(recursive=True)]
     for process in processes:
         process.kill()
     wait_for("the crash", lambda: not any(map(is_alive, processes)))
-    describe(cluster, new=service("new", ports=ports))
+    write_project(cluster, new=service("new", ports=ports))
     cluster.run("up", "-d")
     wait_for("only the new service", lambda: running(cluster) == ["new"])
 
 
 def test_the_old_version_of_an_edited_service_does_not_start_after_down(cluster: RealCluster) -> None:
-    describe(cluster, web=service("v1"))
+    write_project(cluster, web=service("v1"))
     cluster.run("up", "-d")
     cluster.run("down")
-    describe(cluster, web=service("v2"))
+    write_project(cluster, web=service("v2"))
     cluster.run("up", "-d")
     assert (cluster.directory / "begun").read_text().split() == ["v1", "v2"]
     assert len(cluster.tasks("web")) == 2

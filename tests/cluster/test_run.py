@@ -25,7 +25,7 @@ ports = ["{port}:auto"]
 """
 
 
-def test_a_stopped_service_leaves_its_port_and_comes_back_after_down(cluster: RealCluster) -> None:
+def test_a_stopped_service_frees_its_port_and_starts_again_after_down(cluster: RealCluster) -> None:
     """A developer stops a service to run it in a debugger on the same port."""
     port = free_port()
     cluster.up(PROJECT.format(port=port))
@@ -40,7 +40,7 @@ def test_a_stopped_service_leaves_its_port_and_comes_back_after_down(cluster: Re
     cluster.wait_running("web", 1)
 
 
-def test_a_breakpoint_is_answered_by_who_attaches(cluster: RealCluster) -> None:
+def test_attach_can_drive_a_debugger_at_a_breakpoint(cluster: RealCluster) -> None:
     (cluster.directory / "app.py").write_text("answer = 41\nbreakpoint()\nraise SystemExit(answer)\n")
     service = 'command = ["python", "app.py"]\ntty = true\nrestart = "no"\n'
     cluster.up(f"[cluster]\nname = 'day'\nmanagers = 1\n[services.app]\n{service}")
@@ -67,7 +67,7 @@ def read_until(terminal: int, text: bytes) -> None:
         said += os.read(terminal, 4096)
 
 
-def test_a_program_run_by_hand_reaches_what_the_tasks_reach(cluster: RealCluster) -> None:
+def test_run_reaches_the_cluster_and_returns_the_programs_exit_code(cluster: RealCluster) -> None:
     cluster.up(PROJECT.format(port=free_port()))
     ran = cluster.run("run", "web", "--", "swarmtui", "kv", "put", "by", "hand")
     assert int(ran.stdout)

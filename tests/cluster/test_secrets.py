@@ -82,7 +82,7 @@ def other(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
     ended(real)
 
 
-def test_a_projects_secret_is_only_where_its_task_is_and_goes_with_it(cluster: RealCluster) -> None:
+def test_a_secret_is_on_disk_only_in_its_tasks_directory_and_only_while_it_runs(cluster: RealCluster) -> None:
     (cluster.directory / "compose.yaml").write_text(PROJECT)
     (cluster.directory / "password.txt").write_text(FIRST)
     cluster.environment["API_TOKEN"] = TOKEN
@@ -111,7 +111,7 @@ def test_a_projects_secret_is_only_where_its_task_is_and_goes_with_it(cluster: R
 
 
 @pytest.mark.soak
-def test_up_brings_a_changed_file_once_and_no_output_shows_it(cluster: RealCluster) -> None:
+def test_up_applies_a_changed_secret_once_and_no_output_shows_its_value(cluster: RealCluster) -> None:
     (cluster.directory / "compose.yaml").write_text(PROJECT)
     said = cluster.run("up", "-d", expect=1).stderr
     assert re.search(r"cannot read \S*password\.txt: ", said)
@@ -151,7 +151,7 @@ def test_up_brings_a_changed_file_once_and_no_output_shows_it(cluster: RealClust
 
 
 @pytest.mark.soak
-def test_a_change_outlives_its_leader_and_two_at_once_end_alike(cluster: RealCluster) -> None:
+def test_a_secret_update_survives_a_leader_failure_and_concurrent_updates_converge(cluster: RealCluster) -> None:
     cluster.up(managers=3)
     create_api(cluster, "--replicas", "3", "--update-delay", "1s", "--update-monitor", "100ms")
     wait_given(cluster, FIRST, 3)
@@ -171,7 +171,7 @@ def test_a_change_outlives_its_leader_and_two_at_once_end_alike(cluster: RealClu
 
 
 @pytest.mark.soak
-def test_the_key_follows_the_role_and_survives_a_lost_majority(cluster: RealCluster) -> None:
+def test_only_managers_hold_the_secrets_key_and_it_survives_a_lost_majority(cluster: RealCluster) -> None:
     cluster.up(managers=2, workers=1)
     create_api(cluster)
     cluster.run("node", "promote", "n3")
@@ -185,7 +185,7 @@ def test_the_key_follows_the_role_and_survives_a_lost_majority(cluster: RealClus
 
 
 @pytest.mark.soak
-def test_a_copy_has_the_values_and_a_backup_only_with_its_key(cluster: RealCluster, other: RealCluster) -> None:
+def test_a_copy_keeps_secret_values_and_a_backup_only_with_its_key(cluster: RealCluster, other: RealCluster) -> None:
     cluster.up(managers=1)
     create_api(cluster)
     whole, bare = cluster.directory / "whole", cluster.directory / "bare"
@@ -208,14 +208,14 @@ def test_a_copy_has_the_values_and_a_backup_only_with_its_key(cluster: RealClust
 
 
 @pytest.mark.soak
-def test_a_cluster_of_the_first_release_takes_secrets(tmp_path: Path) -> None:
+def test_a_cluster_of_the_first_release_accepts_secrets(tmp_path: Path) -> None:
     with FORMAT_1.running(tmp_path) as old:
         create_api(old)
         wait_given(old, FIRST)
 
 
 @pytest.mark.soak
-def test_more_than_fits_into_a_message_reaches_a_worker(cluster: RealCluster) -> None:
+def test_configs_larger_than_one_message_reach_a_worker(cluster: RealCluster) -> None:
     cluster.up(managers=1, workers=1)
     values = {f"c{number}": os.urandom(1000 * 1024) for number in range(20)}
     with swarmtui.connect(cluster.directory) as client:
@@ -229,7 +229,7 @@ def test_more_than_fits_into_a_message_reaches_a_worker(cluster: RealCluster) ->
 
 @pytest.mark.soak
 @pytest.mark.skipif(bool(why_none()), reason=why_none())
-def test_a_container_reads_them_as_its_own_user(cluster: RealCluster) -> None:
+def test_a_container_reads_secrets_and_configs_as_its_own_user(cluster: RealCluster) -> None:
     (cluster.directory / "password.txt").touch(0o600)  # a private source stays private
     (cluster.directory / "password.txt").write_text(FIRST)
     (cluster.directory / "compose.yaml").write_text(f"""
@@ -256,7 +256,7 @@ configs: {{site: {{content: listen}}}}
 
 
 @pytest.mark.soak
-def test_a_stack_has_its_own_and_takes_them_along(cluster: RealCluster) -> None:
+def test_a_stacks_secrets_are_prefixed_and_removed_with_it(cluster: RealCluster) -> None:
     cluster.up(managers=1, workers=1)
     (cluster.directory / "stack.yaml").write_text(PROJECT)
     cluster.environment["API_TOKEN"] = TOKEN
@@ -280,7 +280,7 @@ def memory_of(pid: int) -> bytes:
 
 @pytest.mark.soak
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
-def test_the_console_that_up_becomes_has_forgotten_the_file(cluster: RealCluster) -> None:
+def test_the_console_after_up_holds_no_secret_value_in_memory(cluster: RealCluster) -> None:
     (cluster.directory / "compose.yaml").write_text(PROJECT)
     (cluster.directory / "password.txt").write_text(FIRST)
     ours, theirs = os.openpty()

@@ -12,7 +12,7 @@ from tests.cluster.conftest import RealCluster, wait_for
 pytestmark = pytest.mark.cluster
 
 
-def describe(cluster: RealCluster, migration: str = "true", *, required: bool = True) -> None:
+def write_project(cluster: RealCluster, migration: str = "true", *, required: bool = True) -> None:
     """Write a project in which each service appends its name to the file `begun` when it starts."""
 
     def service(name: str, then: str, **more: object) -> dict[str, object]:
@@ -37,19 +37,19 @@ def begun(cluster: RealCluster) -> list[str]:
     return names
 
 
-def test_run_starts_what_it_needs_and_ends_it(cluster: RealCluster) -> None:
-    describe(cluster)
+def test_run_starts_its_dependencies_and_stops_them_afterwards(cluster: RealCluster) -> None:
+    write_project(cluster)
     assert cluster.run("run", "web", "sh", "-c", "cat begun; exit 3", expect=3).stdout == "db\nmigrate\n"
     assert not (cluster.data / "host.json").exists()
 
 
 @pytest.mark.slow
 def test_run_updates_a_dependency_whose_settings_have_changed(cluster: RealCluster) -> None:
-    describe(cluster, "echo old >> begun")
+    write_project(cluster, "echo old >> begun")
     cluster.run("up", "-d", "migrate")
     cluster.run("run", "web", "true")
     assert begun(cluster) == ["db", "migrate", "old"]
-    describe(cluster, "echo new >> begun")
+    write_project(cluster, "echo new >> begun")
     cluster.run("run", "web", "true")
     assert begun(cluster) == ["migrate", "new"]
 
@@ -64,19 +64,19 @@ def test_the_first_run_creates_the_volume_of_a_process(cluster: RealCluster) -> 
 
 
 @pytest.mark.soak
-def test_run_fails_with_what_it_requires(cluster: RealCluster) -> None:
-    describe(cluster, "sleep 1; echo no table >&2; exit 1")
+def test_run_fails_if_a_required_dependency_fails(cluster: RealCluster) -> None:
+    write_project(cluster, "sleep 1; echo no table >&2; exit 1")
     assert cluster.run("run", "--no-deps", "web", "echo", "ran").stdout == "ran\n"
     assert not cluster.data.exists()
     failed = cluster.run("run", "web", "echo", "ran", expect=1)
     assert (failed.stdout, "no table" in failed.stderr) == ("", True)
-    describe(cluster, "exit 1", required=False)
+    write_project(cluster, "exit 1", required=False)
     assert cluster.run("run", "web", "echo", "ran").stdout == "ran\n"
 
 
 @pytest.mark.soak
-def test_after_down_only_what_is_needed_starts(cluster: RealCluster) -> None:
-    describe(cluster)
+def test_after_down_only_the_selected_services_and_their_dependencies_start(cluster: RealCluster) -> None:
+    write_project(cluster)
     everything = ["db", "migrate", "web", "web"]
     for words, expected in [
         ("up -d", everything),
@@ -98,8 +98,8 @@ def test_after_down_only_what_is_needed_starts(cluster: RealCluster) -> None:
 
 
 @pytest.mark.soak
-def test_run_ends_no_cluster_that_another_run_or_an_up_wants(cluster: RealCluster) -> None:
-    describe(cluster)
+def test_run_leaves_the_cluster_up_for_another_run_or_up(cluster: RealCluster) -> None:
+    write_project(cluster)
     command = [*cluster.command, "run", "web", "sh", "-c", "echo in; cat"]
     pipes = dict.fromkeys(("stdin", "stdout"), subprocess.PIPE)
     with subprocess.Popen(command, cwd=cluster.directory, env=cluster.environment, **pipes) as first:
@@ -112,7 +112,7 @@ def test_run_ends_no_cluster_that_another_run_or_an_up_wants(cluster: RealCluste
 
 @pytest.mark.soak
 def test_a_failed_replica_is_started_and_the_others_run_on(cluster: RealCluster) -> None:
-    describe(cluster)
+    write_project(cluster)
     cluster.run("up", "-d")
     first = cluster.running("web")["web.1"]
     for words in ("start web", "up -d"):
@@ -124,8 +124,8 @@ def test_a_failed_replica_is_started_and_the_others_run_on(cluster: RealCluster)
 
 
 @pytest.mark.soak
-def test_run_that_is_ended_while_it_waits_leaves_no_cluster(cluster: RealCluster) -> None:
-    describe(cluster, "touch migrating; exec sleep 300")
+def test_terminating_a_waiting_run_shuts_its_cluster_down(cluster: RealCluster) -> None:
+    write_project(cluster, "touch migrating; exec sleep 300")
     with subprocess.Popen([*cluster.command, "run", "web"], cwd=cluster.directory, env=cluster.environment) as run:
         wait_for("the migration", (cluster.directory / "migrating").exists)
         run.terminate()
@@ -134,8 +134,8 @@ def test_run_that_is_ended_while_it_waits_leaves_no_cluster(cluster: RealCluster
 
 
 @pytest.mark.soak
-def test_a_profile_ends_with_down_and_start_brings_what_was_left_out(cluster: RealCluster) -> None:
-    describe(cluster)
+def test_down_deactivates_a_profile_and_start_starts_left_out_services(cluster: RealCluster) -> None:
+    write_project(cluster)
     everything = ["db", "migrate", "web", "web"]
     for words, expected in [
         ("up -d seed", ["seed"]),

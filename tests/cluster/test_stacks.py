@@ -25,7 +25,7 @@ configs: {motd: {content: hello}}
 """
 
 
-def test_two_people_deploy_at_once_a_secret_changes_and_rm_leaves_only_the_volume(cluster: RealCluster):
+def test_a_stack_survives_concurrent_deploys_and_a_secret_change_and_rm_keeps_its_volume(cluster: RealCluster):
     cluster.up(managers=3)
     (cluster.directory / "stack.yaml").write_text(PROCESSES)
     seen, deploy = cluster.data / "volumes" / "shop_data" / "seen", ("stack", "deploy", "-c", "stack.yaml", "shop")
@@ -52,7 +52,8 @@ services:
     healthcheck: {{test: wget -q -O- http://127.0.0.1/}}
     stop_signal: SIGKILL
   api:
-    command: [sh, -c, "mkdir $WHO; echo api at $$SWARMTUI_API_ADDR > $WHO/index.html; exec busybox httpd -f -h $WHO -p 127.0.0.1:$API"]
+    command: [sh, -c, "mkdir $WHO; echo api at $$SWARMTUI_API_ADDR > $WHO/index.html;
+      exec busybox httpd -f -h $WHO -p 127.0.0.1:$API"]
     ports: ["$API:$API"]
     healthcheck: {{tcp: true}}
   ask:

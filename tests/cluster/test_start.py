@@ -247,7 +247,7 @@ def test_two_pytest_workers_run_beside_the_development_cluster(project: RealClus
 
 
 @slow
-def test_faults_on_services_and_the_wait_for_health(project: RealCluster) -> None:
+def test_wait_healthy_follows_faults_on_services_and_tasks(project: RealCluster) -> None:
     def pid() -> int:
         (task,) = [task for task in cluster.services.tasks("web") if task.status.state is TaskState.RUNNING]
         return task.status.pid

@@ -70,7 +70,7 @@ def test_logs_show_what_tasks_print(healed: RealCluster):
     assert "up" in text
 
 
-def test_a_failing_task_is_restarted_and_its_last_words_are_shown(healed: RealCluster):
+def test_a_failed_task_shows_its_exit_code_and_last_output(healed: RealCluster):
     script = "import sys; print('disk full of sand', file=sys.stderr); sys.exit(3)"
     healed.run("service", "create", "-d", "--name", "sand", "--restart-delay", "1s", "--", "python", "-c", script)
     shown = wait_for(

@@ -182,7 +182,7 @@ def test_a_fault_that_cannot_be_applied_is_refused(shop: Shop, line: str, why: s
     assert not shop.faults()
 
 
-def test_the_client_takes_the_targets_of_the_commands(shop: Shop) -> None:
+def test_the_python_client_accepts_the_same_targets_as_the_commands(shop: Shop) -> None:
     (task_id,) = shop.task_ids("web")
     assert shop.real.ask(lambda cluster: cluster.host.link(task_id[:8], "db", cut=True)) == "cut web.1 db"
     assert shop.is_cut_off("web")

@@ -60,7 +60,7 @@ async def versions(cluster: swarmtui.Cluster, node: str) -> dict[str, int]:
 
 
 @pytest.mark.soak
-def test_snapshots_and_backups_are_taken_and_let_go_amid_writes(cluster: RealCluster):
+def test_snapshots_and_backups_during_writes_lose_nothing_and_crash_no_manager(cluster: RealCluster):
     cluster.make_restless()
     cluster.up(FILE)
     before = {node["name"]: node["pid"] for node in cluster.status()["nodes"]}

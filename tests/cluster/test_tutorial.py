@@ -31,7 +31,7 @@ def run(cluster: RealCluster, line: str) -> str:
 
 
 @pytest.mark.timeout(240)
-def test_tutorial(cluster: RealCluster) -> None:
+def test_the_tutorials_commands_print_what_it_says(cluster: RealCluster) -> None:
     text = (ROOT / "docs/getting-started/tutorial.md").read_text().replace("8000", str(free_port()))
     checked = 0
     try:

@@ -61,7 +61,9 @@ def wait_state(real: RealCluster, state: str) -> None:
     ("action", "state", "untouched"),
     [("pause", "paused", 2), ("continue", "completed", 0), ("rollback", "rollback_completed", 2)],
 )
-def test_a_failing_version_two_at_a_time(real: RealCluster, action: str, state: str, untouched: int):
+def test_a_failing_update_applies_its_failure_action_after_one_batch(
+    real: RealCluster, action: str, state: str, untouched: int
+):
     before = create(real, "--update-parallelism", "2", "--update-delay", "2s", "--update-failure-action", action)
     done = real.run("service", "update", "--env-add", "BAD=1", "shop", expect=1)
     assert "no database" in done.stderr
@@ -78,7 +80,7 @@ def test_start_first_keeps_the_old_tasks_while_the_new_ones_fail(real: RealClust
     assert ids(real) == before
 
 
-def test_the_leader_is_killed_in_an_update_and_again_in_its_rollback(real: RealCluster):
+def test_an_update_and_its_rollback_each_survive_a_killed_leader(real: RealCluster):
     create(real, "--update-delay", "3s", "--rollback-delay", "3s")
     for words, state in ((("update", "--env-add", "V=2"), "completed"), (("rollback",), "rollback_completed")):
         before = ids(real)
@@ -95,7 +97,7 @@ def test_the_leader_is_killed_in_an_update_and_again_in_its_rollback(real: RealC
     assert shop(real).spec.task_template.container_spec.env == ()
 
 
-class Through:
+class SingleManagerClient:
     """A client that sends all its writes to one manager."""
 
     def __init__(self, cluster: swarmtui.Cluster, manager: str) -> None:
@@ -107,11 +109,11 @@ class Through:
             raise error_of(outcome)
 
 
-def at_once(real: RealCluster, *changes) -> int:
+def change_concurrently(real: RealCluster, *changes) -> int:
     """Submit the changes concurrently from one version, each through another manager. Return the number refused."""
     found, conflicts = shop(real), []
 
-    async def person(manager: Through, change) -> None:
+    async def person(manager: SingleManagerClient, change) -> None:
         try:
             await change_spec(manager, found, change, respecified)
         except Conflict as conflict:
@@ -120,7 +122,7 @@ def at_once(real: RealCluster, *changes) -> int:
     async def people(cluster: swarmtui.Cluster) -> None:
         async with trio.open_nursery() as nursery:
             for manager, change in zip(cluster.manifest.managers, changes, strict=False):
-                nursery.start_soon(person, Through(cluster, manager.name), change)
+                nursery.start_soon(person, SingleManagerClient(cluster, manager.name), change)
 
     real.ask(people)
     return len(conflicts)
@@ -139,19 +141,19 @@ def adding(variable: str):
     return change
 
 
-def test_people_on_different_managers_at_once(real: RealCluster):
+def test_concurrent_changes_through_different_managers_merge_or_conflict(real: RealCluster):
     create(real, "--update-failure-action", "rollback")
-    assert at_once(real, scaling(2), scaling(3)) == 1
-    assert at_once(real, adding("A=1"), adding("B=2"), scaling(5)) == 0
+    assert change_concurrently(real, scaling(2), scaling(3)) == 1
+    assert change_concurrently(real, adding("A=1"), adding("B=2"), scaling(5)) == 0
     wait_state(real, "completed")
     real.wait_running("shop", 5)
-    assert at_once(real, adding("BAD=1"), scaling(4)) == 0
+    assert change_concurrently(real, adding("BAD=1"), scaling(4)) == 0
     wait_state(real, "rollback_completed")
     real.wait_running("shop", 4)
     assert sorted(shop(real).spec.task_template.container_spec.env) == ["A=1", "B=2"]
 
 
-def test_the_file_and_changes_by_hand(real: RealCluster):
+def test_up_keeps_a_manual_scale_until_reset_and_retries_a_rolled_back_version(real: RealCluster):
     def up(variable: str, *words: str, expect: int = 0) -> str:
         service = f"[services.shop]\ncommand = {json.dumps(PROGRAM).replace('$', '$$')}\nenvironment = ['{variable}']\n"
         policy = "deploy.update_config = { failure_action = 'rollback', monitor = '1s' }\n"

@@ -13,7 +13,7 @@ BAD = "import sys, time; time.sleep(0.3); sys.exit('cannot find the database')"
 POLICY = ("--update-failure-action", "rollback", "--update-max-failure-ratio", "0.5", "--update-delay", "3s")
 
 
-def test_the_next_leader_counts_on_and_brings_the_version_before_back(cluster: RealCluster):
+def test_the_next_leader_keeps_the_failure_count_and_rolls_back(cluster: RealCluster):
     """One failure in three is allowed. The leader dies after the first, and its successor rolls back at the second."""
     cluster.up(managers=3, workers=1)
     where = ("--constraint", "node.role==worker")

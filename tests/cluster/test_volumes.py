@@ -95,7 +95,7 @@ def test_a_global_service_has_volumes_per_node_and_a_new_service_starts_empty(pr
     wait_starts(project, 1, "n2")
 
 
-def test_the_volumes_of_a_container_of_0_5_0_go_to_its_slot(project: RealCluster, engine: OwnEngine) -> None:
+def test_the_volumes_of_a_0_5_0_container_are_adopted_by_its_slot(project: RealCluster, engine: OwnEngine) -> None:
     foreign = engine.docker("volume", "create").stdout.decode().strip()
     before = volumes(engine)
     compose(project, {"db": database()})

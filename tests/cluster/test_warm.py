@@ -42,7 +42,7 @@ def up(cluster: RealCluster, runtime: Path, workers: int = 0) -> tuple[Path, psu
     return socket, psutil.Process(cluster.host_pid()).children()[0]
 
 
-def warm_of(fork_server: psutil.Process) -> psutil.Process | None:
+def find_warm_process(fork_server: psutil.Process) -> psutil.Process | None:
     for child in fork_server.children():
         with contextlib.suppress(psutil.NoSuchProcess):
             if "swarmtui.cli.warm" in child.cmdline():
@@ -52,16 +52,20 @@ def warm_of(fork_server: psutil.Process) -> psutil.Process | None:
 
 def warm_after_command(cluster: RealCluster, fork_server: psutil.Process) -> psutil.Process:
     """Run commands until a warm process exists, since on a busy machine a command may time out before starting one."""
-    return wait_for("a warm process", lambda: cluster.run("kv", "put", "color", "green") and warm_of(fork_server))
+    return wait_for(
+        "a warm process", lambda: cluster.run("kv", "put", "color", "green") and find_warm_process(fork_server)
+    )
 
 
 @pytest.mark.parametrize("end", ["down", *slow("host killed", "directory deleted")])
-def test_commands_are_run_until_the_cluster_ends(runtime: Path, cluster: RealCluster, end: str) -> None:
+def test_the_warm_process_runs_commands_and_exits_with_the_cluster(
+    runtime: Path, cluster: RealCluster, end: str
+) -> None:
     socket, fork_server = up(cluster, runtime)
-    assert warm_of(fork_server) is None, "a cluster of one node has none before its first command"
+    assert find_warm_process(fork_server) is None, "a cluster of one node has none before its first command"
     warm = warm_after_command(cluster, fork_server)
     assert cluster.run("kv", "get", "color").stdout == "green"
-    wait_for("a copy that has run", lambda: copies_faults(warm.pid))
+    wait_for("a copy that has run", lambda: child_page_faults(warm.pid))
     if end == "down":
         cluster.run("down")
     elif end == "host killed":
@@ -73,15 +77,17 @@ def test_commands_are_run_until_the_cluster_ends(runtime: Path, cluster: RealClu
         assert list(socket.parent.iterdir()) == []
 
 
-def test_a_larger_cluster_has_one_unasked_and_another_after_its_loss(runtime: Path, cluster: RealCluster) -> None:
+def test_a_larger_cluster_starts_a_warm_process_early_and_replaces_a_lost_one(
+    runtime: Path, cluster: RealCluster
+) -> None:
     socket, fork_server = up(cluster, runtime, workers=1)
-    first = wait_for("the warm process", lambda: warm_of(fork_server))
+    first = wait_for("the warm process", lambda: find_warm_process(fork_server))
     shutil.rmtree(socket.parent)  # as logging out does
     first.kill()
     wait_for("another socket", socket.exists)
     assert warm_after_command(cluster, fork_server) != first
 
 
-def copies_faults(pid: int) -> int:
+def child_page_faults(pid: int) -> int:
     """Return the page faults of a process's reaped children (field 11 in proc(5))."""
     return int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[8])

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.cluster
 KEYS = 100
 
 
-def test_a_watch_of_a_leader_that_is_cut_off_has_no_hole(cluster):
+def test_a_watch_misses_no_change_when_its_leader_is_cut_off(cluster):
     cluster.up(managers=3)
 
     async def watch(client: swarmtui.Cluster) -> None:

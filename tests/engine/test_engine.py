@@ -20,7 +20,7 @@ from swarmtui.engine.registry_login import login_for, registry_of
 from swarmtui.engine.removal import remove_containers
 from tests.agent.fake_engine import Answer, fake_engine, said
 
-# ---------------------------------------------------------------------------------------------------------- which engine
+# --------------------------------------------------------------------------------------------------------- which engine
 
 
 def context(home: Path, name: str, host: str) -> None:
@@ -29,7 +29,7 @@ def context(home: Path, name: str, host: str) -> None:
     (directory / "meta.json").write_text(json.dumps({"Name": name, "Endpoints": {"docker": {"Host": host}}}))
 
 
-def test_the_engine_is_the_one_that_the_docker_command_takes(tmp_path: Path) -> None:
+def test_the_engine_is_chosen_as_the_docker_command_chooses_it(tmp_path: Path) -> None:
     home = {"HOME": str(tmp_path)}
     context(tmp_path, "colima", "unix:///c.sock")
     context(tmp_path, "other", "unix:///o.sock")
@@ -77,12 +77,12 @@ def test_with_only_podman_installed_its_socket_unit_is_named(tmp_path: Path) -> 
         ({"DOCKER_CONTEXT": "gone"}, "the docker context gone does not exist"),
     ],
 )
-def test_an_engine_elsewhere_is_refused(tmp_path: Path, environment: Mapping[str, str], sentence: str) -> None:
+def test_a_remote_or_invalid_engine_address_is_refused(tmp_path: Path, environment: Mapping[str, str], sentence: str) -> None:
     with pytest.raises(NoEngine, match=sentence):
         find_engine({"HOME": str(tmp_path), **environment})
 
 
-# ---------------------------------------------------------------------------------------------------------------- logins
+# --------------------------------------------------------------------------------------------------------------- logins
 
 
 def test_a_login_is_read_where_docker_login_wrote_it(tmp_path: Path) -> None:
@@ -109,10 +109,10 @@ def test_a_login_is_read_where_docker_login_wrote_it(tmp_path: Path) -> None:
     assert registry_of("redis:7") == registry_of("me/app") == "https://index.docker.io/v1/"
 
 
-# -------------------------------------------------------------------------------------------------------------- requests
+# ------------------------------------------------------------------------------------------------------------- requests
 
 
-async def test_output_comes_in_frames_however_they_are_cut(tmp_path: Path) -> None:
+async def test_output_frames_are_parsed_however_they_are_split(tmp_path: Path) -> None:
     frames = b"\x01\0\0\0\0\0\0\x05hello\x02\0\0\0\0\0\0\x04oops\x01\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\x01!"
     async with fake_engine(tmp_path) as (fake, address):
         for size in (1, 3, 7, 100):
@@ -127,7 +127,7 @@ async def test_output_comes_in_frames_however_they_are_cut(tmp_path: Path) -> No
             assert heard == {1: b"hello!", 2: b"oops"}
 
 
-async def test_an_engine_that_refuses_is_no_engine_that_is_away(tmp_path: Path) -> None:
+async def test_an_error_response_and_a_lost_connection_raise_different_exceptions(tmp_path: Path) -> None:
     async with fake_engine(tmp_path) as (fake, address):
         engine = Engine(address)
         fake.answers["POST /containers/c1/start"] = said({"message": "port is already allocated"}, 500)
@@ -141,7 +141,7 @@ async def test_an_engine_that_refuses_is_no_engine_that_is_away(tmp_path: Path) 
         await engine.start("c1")
 
 
-async def test_a_pull_tells_how_far_it_is_and_why_it_failed(tmp_path: Path) -> None:
+async def test_a_pull_reports_its_progress_and_its_error(tmp_path: Path) -> None:
     lines = [
         {"status": "Pulling from library/redis", "id": "7"},
         {"status": "Downloading", "id": "a", "progressDetail": {"current": 1_000_000, "total": 4_000_000}},
@@ -165,7 +165,7 @@ async def test_a_pull_tells_how_far_it_is_and_why_it_failed(tmp_path: Path) -> N
     assert texts == ["pulling redis:7", *(f"pulling redis:7: {mb} MB" for mb in ("1 of 4", "3 of 10", "6 of 10"))]
 
 
-async def test_only_what_has_the_cluster_label_is_removed(tmp_path: Path) -> None:
+async def test_only_containers_with_the_cluster_label_are_removed(tmp_path: Path) -> None:
     async with fake_engine(tmp_path) as (fake, address):
         fake.answers["GET /containers/json"] = said([{"Id": "c1"}, {"Id": "c2"}])
         fake.answers["DELETE /containers/c1"] = said({"message": "removal is already in progress"}, 409)
@@ -188,7 +188,7 @@ async def test_a_request_that_is_cancelled_leaves_the_next_one_alone(tmp_path: P
         await engine.ping()
 
 
-async def test_down_removes_what_a_cluster_left_whose_host_was_killed(tmp_path: Path) -> None:
+async def test_down_removes_the_containers_that_a_killed_host_left(tmp_path: Path) -> None:
     """After a successful removal, the engine is not contacted again."""
     node = tmp_path / ".swarmtui" / "nodes" / "n1"
     node.mkdir(parents=True)
@@ -206,7 +206,7 @@ async def test_down_removes_what_a_cluster_left_whose_host_was_killed(tmp_path: 
         assert len(fake.asked) == count
 
 
-async def test_an_engine_that_has_dropped_our_version_is_asked_in_its_oldest(tmp_path: Path) -> None:
+async def test_a_too_old_api_version_is_retried_with_the_engines_minimum(tmp_path: Path) -> None:
     too_old = said({"message": "client version 1.41 is too old. Minimum supported API version is 1.44, please"}, 400)
     async with fake_engine(tmp_path) as (fake, address):
         engine = Engine(address)
@@ -221,7 +221,7 @@ async def test_an_engine_that_has_dropped_our_version_is_asked_in_its_oldest(tmp
         assert fake.asked == ["GET /v1.44/_ping"]
 
 
-async def test_signals_as_images_and_events_write_them(tmp_path: Path) -> None:
+async def test_signal_names_are_parsed_and_events_without_a_signal_are_ignored(tmp_path: Path) -> None:
     async with fake_engine(tmp_path) as (fake, address):
         fake.answers["GET /events"] = said({"Actor": {"Attributes": {"name": "db"}}})
         assert await Engine(address).signals("c1") == []

@@ -28,7 +28,10 @@ from swarmtui.wire.node_calls import Done, Observe, RecordsChanged, SetLinkFault
 from swarmtui.wire.responder import answer_calls
 from swarmtui.wire.rpc import CallRejected
 
-TASK = "import os,subprocess,sys,time; subprocess.Popen([sys.executable,'-Sc','import os,time; os.setsid(); time.sleep(600)']); time.sleep(600)"
+TASK = (
+    "import os,subprocess,sys,time; "
+    "subprocess.Popen([sys.executable,'-Sc','import os,time; os.setsid(); time.sleep(600)']); time.sleep(600)"
+)
 
 
 class DummyNode:

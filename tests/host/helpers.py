@@ -94,7 +94,7 @@ class Machine:
         await self.until_power("running")
         return info
 
-    async def whole(self) -> None:
+    async def heal_all(self) -> None:
         """Start the host and heal whatever an earlier test broke."""
         await self.host()
         await self.ask(Heal())
@@ -117,7 +117,7 @@ class Machine:
         async with self.calling(role) as caller:
             return await caller.call(call, timeout_s)
 
-    async def order(self, call: Call) -> str:
+    async def command(self, call: Call) -> str:
         """Send a call, assert that it was not refused, and return the response's text."""
         answer = await self.ask(call)
         assert isinstance(answer, Done)
@@ -125,7 +125,7 @@ class Machine:
         return answer.text
 
     async def start(self, name: str) -> None:
-        await self.order(PowerNode(name, "start"))
+        await self.command(PowerNode(name, "start"))
         await self.until_power("running", name)
 
     async def refused(self, call: Call) -> str:
@@ -152,9 +152,9 @@ class Machine:
         raise AssertionError(f"not {power} within {LIMIT_S:g} s: {(await self.report()).nodes}")
 
     def ready(self, node: NodePower) -> bool:
-        return self.told(node.name, "ready.json") == node.pid
+        return self.recorded(node.name, "ready.json") == node.pid
 
-    def told(self, name: str, file: str) -> Any:
+    def recorded(self, name: str, file: str) -> Any:
         """Return the JSON that the dummy node wrote to this file, or None if there is no such file."""
         try:
             return json.loads((self.layout.node(name).directory / file).read_text())

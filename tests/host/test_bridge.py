@@ -36,7 +36,7 @@ def view_of(web: PortConfig) -> View:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="bridges are Linux's")
-async def test_a_port_opens_after_its_program_and_for_its_network_alone(tmp_path: Path, nursery) -> None:
+async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_network(tmp_path: Path, nursery) -> None:
     port = free_port()
     view = view_of(PortConfig(port, port))
 
@@ -81,7 +81,7 @@ def test_the_same_address_on_another_interface_is_no_bridge(monkeypatch, interfa
     assert local_bridge({"Id": "0123456789abcdef", "IPAM": {"Config": config}}) == bridge
 
 
-def test_names_change_in_the_same_file_and_a_containers_own_lines_stay(tmp_path: Path) -> None:
+def test_the_hosts_file_is_updated_in_place_and_keeps_the_containers_lines(tmp_path: Path) -> None:
     hosts = HostsFile(tmp_path / "hosts", tmp_path, BRIDGE)
     (tmp_path / NAMES_NAME).write_text(f"{BRIDGE} api web")
     hosts.make()

@@ -45,7 +45,7 @@ def clock_set(monkeypatch: pytest.MonkeyPatch) -> None:
 # ------------------------------------------------------------------------------------------------------------ processes
 
 
-def test_a_process_is_found_whatever_the_clock_says(clock_set: None) -> None:
+def test_a_process_is_found_after_the_clock_is_set(clock_set: None) -> None:
     own = attrs.evolve(own_name(), start_time=0.0)
     found = own.find()
     assert found is not None
@@ -65,7 +65,7 @@ def served(tmp_path: Path) -> Iterator[tuple[Layout, psutil.Popen]]:
         process.kill()
 
 
-def test_files_of_a_version_that_went_by_the_clock_are_understood(
+def test_files_without_start_ticks_still_identify_their_processes(
     served: tuple[Layout, psutil.Popen], clock_set: None
 ) -> None:
     layout, process = served
@@ -84,7 +84,7 @@ def test_files_of_a_version_that_went_by_the_clock_are_understood(
     assert running_host(layout.directory) is None, "nobody holds it"
 
 
-def test_a_stranger_with_the_pid_of_an_old_file_is_not_taken_for_it(tmp_path: Path) -> None:
+def test_a_reused_pid_does_not_match_a_file_without_start_ticks(tmp_path: Path) -> None:
     layout = Layout(tmp_path)
     old = {"pid": os.getpid(), "start_time": 1.0, "boot_id": identity.boot_id()}
     layout.processes.write_text(json.dumps({"node": old}))
@@ -96,10 +96,10 @@ def test_processes_are_written_and_read(tmp_path: Path) -> None:
     assert read_processes(Layout(tmp_path)) == {"node": own_name()}
 
 
-# ------------------------------------------------------------------------------------------------------- whose directory
+# ------------------------------------------------------------------------------------------------------ whose directory
 
 
-def test_the_lock_tells_whose_a_directory_is(tmp_path: Path) -> None:
+def test_a_copy_of_a_locked_directory_has_no_running_host(tmp_path: Path) -> None:
     original, copy = Layout(tmp_path / "original"), Layout(tmp_path / "copy")
     original.directory.mkdir()
     assert not is_held(original.directory)
@@ -129,7 +129,7 @@ async def test_a_host_whose_lock_was_deleted_takes_it_again(machine: Machine) ->
 
 
 @pytest.mark.cluster
-async def test_what_a_restarted_node_makes_is_spared(machine: Machine) -> None:
+async def test_the_sweep_spares_the_tasks_of_a_restarted_node(machine: Machine) -> None:
     """The sweep for leftovers runs a second after a node exits, when its successor has already started tasks."""
     await machine.up()
     node = await machine.node("n1")
@@ -145,9 +145,9 @@ async def test_what_a_restarted_node_makes_is_spared(machine: Machine) -> None:
     assert all(alive(pid) for pid in after)
 
 
-# ---------------------------------------------------------------------------------------------------------------- faults
+# --------------------------------------------------------------------------------------------------------------- faults
 
 
-def test_a_fault_has_as_long_to_go_when_the_clock_is_set() -> None:
+def test_a_fault_keeps_its_remaining_time_when_the_clock_is_set() -> None:
     table = FaultTable(("n1", "n2")).power(FaultKind.KILL, "n1", 1000.0, 30.0).shift_times(-HOUR_S)
     assert table.deadline == 1030.0 - HOUR_S

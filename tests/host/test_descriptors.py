@@ -8,7 +8,8 @@ import sys
 PROGRAM = """
 import os, resource, subprocess, sys
 from swarmtui.util import descriptors
-ask = [sys.executable, "-c", "import os, resource; print(os.getpid(), *resource.getrlimit(resource.RLIMIT_NOFILE), os.environ.get('spring.datasource.url'), os.environ.get('with-dash'))"]
+ask = [sys.executable, "-c", "import os, resource; print(os.getpid(), *resource.getrlimit(resource.RLIMIT_NOFILE), "
+    "os.environ.get('spring.datasource.url'), os.environ.get('with-dash'))"]
 descriptors.raise_limit()
 descriptors.raise_limit()
 print(resource.getrlimit(resource.RLIMIT_NOFILE)[0], descriptors.given(), descriptors.for_connections())
@@ -28,7 +29,7 @@ def limited(soft: int, hard: int) -> list[str]:
     return done.stdout.splitlines()
 
 
-def test_the_limit_is_raised_and_what_is_started_gets_the_old_one_back() -> None:
+def test_the_limit_is_raised_and_children_get_the_original_one() -> None:
     assert limited(1024, 4096) == ["4096 1024 3840", "True 1024 4096 jdbc 1"]
 
 

@@ -22,7 +22,7 @@ class Scene:
         self.ended: list[str] = []
         self.view = View()
         self.hanging, self.changed = hanging, trio.Event()
-        self.told: list[str] = []
+        self.stop_requests: list[str] = []
         for name, others in needs.items():
             self.view.services[name] = Service(
                 id=name, spec=ServiceSpec(name, depends_on=tuple(map(Dependency, others)))
@@ -32,7 +32,7 @@ class Scene:
 
     async def stop(self, node_id: str, task_ids: Iterable[str]) -> None:
         for id in task_ids:
-            self.told.append(id)
+            self.stop_requests.append(id)
             await trio.sleep(1)
             if id not in self.hanging:
                 ended = attrs.evolve(self.view.tasks[id], status=TaskStatus(TaskState.SHUTDOWN))
@@ -46,24 +46,24 @@ class Scene:
         )
 
 
-async def test_the_last_in_the_order_end_first_and_what_depends_on_nobody_ends_with_its_node(autojump_clock) -> None:
+async def test_dependents_stop_first_and_services_without_dependencies_are_left_to_their_nodes(autojump_clock) -> None:
     scene = Scene()
     await scene.end()
-    assert scene.told == scene.ended == ["proxy", "api"]
+    assert scene.stop_requests == scene.ended == ["proxy", "api"]
     assert trio.current_time() == 2
 
 
-async def test_a_task_that_does_not_end_holds_nobody_up_for_ever(autojump_clock) -> None:
+async def test_waiting_for_a_hanging_task_times_out(autojump_clock) -> None:
     scene = Scene("proxy")
     await scene.end()
-    assert scene.told == ["proxy"]
+    assert scene.stop_requests == ["proxy"]
     assert trio.current_time() == STOP_TIMEOUT_S
 
 
-async def test_a_service_waits_only_for_those_that_depend_on_it(autojump_clock) -> None:
+async def test_a_service_waits_only_for_its_own_dependents(autojump_clock) -> None:
     scene = Scene("proxy", worker=("db",))
     await scene.end()
-    assert (sorted(scene.told), scene.ended) == (["proxy", "worker"], ["worker"])
+    assert (sorted(scene.stop_requests), scene.ended) == (["proxy", "worker"], ["worker"])
 
 
 async def test_services_that_depend_on_each_other_stop_together(autojump_clock) -> None:
@@ -72,7 +72,7 @@ async def test_services_that_depend_on_each_other_stop_together(autojump_clock) 
     assert sorted(scene.ended) == ["api", "left", "proxy", "right"]
 
 
-async def test_nobody_waits_for_the_tasks_of_a_dead_node(autojump_clock) -> None:
+async def test_tasks_of_a_dead_node_are_not_awaited(autojump_clock) -> None:
     scene = Scene()
     await scene.end("n1")
-    assert (scene.told, trio.current_time()) == ([], 0)
+    assert (scene.stop_requests, trio.current_time()) == ([], 0)

@@ -26,7 +26,7 @@ async def take(ring: EventRing, after_seq: int, count: int) -> list[Event]:
     return found
 
 
-async def test_readers_begin_where_they_say() -> None:
+async def test_a_reader_starts_after_the_given_sequence_number() -> None:
     ring = EventRing(wall=lambda: 7.0)
     for number in range(5):
         ring.emit("host", f"event {number}", data={"number": number})
@@ -36,7 +36,7 @@ async def test_readers_begin_where_they_say() -> None:
     assert (await take(ring, 4, 1))[0] == Event(7.0, "host", 5, "host", "event 4", data={"number": 4})
 
 
-async def test_a_reader_from_now_on_waits_for_the_next(nursery: trio.Nursery) -> None:
+async def test_reading_from_zero_yields_only_new_events(nursery: trio.Nursery) -> None:
     ring = EventRing()
     ring.emit("host", "before")
     found: list[str] = []
@@ -53,7 +53,7 @@ async def test_a_reader_from_now_on_waits_for_the_next(nursery: trio.Nursery) ->
     nursery.cancel_scope.cancel()
 
 
-async def test_what_was_missed_is_an_event() -> None:
+async def test_missed_events_are_reported_as_a_gap() -> None:
     ring = EventRing()
     for _ in range(EVENTS_MAX + 10):
         ring.emit("host", "one of many")
@@ -80,7 +80,7 @@ def test_the_log_rotates(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
     assert (tmp_path / "host.log").stat().st_size <= 200
 
 
-def test_last_line_is_the_last_that_says_something(tmp_path: Path) -> None:
+def test_last_line_skips_blank_lines_and_is_truncated(tmp_path: Path) -> None:
     path = tmp_path / "some.log"
     assert last_line(path) == ""
     path.write_bytes(b"one\n\xff two " + b"x" * LAST_LINE_MAX + b"\n\n  \n")
@@ -88,7 +88,7 @@ def test_last_line_is_the_last_that_says_something(tmp_path: Path) -> None:
     assert len(last_line(path)) == LAST_LINE_MAX
 
 
-def test_a_process_is_named_by_more_than_its_pid() -> None:
+def test_a_process_must_match_in_pid_start_time_and_boot_id() -> None:
     own = ProcessName.of(os.getpid())
     assert own is not None
     found = own.find()

@@ -20,7 +20,7 @@ def links(table: FaultTable, node: str) -> dict[str, LinkFault]:
     return {fault.peer_id: fault for fault in table.links(IDS)[IDS[node]]}
 
 
-# ------------------------------------------------------------------------------------------------------------ partitions
+# ----------------------------------------------------------------------------------------------------------- partitions
 
 
 def test_partition_cuts_both_ways_at_both_ends_and_nothing_within_a_group() -> None:
@@ -36,11 +36,11 @@ def test_nodes_not_named_belong_to_the_last_group() -> None:
     assert EMPTY.partition([["n5"], ["n1"]], 0.0).reports()[0].text == "partition n5 / n1 n2 n3 n4"
 
 
-def test_with_one_group_the_rest_is_the_other() -> None:
+def test_with_one_group_the_remaining_nodes_form_the_second() -> None:
     assert EMPTY.partition([["n2", "n1"]], 0.0).reports()[0].text == "partition n1 n2 / n3 n4 n5"
 
 
-def test_three_groups() -> None:
+def test_a_partition_into_three_groups_cuts_each_from_the_others() -> None:
     table = EMPTY.partition([["n1"], ["n2"], ["n3"]], 0.0)
     assert set(links(table, "n3")) == {"id-n1", "id-n2"}
     assert set(links(table, "n1")) == {"id-n2", "id-n3", "id-n4", "id-n5"}
@@ -56,21 +56,21 @@ def test_three_groups() -> None:
         ([["n9"]], "no such node: n9; the nodes are n1 n2"),
     ],
 )
-def test_partitions_that_cannot_be(groups: list[list[str]], said: str) -> None:
+def test_an_invalid_partition_is_refused(groups: list[list[str]], said: str) -> None:
     with pytest.raises(InvalidFault, match=said):
         EMPTY.partition(groups, 0.0)
 
 
-# ----------------------------------------------------------------------------------------------------------------- links
+# ---------------------------------------------------------------------------------------------------------------- links
 
 
-def test_one_way_cut_is_silence_in_one_direction_enforced_at_both_ends() -> None:
+def test_a_one_way_cut_is_enforced_at_both_ends() -> None:
     table = EMPTY.cut("n1", "n2", 0.0, one_way=True)
     assert links(table, "n1") == {"id-n2": LinkFault("id-n2", cut_out=True)}
     assert links(table, "n2") == {"id-n1": LinkFault("id-n1", cut_in=True)}
 
 
-def test_loss_and_delay_are_the_senders() -> None:
+def test_only_the_sender_enforces_loss_and_delay() -> None:
     table = EMPTY.link("n1", "n2", 0.0, one_way=True, delay_ms=200, loss=0.1)
     assert links(table, "n1") == {"id-n2": LinkFault("id-n2", delay_ms=200, loss=0.1)}
     assert links(table, "n2") == {}
@@ -101,20 +101,20 @@ def test_a_cut_and_a_delay_add_up_and_last_as_long_as_the_longer() -> None:
         (lambda: EMPTY.cut("n1", "n2", 0.0, for_s=0), "invalid time limit 0 s"),
     ],
 )
-def test_links_that_cannot_be(order: object, said: str) -> None:
+def test_an_invalid_link_fault_is_refused(order: object, said: str) -> None:
     with pytest.raises(InvalidFault, match=said):
         order()  # type: ignore[operator]
 
 
-# ----------------------------------------------------------------------------------------------------------------- power
+# ---------------------------------------------------------------------------------------------------------------- power
 
 
-def test_a_kill_ends_the_pause_before_it() -> None:
+def test_a_kill_replaces_a_pause() -> None:
     table = EMPTY.power(FaultKind.PAUSE, "n1", 0.0).power(FaultKind.KILL, "n1", 1.0)
     assert [report.text for report in table.reports()] == ["kill n1"]
 
 
-def test_the_same_again_is_the_same_fault() -> None:
+def test_repeating_a_power_fault_only_resets_its_limit() -> None:
     once = EMPTY.power(FaultKind.KILL, "n1", 0.0)
     assert once.power(FaultKind.KILL, "n1", 5.0) == once
     limited = once.power(FaultKind.KILL, "n1", 5.0, 10.0)
@@ -122,17 +122,17 @@ def test_the_same_again_is_the_same_fault() -> None:
     assert [fault.id for fault in limited.faults] == [fault.id for fault in once.faults]
 
 
-def test_start_ends_what_was_done_to_the_power_and_nothing_else() -> None:
+def test_starting_a_node_ends_only_its_power_fault() -> None:
     table = EMPTY.cut("n1", "n2", 0.0).power(FaultKind.STOP, "n1", 0.0).power(FaultKind.KILL, "n2", 0.0)
     assert [report.text for report in table.without_power_fault("n1").reports()] == ["cut n1 n2", "kill n2"]
 
 
-def test_up_after_a_power_cut_keeps_the_links_only() -> None:
+def test_only_link_faults_survive_a_power_cut() -> None:
     table = EMPTY.cut("n1", "n2", 0.0).power(FaultKind.KILL, "n2", 0.0)
     assert [report.kind for report in table.powered_on().reports()] == ["cut"]
 
 
-# --------------------------------------------------------------------------------------------------------------- endings
+# -------------------------------------------------------------------------------------------------------------- endings
 
 
 def test_healing_one_node_leaves_the_partition_between_the_others() -> None:
@@ -158,7 +158,7 @@ def cut_pairs(table: FaultTable) -> set[str]:
     }
 
 
-def test_a_node_that_joins_during_a_partition_is_on_the_side_of_those_that_were_not_named() -> None:
+def test_a_node_that_joins_during_a_partition_is_on_the_last_side() -> None:
     table = EMPTY.partition([["n1", "n2"]], 0.0)
     grown = table.with_nodes((*NODES, "n9"))
     (fault,) = grown.faults
@@ -172,18 +172,18 @@ def test_a_node_that_joins_during_a_partition_is_on_the_side_of_those_that_were_
     assert cut_pairs(grown.with_nodes(NODES)) == cut_pairs(table)
 
 
-def test_a_node_that_joins_when_only_named_nodes_are_still_apart_is_linked_to_all() -> None:
+def test_a_node_that_joins_after_the_last_side_was_healed_is_not_cut_off() -> None:
     rest = [name for name in NODES if name not in ("n1", "n2")]
     table = EMPTY.partition([["n1"], ["n2"], rest], 0.0).heal(rest)
     assert cut_pairs(table.with_nodes((*NODES, "n9"))) == cut_pairs(table) == {"n1>n2", "n2>n1"}
 
 
-def test_a_clock_set_back_makes_nothing_last_longer() -> None:
+def test_setting_the_clock_back_does_not_prolong_a_fault() -> None:
     table = EMPTY.cut("n1", "n2", 1000.0, for_s=30.0).clamp_start_times(400.0)
     assert table.deadline == 430.0
 
 
-# ------------------------------------------------------------------------------------------------------------------ laws
+# ----------------------------------------------------------------------------------------------------------------- laws
 
 nodes = st.sampled_from(NODES)
 limits = st.none() | st.floats(0.1, 100.0)
@@ -226,7 +226,7 @@ def test_undo_takes_back_exactly_the_last_link_fault(data: st.DataObject, table:
 
 
 @given(tables())
-def test_undo_often_enough_and_heal_both_end_everything(table: FaultTable) -> None:
+def test_repeated_undo_and_heal_both_end_all_faults(table: FaultTable) -> None:
     undone = table
     for _ in table.faults:
         undone = undone.undo()
@@ -242,7 +242,7 @@ def test_healing_every_node_one_by_one_is_healing_all(table: FaultTable, order: 
 
 
 @given(tables(), nodes)
-def test_a_healed_node_has_no_fault_and_nobody_has_one_towards_it(table: FaultTable, name: str) -> None:
+def test_no_fault_involves_a_healed_node(table: FaultTable, name: str) -> None:
     healed = table.heal([name])
     assert links(healed, name) == {}
     assert all(IDS[name] not in links(healed, other) for other in NODES)
@@ -258,18 +258,18 @@ def test_a_cut_is_enforced_at_both_ends(table: FaultTable) -> None:
 
 
 @given(tables(), st.floats(0, 200))
-def test_nothing_outlives_its_limit(table: FaultTable, now: float) -> None:
+def test_no_fault_outlives_its_time_limit(table: FaultTable, now: float) -> None:
     left = table.expire(now)
     assert all(fault.until is None or fault.until > now for fault in left.faults)
     assert [fault for fault in table.faults if fault.limit_s is None] == [f for f in left.faults if f.limit_s is None]
 
 
 @given(tables())
-def test_a_table_survives_the_disk(table: FaultTable) -> None:
+def test_a_table_survives_a_json_round_trip(table: FaultTable) -> None:
     assert decode_json(encode_json(table), FaultTable) == table
 
 
-def test_reports_are_in_the_protocols_form() -> None:
+def test_a_report_has_the_faults_id_kind_text_times_and_nodes() -> None:
     fault = EMPTY.cut("n2", "n1", 7.0, for_s=3.0).faults[0]
     assert attrs.asdict(fault, recurse=False).keys() == {a.name for a in attrs.fields(Fault)}
     (report,) = EMPTY.cut("n2", "n1", 7.0, for_s=3.0).reports()

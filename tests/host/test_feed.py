@@ -12,7 +12,7 @@ def service(name: str) -> Service:
     return Service(id=name, spec=ServiceSpec(name))
 
 
-def test_of_a_long_list_the_first_part_is_not_all_there_is() -> None:
+def test_a_change_in_several_parts_is_applied_only_when_complete() -> None:
     """A partial list would close the published ports of the services that had not arrived yet."""
     view = View()
     view.apply(RecordsChanged(5, True, (service("a"), service("b"))))

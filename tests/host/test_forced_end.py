@@ -18,11 +18,11 @@ from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, mark
 pytestmark = pytest.mark.cluster
 
 
-async def test_a_host_that_was_stopped_is_continued(machine: Machine) -> None:
+async def test_a_suspended_host_is_resumed_and_shut_down(machine: Machine) -> None:
     info = await machine.up()
     os.kill(info.pid, signal.SIGSTOP)
     assert await wake_host(machine.layout.directory) == info
-    assert await machine.order(ShutDown()) == "test is down"
+    assert await machine.command(ShutDown()) == "test is down"
     assert await wait_gone(machine.layout.directory, LIMIT_S)
     assert await wake_host(machine.layout.directory) is None
     assert await clear(machine.layout.directory, machine.manifest.id) == []
@@ -43,9 +43,9 @@ async def test_a_host_that_is_starting_or_lost_its_host_json_is_awaited(machine:
     assert not marked(machine.manifest.id)
 
 
-async def test_what_runs_without_a_host_is_ended_while_none_can_start(machine: Machine) -> None:
+async def test_processes_left_by_a_dead_host_are_killed(machine: Machine) -> None:
     info = await machine.up()
-    await machine.order(PowerNode("n1", "pause"))
+    await machine.command(PowerNode("n1", "pause"))
     pids = [node.pid for node in (await machine.report()).nodes]
     directory = machine.layout.directory
     with pytest.raises(HostFailed, match="is still starting"):

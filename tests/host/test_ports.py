@@ -40,7 +40,7 @@ async def free_port() -> int:
 
 
 @attrs.define
-class World:
+class PublishedService:
     """A service `web` whose tasks are listeners in this process, and its published ports."""
 
     port: int
@@ -50,13 +50,13 @@ class World:
     view: View = attrs.field(factory=View)
     dead: set[str] = attrs.field(factory=set)
     events: EventRing = attrs.field(factory=EventRing)
-    told: list[str] = attrs.field(factory=list)
+    event_texts: list[str] = attrs.field(factory=list)
     scopes: dict[int, trio.CancelScope] = attrs.field(factory=dict)
     network: TaskNetwork = attrs.field(init=False)
     ports: PublishedPorts = attrs.field(init=False)
 
     def __attrs_post_init__(self) -> None:
-        self.events = EventRing(on_event=lambda event: self.told.append(event.text))
+        self.events = EventRing(on_event=lambda event: self.event_texts.append(event.text))
         self.network = TaskNetwork(self.directory, CLUSTER_ID, lambda: self.view, set, self.events)
         self.ports = PublishedPorts(
             lambda: self.view, lambda node_id: node_id not in self.dead, self.events, self.network.proxy
@@ -115,12 +115,12 @@ class World:
 
 
 @asynccontextmanager
-async def world() -> AsyncIterator[World]:
+async def published_service() -> AsyncIterator[PublishedService]:
     async with trio.open_nursery() as nursery:
-        made = World(await free_port(), nursery)
-        nursery.start_soon(made.ports.run)
-        nursery.start_soon(made.network.run)
-        yield made
+        web = PublishedService(await free_port(), nursery)
+        nursery.start_soon(web.ports.run)
+        nursery.start_soon(web.network.run)
+        yield web
         nursery.cancel_scope.cancel()
 
 
@@ -144,67 +144,67 @@ async def silent(stream: trio.SocketStream) -> None:
 
 @needs_ipv6
 async def test_a_task_that_listens_on_ipv6_only_is_reached() -> None:
-    async with world() as w:
-        w.task_address = "::1"
-        await w.task(1, named(b"one"))
-        await w.listening()
-        assert await w.get() == b"one"
+    async with published_service() as web:
+        web.task_address = "::1"
+        await web.task(1, named(b"one"))
+        await web.listening()
+        assert await web.get() == b"one"
 
 
 async def test_round_robin_over_running_tasks() -> None:
-    async with world() as some:
+    async with published_service() as web:
         for slot in (1, 2, 3):
-            await some.task(slot, named(b"%d" % slot))
-        await some.listening()
-        answers = [await some.get() for _ in range(6)]
+            await web.task(slot, named(b"%d" % slot))
+        await web.listening()
+        answers = [await web.get() for _ in range(6)]
         assert sorted(answers) == [b"1", b"1", b"2", b"2", b"3", b"3"]
-        assert some.ports.report() == (PublishedPort(some.port, "web", 3, listening=True),)
+        assert web.ports.report() == (PublishedPort(web.port, "web", 3, listening=True),)
 
 
-async def test_a_dead_or_paused_nodes_task_gets_nothing() -> None:
-    async with world() as some:
-        await some.task(1, silent)
-        await some.task(2, named(b"2"))
-        await some.listening()
-        some.dead.add("N1")
-        some.ports.changed()
-        assert [await some.get() for _ in range(5)] == [b"2"] * 5
+async def test_a_task_on_a_dead_or_paused_node_gets_no_connections() -> None:
+    async with published_service() as web:
+        await web.task(1, silent)
+        await web.task(2, named(b"2"))
+        await web.listening()
+        web.dead.add("N1")
+        web.ports.changed()
+        assert [await web.get() for _ in range(5)] == [b"2"] * 5
 
 
-async def test_a_task_that_refuses_is_passed_over_without_a_lost_request() -> None:
-    async with world() as some:
+async def test_a_task_that_refuses_is_skipped_without_losing_a_request() -> None:
+    async with published_service() as web:
         for slot in (1, 2, 3):
-            await some.task(slot, named(b"%d" % slot))
-        await some.listening()
-        some.crash(1)
-        some.crash(3)
+            await web.task(slot, named(b"%d" % slot))
+        await web.listening()
+        web.crash(1)
+        web.crash(3)
         await trio.testing.wait_all_tasks_blocked()
-        assert [await some.get() for _ in range(6)] == [b"2"] * 6
+        assert [await web.get() for _ in range(6)] == [b"2"] * 6
 
 
-async def test_tasks_that_are_being_stopped_or_not_running_yet_get_nothing() -> None:
-    async with world() as some:
+async def test_stopping_and_starting_tasks_get_no_connections() -> None:
+    async with published_service() as web:
         for slot in (1, 2, 3):
-            await some.task(slot, named(b"%d" % slot))
-        await some.listening()
-        tasks = some.view.tasks
+            await web.task(slot, named(b"%d" % slot))
+        await web.listening()
+        tasks = web.view.tasks
         tasks["t1"] = attrs.evolve(tasks["t1"], desired_state=TaskState.SHUTDOWN)
         starting = attrs.evolve(tasks["t3"].status, state=TaskState.STARTING)
         tasks["t3"] = attrs.evolve(tasks["t3"], status=starting)
-        assert [await some.get() for _ in range(4)] == [b"2"] * 4
+        assert [await web.get() for _ in range(4)] == [b"2"] * 4
 
 
 @asynccontextmanager
-async def open_request(some: World) -> AsyncIterator[trio.SocketStream]:
+async def open_request(web: PublishedService) -> AsyncIterator[trio.SocketStream]:
     """Open a connection to task 1, which responds once the client half-closes."""
 
     async def serve(stream: trio.SocketStream) -> None:
         await stream.send_all(b"ready")
         await named(b"1")(stream)
 
-    await some.task(1, serve)
-    await some.listening()
-    async with await trio.open_tcp_stream("127.0.0.1", some.port) as stream:
+    await web.task(1, serve)
+    await web.listening()
+    async with await trio.open_tcp_stream("127.0.0.1", web.port) as stream:
         assert await stream.receive_some() == b"ready"
         yield stream
 
@@ -213,13 +213,13 @@ async def test_a_drained_task_gets_no_new_connection_and_finishes_those_it_has()
     drained = trio.Event()
 
     async def drain() -> None:
-        await some.ports.drain("N1", "t1")
+        await web.ports.drain("N1", "t1")
         drained.set()
 
-    async with world() as some, open_request(some) as stream:
-        await some.task(2, named(b"2"))
-        some.nursery.start_soon(drain)
-        assert [await some.get() for _ in range(3)] == [b"2"] * 3
+    async with published_service() as web, open_request(web) as stream:
+        await web.task(2, named(b"2"))
+        web.nursery.start_soon(drain)
+        assert [await web.get() for _ in range(3)] == [b"2"] * 3
         assert not drained.is_set()
         await stream.send_eof()
         assert await stream.receive_some() == b"1"
@@ -227,25 +227,25 @@ async def test_a_drained_task_gets_no_new_connection_and_finishes_those_it_has()
 
 
 async def test_draining_a_task_without_connections_does_not_wait() -> None:
-    async with world() as some, open_request(some):
-        await some.task(2, named(b"2"))
+    async with published_service() as web, open_request(web):
+        await web.task(2, named(b"2"))
         with trio.testing.assert_no_checkpoints():
-            await some.ports.drain("N2", "t2")
+            await web.ports.drain("N2", "t2")
 
 
 async def test_a_node_cannot_drain_the_task_of_another() -> None:
-    async with world() as some:
-        await some.task(1, named(b"1"))
-        await some.listening()
-        await some.ports.drain("N2", "t1")
-        assert await some.get() == b"1"
+    async with published_service() as web:
+        await web.task(1, named(b"1"))
+        await web.listening()
+        await web.ports.drain("N2", "t1")
+        assert await web.get() == b"1"
 
 
 async def test_a_request_is_answered_after_its_port_is_no_longer_published() -> None:
-    async with world() as some, open_request(some) as stream:
-        del some.view.services["web"]
-        some.ports.changed()
-        await until(lambda: not some.ports.report(), "the port is closed")
+    async with published_service() as web, open_request(web) as stream:
+        del web.view.services["web"]
+        web.ports.changed()
+        await until(lambda: not web.ports.report(), "the port is closed")
         await stream.send_eof()
         assert await stream.receive_some() == b"1"
 
@@ -262,68 +262,68 @@ async def test_a_connection_waits_until_a_starting_container_listens() -> None:
             await stream.send_all(b"banner ")
             await named(b"answer")(stream)
 
-    async with world() as some:
-        await some.task(1, engine)
-        task = some.view.tasks["t1"]
+    async with published_service() as web:
+        await web.task(1, engine)
+        task = web.view.tasks["t1"]
         status = TaskStatus(TaskState.STARTING, ports=(PortConfig(task.status.port),))
-        some.view.tasks["t1"] = attrs.evolve(task, spec=COMPOSE, status=status)
-        await some.listening()
-        assert await some.get() == b"banner answer"
+        web.view.tasks["t1"] = attrs.evolve(task, spec=COMPOSE, status=status)
+        await web.listening()
+        assert await web.get() == b"banner answer"
 
 
 async def test_a_connection_waits_for_the_task_that_replaces_the_only_one() -> None:
-    async with world() as some:
-        some.publish("web", some.port, replicas=1)
-        await some.listening()
+    async with published_service() as web:
+        web.publish("web", web.port, replicas=1)
+        await web.listening()
         answers: list[bytes] = []
 
         async def ask() -> None:
-            answers.append(await some.get())
+            answers.append(await web.get())
 
-        some.nursery.start_soon(ask)
+        web.nursery.start_soon(ask)
         await trio.testing.wait_all_tasks_blocked(0.02)
         assert answers == []
-        await some.task(1, named(b"new"))
+        await web.task(1, named(b"new"))
         await until(lambda: answers == [b"new"], "it is answered by the new task")
 
 
-async def test_a_task_that_never_listens_is_told_of_once_until_one_does(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_task_that_does_not_listen_is_reported_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """This is how a user learns that a program ignores `$PORT`."""
     monkeypatch.setattr(ports_module, "TARGET_TIMEOUT_S", 0.1)
-    async with world() as some:
-        await some.task(1, named(b"1"))
-        await some.listening()
-        port = some.view.tasks["t1"].status.port
-        some.crash(1)
-        assert [await some.get(), await some.get()] == [b"", b""]
+    async with published_service() as web:
+        await web.task(1, named(b"1"))
+        await web.listening()
+        port = web.view.tasks["t1"].status.port
+        web.crash(1)
+        assert [await web.get(), await web.get()] == [b"", b""]
         why = f"connections are closed because nothing listens on port {port} of web.1, its $PORT"
-        assert [text for text in some.told if "nothing listens" in text] == [f"web: port {some.port}: {why}"]
-        assert [one.trouble for one in some.ports.report()] == [why]
-        await some.task(1, named(b"again"))
-        assert await some.get() == b"again"
-        assert [one.trouble for one in some.ports.report()] == [""]
+        assert [text for text in web.event_texts if "nothing listens" in text] == [f"web: port {web.port}: {why}"]
+        assert [one.trouble for one in web.ports.report()] == [why]
+        await web.task(1, named(b"again"))
+        assert await web.get() == b"again"
+        assert [one.trouble for one in web.ports.report()] == [""]
 
 
-async def test_a_service_scaled_to_nothing_answers_nobody_at_once() -> None:
-    async with world() as some:
-        some.publish("web", some.port, replicas=0)
-        await some.listening()
+async def test_connections_to_a_service_scaled_to_zero_are_closed() -> None:
+    async with published_service() as web:
+        web.publish("web", web.port, replicas=0)
+        await web.listening()
         with trio.fail_after(10):
-            assert await some.get() == b""
+            assert await web.get() == b""
 
 
-# ----------------------------------------------------------------------------------------------------------- connections
+# ---------------------------------------------------------------------------------------------------------- connections
 
 
-async def test_what_is_under_way_to_a_node_breaks_when_its_power_goes() -> None:
-    async with world() as some:
-        await some.task(1, silent)
-        await some.listening()
-        stream = await trio.open_tcp_stream("127.0.0.1", some.port)
+async def test_open_connections_to_a_node_are_closed_when_it_dies() -> None:
+    async with published_service() as web:
+        await web.task(1, silent)
+        await web.listening()
+        stream = await trio.open_tcp_stream("127.0.0.1", web.port)
         await stream.send_all(b"hello")
         await trio.testing.wait_all_tasks_blocked(0.02)
-        some.dead.add("N1")
-        some.ports.changed()
+        web.dead.add("N1")
+        web.ports.changed()
         with trio.fail_after(10):
             try:
                 assert await stream.receive_some() == b""
@@ -332,44 +332,44 @@ async def test_what_is_under_way_to_a_node_breaks_when_its_power_goes() -> None:
         await stream.aclose()
 
 
-async def test_half_closed_connections_carry_the_answer() -> None:
+async def test_a_half_closed_connection_still_carries_the_response() -> None:
     body = b"x" * 1_000_000
 
     async def echo_length(stream: trio.SocketStream) -> None:
         received = [len(data) async for data in stream]
         await stream.send_all(b"%d " % sum(received) + body)
 
-    async with world() as some:
-        await some.task(1, echo_length)
-        await some.listening()
-        assert await some.get(body) == b"1000000 " + body
+    async with published_service() as web:
+        await web.task(1, echo_length)
+        await web.listening()
+        assert await web.get(body) == b"1000000 " + body
 
 
-async def test_a_client_that_resets_costs_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_reset_connection_frees_its_slot(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ports_module, "CONNECTIONS_MAX", 2)
-    async with world() as some:
-        await some.task(1, named(b"1"))
-        await some.listening()
+    async with published_service() as web:
+        await web.task(1, named(b"1"))
+        await web.listening()
         for _ in range(6):
-            stream = await trio.open_tcp_stream("127.0.0.1", some.port)
+            stream = await trio.open_tcp_stream("127.0.0.1", web.port)
             stream.setsockopt(trio.socket.SOL_SOCKET, trio.socket.SO_LINGER, b"\x01\0\0\0\0\0\0\0")
             await stream.aclose()
-        assert await some.get() == b"1"
+        assert await web.get() == b"1"
 
 
 async def test_connections_are_limited_and_wait_their_turn(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ports_module, "CONNECTIONS_MAX", 4)
-    async with world() as some:
-        await some.task(1, named(b"1"))
-        await some.listening()
-        held = [await trio.open_tcp_stream("127.0.0.1", some.port) for _ in range(2)]
+    async with published_service() as web:
+        await web.task(1, named(b"1"))
+        await web.listening()
+        held = [await trio.open_tcp_stream("127.0.0.1", web.port) for _ in range(2)]
         await trio.testing.wait_all_tasks_blocked(0.02)
         answers: list[bytes] = []
 
         async def ask() -> None:
-            answers.append(await some.get())
+            answers.append(await web.get())
 
-        some.nursery.start_soon(ask)
+        web.nursery.start_soon(ask)
         await trio.testing.wait_all_tasks_blocked(0.02)
         assert answers == []
         await held[0].aclose()
@@ -377,66 +377,66 @@ async def test_connections_are_limited_and_wait_their_turn(monkeypatch: pytest.M
         await held[1].aclose()
 
 
-async def test_idle_connections_to_one_port_leave_the_others_alone_and_are_told_of(
+async def test_a_full_port_is_reported_and_does_not_starve_the_others(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(ports_module, "CONNECTIONS_MAX", 20)
     monkeypatch.setattr(ports_module, "WAIT_REPORT_AFTER_S", 0.01)
-    async with world() as some:
-        await some.task(1, named(b"1"))
-        await some.listening()
+    async with published_service() as web:
+        await web.task(1, named(b"1"))
+        await web.listening()
         busy = await free_port()
-        some.publish("chat", busy)
-        some.view.tasks["c1"] = attrs.evolve(some.view.tasks["t1"], id="c1", service_id="chat")
-        await some.listening(busy)
+        web.publish("chat", busy)
+        web.view.tasks["c1"] = attrs.evolve(web.view.tasks["t1"], id="c1", service_id="chat")
+        await web.listening(busy)
         idle = [await trio.open_tcp_stream("127.0.0.1", busy) for _ in range(30)]
-        await until(lambda: some.published(busy).trouble, "it is reported")
+        await until(lambda: web.published(busy).trouble, "it is reported")
         why = "connection limit reached (10 open); new connections wait until one closes"
-        assert some.published(busy) == PublishedPort(busy, "chat", 1, listening=True, trouble=why)
-        assert some.told[-1] == f"chat: port {busy}: {why}"
-        assert [await some.get() for _ in range(5)] == [b"1"] * 5
-        assert some.published(some.port).trouble == ""
+        assert web.published(busy) == PublishedPort(busy, "chat", 1, listening=True, trouble=why)
+        assert web.event_texts[-1] == f"chat: port {busy}: {why}"
+        assert [await web.get() for _ in range(5)] == [b"1"] * 5
+        assert web.published(web.port).trouble == ""
         for stream in idle:
             await stream.aclose()
-        await until(lambda: not some.published(busy).trouble, "nobody waits any more")
-        assert sum(text.startswith(f"chat: port {busy}: connection limit reached (10") for text in some.told) == 1
+        await until(lambda: not web.published(busy).trouble, "nobody waits any more")
+        assert sum(text.startswith(f"chat: port {busy}: connection limit reached (10") for text in web.event_texts) == 1
 
 
-# ------------------------------------------------------------------------------------------------------------- listening
+# ------------------------------------------------------------------------------------------------------------ listening
 
 
 async def test_a_taken_port_is_reported_and_tried_again(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ports_module, "LISTEN_RETRY_S", 0.01)
-    async with world() as some:
+    async with published_service() as web:
         (other,) = await trio.open_tcp_listeners(0, host="127.0.0.1")
         port = other.socket.getsockname()[1]
-        some.publish("api", port)
-        await until(lambda: "Address already in use" in some.published(port).trouble, "it is reported")
+        web.publish("api", port)
+        await until(lambda: "Address already in use" in web.published(port).trouble, "it is reported")
         await other.aclose()
-        await some.listening(port)
-        said = [text for text in some.told if text.startswith("api")]
+        await web.listening(port)
+        said = [text for text in web.event_texts if text.startswith("api")]
         assert len(said) == 2
         assert said[1] == f"api: port {port} is published"
 
 
-async def test_a_port_that_is_published_no_more_is_free_again() -> None:
-    async with world() as some:
-        await some.listening()
-        some.view.services.clear()
-        some.ports.changed()
-        await until(lambda: some.ports.report() == (), "nothing is published")
-        async with (await trio.open_tcp_listeners(some.port, host="127.0.0.1"))[0]:
+async def test_an_unpublished_port_is_released() -> None:
+    async with published_service() as web:
+        await web.listening()
+        web.view.services.clear()
+        web.ports.changed()
+        await until(lambda: web.ports.report() == (), "nothing is published")
+        async with (await trio.open_tcp_listeners(web.port, host="127.0.0.1"))[0]:
             pass
 
 
 async def test_the_first_service_keeps_a_port_and_udp_is_not_forwarded() -> None:
-    async with world() as some:
-        some.publish("other", some.port)
-        some.publish("dns", 5353, protocol="udp")
-        await some.listening()
-        web = PublishedPort(some.port, "web", 0, listening=True)
+    async with published_service() as web:
+        web.publish("other", web.port)
+        web.publish("dns", 5353, protocol="udp")
+        await web.listening()
+        first = PublishedPort(web.port, "web", 0, listening=True)
         dns = PublishedPort(5353, "dns", trouble="udp is not forwarded")
-        assert some.ports.report() == (dns, web)
+        assert web.ports.report() == (dns, first)
 
 
 # ----------------------------------------------------------------------------------------------------------------- feed
@@ -467,7 +467,7 @@ def service(name: str) -> Service:
     return Service(id=name, spec=ServiceSpec(name))
 
 
-async def test_the_most_advanced_manager_is_believed_and_remembered_when_it_is_gone(
+async def test_the_feed_uses_the_most_advanced_view_even_after_its_manager_is_gone(
     nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("swarmtui.host.feed.RETRY_S", 0.01)
@@ -495,7 +495,7 @@ async def test_the_most_advanced_manager_is_believed_and_remembered_when_it_is_g
     nursery.cancel_scope.cancel()
 
 
-def test_the_longest_grace_is_that_of_tasks_that_live() -> None:
+def test_the_longest_grace_period_counts_only_live_tasks() -> None:
     feed = Feed((NodeEntry(id="n1", name="n1", role=NodeRole.MANAGER, address="a"),), Managers(), lambda: None)
     assert feed.longest_grace_s() == 10.0
 

@@ -54,7 +54,7 @@ async def test_up_twice_at_once_starts_one_host(machine: Machine) -> None:
     assert len(pids) == 3
 
 
-async def test_host_json_of_a_dead_or_another_process_is_not_believed(machine: Machine) -> None:
+async def test_a_stale_host_json_is_ignored(machine: Machine) -> None:
     own = psutil.Process()
     for stale in (
         HostInfo(2**22 - 7, own.create_time(), "boot", "127.0.0.1:1"),
@@ -79,15 +79,15 @@ async def test_a_running_host_is_found_again_when_its_host_json_was_damaged_or_d
         await until(lambda said=said: said in machine.layout.host_log.read_text(), said)
 
 
-async def test_who_deletes_the_lock_of_a_running_host_hides_it_from_nobody(machine: Machine) -> None:
+async def test_a_running_host_is_found_after_its_lock_file_is_deleted(machine: Machine) -> None:
     info = await machine.up()
     (machine.layout.directory / LOCK_NAME).unlink()
     assert running_host(machine.layout.directory) is not None
-    await machine.order(ShutDown())
+    await machine.command(ShutDown())
     await until(lambda: not alive(info.pid), "the host has ended")
 
 
-async def test_host_killed_is_a_power_cut_and_up_resumes(machine: Machine) -> None:
+async def test_killing_the_host_kills_its_nodes_and_up_restarts_them(machine: Machine) -> None:
     info = await machine.up()
     await until(lambda: len(marked(machine.manifest.id)) == 6, "two processes of a task on each node")
     pids = [node.pid for node in (await machine.report()).nodes]
@@ -100,9 +100,9 @@ async def test_host_killed_is_a_power_cut_and_up_resumes(machine: Machine) -> No
 
 
 @pytest.mark.slow
-async def test_a_paused_node_does_not_survive_the_power_cut_either(machine: Machine) -> None:
+async def test_a_paused_node_of_a_killed_host_is_replaced_by_the_next_up(machine: Machine) -> None:
     info = await machine.up()
-    await machine.order(PowerNode("n1", "pause"))
+    await machine.command(PowerNode("n1", "pause"))
     pid = (await machine.node("n1")).pid
     await power_cut(machine, info.pid)
     await machine.up()
@@ -122,7 +122,7 @@ async def test_host_and_nodes_killed_together_leave_tasks_that_the_next_up_sweep
     assert not any(alive(pid) for pid in strays)
 
 
-async def test_the_host_ends_with_its_directory(machine: Machine) -> None:
+async def test_the_host_exits_when_its_directory_is_deleted(machine: Machine) -> None:
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
     shutil.rmtree(machine.layout.directory)
@@ -130,7 +130,7 @@ async def test_the_host_ends_with_its_directory(machine: Machine) -> None:
     await until(lambda: not any(alive(pid) for pid in pids), "so have its nodes")
 
 
-async def test_a_renamed_directory_is_left_in_order_and_comes_up_under_its_new_name(machine: Machine) -> None:
+async def test_renaming_the_directory_shuts_the_host_down_and_up_works_under_the_new_name(machine: Machine) -> None:
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
     old = machine.layout.directory
@@ -150,10 +150,10 @@ async def test_a_renamed_directory_is_left_in_order_and_comes_up_under_its_new_n
 async def test_shut_down_stops_everything_and_up_starts_it_again(machine: Machine) -> None:
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
-    await machine.order(PowerNode("n2", "pause"))
-    await machine.order(CutLinks((("n1",),)))
+    await machine.command(PowerNode("n2", "pause"))
+    await machine.command(CutLinks((("n1",),)))
     with trio.fail_after(8):
-        assert await machine.order(ShutDown()) == "test is down"
+        assert await machine.command(ShutDown()) == "test is down"
     assert not any(alive(pid) for pid in pids)
     assert await wait_gone(machine.layout.directory, LIMIT_S)
     await until(lambda: not alive(info.pid), "the host has ended")
@@ -162,7 +162,7 @@ async def test_shut_down_stops_everything_and_up_starts_it_again(machine: Machin
     assert (await machine.report()).faults == ()
 
 
-async def test_sigterm_is_down(machine: Machine) -> None:
+async def test_sigterm_shuts_the_cluster_down(machine: Machine) -> None:
     machine.forks_hosts = False
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
@@ -173,7 +173,7 @@ async def test_sigterm_is_down(machine: Machine) -> None:
 
 
 @linux_only("/proc")
-async def test_a_host_forgets_which_signals_its_starter_ignored_or_blocked(machine: Machine) -> None:
+async def test_the_host_resets_inherited_ignored_and_blocked_signals(machine: Machine) -> None:
     """`up &` in a script ignores SIGINT and SIGQUIT."""
     machine.forks_hosts = False
     before = signal.signal(signal.SIGQUIT, signal.SIG_IGN)
@@ -188,7 +188,7 @@ async def test_a_host_forgets_which_signals_its_starter_ignored_or_blocked(machi
         assert not signals_of(pid, "SigIgn") & {signal.SIGQUIT}
 
 
-async def test_no_cluster_there(machine: Machine) -> None:
+async def test_starting_a_host_without_a_cluster_fails(machine: Machine) -> None:
     with pytest.raises(HostFailed, match="there is no cluster"):
         await ensure_host(machine.layout.directory / "absent")
 
@@ -207,7 +207,7 @@ async def test_a_host_that_cannot_read_its_cluster_says_why(machine: Machine) ->
 
 
 @linux_only("/proc")
-async def test_nobody_inherits_a_power_pipe(machine: Machine) -> None:
+async def test_nodes_inherit_no_pipe_or_socket_of_the_host(machine: Machine) -> None:
     machine.forks_hosts = False
     info = await machine.up()
     pipes = {os.readlink(f"/proc/{info.pid}/fd/{fd}") for fd in os.listdir(f"/proc/{info.pid}/fd")}
@@ -218,15 +218,15 @@ async def test_nobody_inherits_a_power_pipe(machine: Machine) -> None:
         assert not (set(held) - {stdin}) & written
 
 
-async def test_stop_is_in_order_and_a_deaf_node_is_killed(machine: Machine) -> None:
+async def test_stop_is_graceful_and_kill_interrupts_a_hanging_stop(machine: Machine) -> None:
     machine.behave("n2", "deaf")
     await machine.up()
-    await machine.order(PowerNode("n1", "stop"))
+    await machine.command(PowerNode("n1", "stop"))
     assert (await machine.node("n1")).power == "stopped"
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(machine.order, PowerNode("n2", "stop"))
-        await until(lambda: machine.told("n2", "asked.json"), "n2 is asked to stop")
-        await machine.order(PowerNode("n2", "kill"))  # a kill does not wait for the grace period
+        nursery.start_soon(machine.command, PowerNode("n2", "stop"))
+        await until(lambda: machine.recorded("n2", "asked.json"), "n2 is asked to stop")
+        await machine.command(PowerNode("n2", "kill"))  # a kill does not wait for the grace period
     assert (await machine.node("n2")).power == "killed"
 
 
@@ -242,7 +242,7 @@ async def test_a_node_that_refuses_or_crashes_says_why(machine: Machine) -> None
     assert (await machine.node("n3")).text == "exit status 1: out of order"
 
 
-async def test_managers_lost_directory_is_refused_and_the_others_start(machine: Machine) -> None:
+async def test_a_manager_with_a_lost_directory_is_refused_and_the_others_start(machine: Machine) -> None:
     shutil.rmtree(machine.layout.node("n1").directory)
     shutil.rmtree(machine.layout.node("n3").directory)
     await machine.host()
@@ -254,22 +254,22 @@ async def test_managers_lost_directory_is_refused_and_the_others_start(machine: 
 
 
 @pytest.mark.slow
-async def test_links_survive_a_power_cut_and_power_does_not(machine: Machine) -> None:
+async def test_link_faults_survive_a_power_cut_and_power_faults_do_not(machine: Machine) -> None:
     info = await machine.up()
-    await machine.order(SetLink("n1", "n2", cut=True, one_way=True))
-    await machine.order(PowerNode("n3", "kill"))
+    await machine.command(SetLink("n1", "n2", cut=True, one_way=True))
+    await machine.command(PowerNode("n3", "kill"))
     await power_cut(machine, info.pid)
     await machine.up()
     assert [fault.text for fault in (await machine.report()).faults] == ["cut n1 n2 --one-way"]
-    assert machine.told("n1", "handover.json")["faults"][0]["cut_out"] is True
-    assert machine.told("n2", "handover.json")["faults"][0]["cut_in"] is True
+    assert machine.recorded("n1", "handover.json")["faults"][0]["cut_out"] is True
+    assert machine.recorded("n2", "handover.json")["faults"][0]["cut_in"] is True
 
 
-# ------------------------------------------------------------------------------------------------- copies and fresh nodes
+# ----------------------------------------------------------------------------------------------- copies and fresh nodes
 
 
 @linux_only("the fork server")
-async def test_copies_look_like_nodes_of_their_own(machine: Machine) -> None:
+async def test_forked_nodes_have_their_own_title_and_process_group(machine: Machine) -> None:
     await machine.up()
     for node in (await machine.report()).nodes:
         process = psutil.Process(node.pid)
@@ -280,7 +280,7 @@ async def test_copies_look_like_nodes_of_their_own(machine: Machine) -> None:
 
 @pytest.mark.slow
 @linux_only("the fork server")
-async def test_nodes_outlive_the_fork_server_and_the_next_are_fresh(machine: Machine) -> None:
+async def test_nodes_outlive_the_fork_server_and_restart_as_fresh_interpreters(machine: Machine) -> None:
     info = await machine.up()
     pids = {node.name: node.pid for node in (await machine.report()).nodes}
     fork_server = psutil.Process(pids["n1"]).parent()
@@ -292,8 +292,8 @@ async def test_nodes_outlive_the_fork_server_and_the_next_are_fresh(machine: Mac
     os.kill(pids["n2"], signal.SIGKILL)
     await machine.until_power("exited", "n2")
     assert (await machine.node("n2")).text == "unknown exit status"
-    await machine.order(PowerNode("n1", "restart"))
-    await machine.order(PowerNode("n2", "start"))
+    await machine.command(PowerNode("n1", "restart"))
+    await machine.command(PowerNode("n2", "start"))
     await machine.until_power("running")
     assert psutil.Process((await machine.node("n1")).pid).ppid() == info.pid
 
@@ -306,7 +306,7 @@ async def test_without_a_fork_server_nodes_are_fresh_interpreters(machine: Machi
     await machine.until_power("running", "n1", "n2")
     pid = (await machine.node("n1")).pid
     assert psutil.Process(pid).ppid() == info.pid
-    await machine.order(PowerNode("n1", "kill"))
+    await machine.command(PowerNode("n1", "kill"))
     assert not alive(pid)
     await power_cut(machine, info.pid)
     pid = (read_processes(machine.layout)[machine.manifest.nodes[1].id]).pid

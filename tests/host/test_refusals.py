@@ -39,7 +39,7 @@ def texts(events: EventRing) -> list[str]:
 # --------------------------------------------------------------------------------------------------------- the nursery
 
 
-async def test_work_that_fails_is_told_and_begun_again(autojump_clock: trio.testing.MockClock) -> None:
+async def test_failing_work_is_reported_and_retried_with_backoff(autojump_clock: trio.testing.MockClock) -> None:
     events, begun = EventRing(), []
 
     async def work() -> None:
@@ -53,7 +53,7 @@ async def test_work_that_fails_is_told_and_begun_again(autojump_clock: trio.test
     assert texts(events)[0] == "forwarding failed, retrying in 0.25 s: Too many open files"
 
 
-async def test_work_that_goes_on_can_be_cancelled(autojump_clock: trio.testing.MockClock) -> None:
+async def test_cancelled_work_is_not_retried(autojump_clock: trio.testing.MockClock) -> None:
     events = EventRing()
     with trio.move_on_after(5) as scope:
         await retry_with_backoff("waiting", trio.sleep_forever, events)
@@ -65,7 +65,7 @@ async def test_work_that_goes_on_can_be_cancelled(autojump_clock: trio.testing.M
 
 
 @linux_only("the fork server")
-async def test_a_refused_fork_is_said_and_loses_no_descriptor(
+async def test_a_failed_fork_raises_and_leaks_no_descriptor(
     tmp_path: Path, nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def refuse() -> int:
@@ -73,14 +73,14 @@ async def test_a_refused_fork_is_said_and_loses_no_descriptor(
 
     monkeypatch.setattr(os, "fork", refuse)
     ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-    host, works = ForkServer(ours), fork_server._ForkServer(theirs, lambda arguments: 0, "node")
+    host, server = ForkServer(ours), fork_server._ForkServer(theirs, lambda arguments: 0, "node")
     nursery.start_soon(host.run)
     before = len(os.listdir("/dev/fd"))
     for _ in range(3):
         async with trio.open_nursery() as asking:
             asking.start_soon(refused, host, tmp_path)
             await trio.testing.wait_all_tasks_blocked()
-            assert works._handle_request()
+            assert server._handle_request()
     assert len(os.listdir("/dev/fd")) == before
     nursery.cancel_scope.cancel()
 
@@ -124,14 +124,14 @@ async def test_the_end_of_a_node_is_noticed_without_pidfds(tmp_path: Path, monke
 # ------------------------------------------------------------------------------------------------------- a node's power
 
 
-class Deaf:
+class NoCalls:
     """A NodeCalls that fails the test if it is used."""
 
     async def stop_node(self, node: object, call: object, timeout_s: float) -> None:
         raise AssertionError
 
 
-def supply_of(
+def make_supervisor(
     directory: Path,
     events: EventRing,
     spawn: Callable[[Path, int], Awaitable[NodeProcess]],
@@ -144,19 +144,19 @@ def supply_of(
         spawn=spawn,
         check=check,
         find_marked=lambda node_id: [],
-        calls=Deaf(),
+        calls=NoCalls(),
         events=events,
         startup_faults=lambda node_id: SetLinkFaults(()),
         changed=lambda supervisor: None,
     )
 
 
-async def test_a_directory_that_cannot_be_read_is_this_nodes_harm(tmp_path: Path, nursery: trio.Nursery) -> None:
+async def test_a_node_with_an_unreadable_directory_is_refused(tmp_path: Path, nursery: trio.Nursery) -> None:
     def check(node: NodeEntry) -> str:
         raise PermissionError(errno.EACCES, "Permission denied", "/nodes/n1/raft")
 
     events = EventRing()
-    node = supply_of(tmp_path, events, spawn_fresh(lambda directory: ["true"]), check)
+    node = make_supervisor(tmp_path, events, spawn_fresh(lambda directory: ["true"]), check)
     await nursery.start(node.run)
     with pytest.raises(PowerRefused, match=r"n1 is refused: /nodes/n1/raft: Permission denied; fix that, then: "):
         await node.start()
@@ -164,7 +164,7 @@ async def test_a_directory_that_cannot_be_read_is_this_nodes_harm(tmp_path: Path
     nursery.cancel_scope.cancel()
 
 
-async def test_a_refused_process_is_asked_for_again(
+async def test_a_spawn_is_retried_after_a_transient_error(
     tmp_path: Path, nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(node_run, "SPAWN_RETRY_DELAYS_S", (0.0, 0.0))
@@ -176,7 +176,7 @@ async def test_a_refused_process_is_asked_for_again(
             raise BlockingIOError(errno.EAGAIN, "Resource temporarily unavailable")
         return await real(directory, log)
 
-    node = supply_of(tmp_path, EventRing(), spawn)
+    node = make_supervisor(tmp_path, EventRing(), spawn)
     await nursery.start(node.run)
     await node.start()
     assert node.power is Power.RUNNING
@@ -197,7 +197,7 @@ async def test_a_node_whose_disk_fails_is_started_again_a_few_times(
         lives.append(directory)
         return await real(directory, log)
 
-    node = supply_of(tmp_path, events, spawn)
+    node = make_supervisor(tmp_path, events, spawn)
     await nursery.start(node.run)
     await node.start()
     last = f"n1 stays down: its disk failed {len(RESTART_DELAYS_S) + 1} times; fix it, then: swarmtui start n1"
@@ -209,8 +209,8 @@ async def test_a_node_whose_disk_fails_is_started_again_a_few_times(
     nursery.cancel_scope.cancel()
 
 
-async def test_a_node_killed_by_a_signal_without_a_name(tmp_path: Path, nursery: trio.Nursery) -> None:
-    node = supply_of(tmp_path, EventRing(), spawn_fresh(lambda directory: ["sh", "-c", "kill -40 $$"]))
+async def test_an_unnamed_signal_is_reported_by_its_number(tmp_path: Path, nursery: trio.Nursery) -> None:
+    node = make_supervisor(tmp_path, EventRing(), spawn_fresh(lambda directory: ["sh", "-c", "kill -40 $$"]))
     await nursery.start(node.run)
     await node.start()
     with trio.fail_after(10):
@@ -223,12 +223,12 @@ async def test_a_node_killed_by_a_signal_without_a_name(tmp_path: Path, nursery:
 # --------------------------------------------------------------------------------------------------------- housekeeping
 
 
-def test_a_line_of_the_log_may_name_a_file_that_is_no_text(capfd: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+def test_the_log_escapes_file_names_that_are_not_utf_8(capfd: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     HostLog(tmp_path / "host.log").write(f"cannot read {os.fsdecode(bytes([0xFF]))}")
     assert capfd.readouterr().err.endswith("cannot read \\udcff\n")
 
 
-def test_a_long_log_keeps_its_end_beside_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_oversized_log_is_emptied_and_its_tail_is_saved(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(log_module, "NODE_LOG_BYTES_MAX", 10)
     monkeypatch.setattr(log_module, "CHUNK_BYTES", 5)
     log = tmp_path / "node.log"
@@ -242,7 +242,9 @@ def test_a_long_log_keeps_its_end_beside_it(tmp_path: Path, monkeypatch: pytest.
     assert (tmp_path / "node.log.1").read_text() == " is longer"
 
 
-def test_a_long_log_is_emptied_where_its_end_cannot_be_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_oversized_log_is_emptied_even_if_its_tail_cannot_be_saved(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(log_module, "NODE_LOG_BYTES_MAX", 10)
     log = tmp_path / "node.log"
     log.write_text("a log that is longer")

@@ -209,5 +209,6 @@ class ContainerCuts:
             raise _CutFailed(str(error)) from None
         except (TaskRejected, trio.TooSlowError):
             raise _CutFailed(
-                f"the helper image {HELPER_IMAGE} is missing and could not be pulled; get it with: docker pull {HELPER_IMAGE}"
+                f"the helper image {HELPER_IMAGE} is missing and could not be pulled; "
+                f"get it with: docker pull {HELPER_IMAGE}"
             ) from None

@@ -3,7 +3,7 @@
 import os
 import time
 
-LOOK_S = 0.02
+POLL_INTERVAL_S = 0.02
 
 _file = os.environ["MOVED_CLOCK"]
 _true, _monotonic = time.time, time.monotonic
@@ -12,7 +12,7 @@ _moved_s, _looked_at = 0.0, float("-inf")
 
 def _moved() -> float:
     global _moved_s, _looked_at
-    if _monotonic() > _looked_at + LOOK_S:
+    if _monotonic() > _looked_at + POLL_INTERVAL_S:
         _looked_at = _monotonic()
         with open(_file) as file:
             _moved_s = float(file.read() or _moved_s)

@@ -77,7 +77,7 @@ def imported_in_functions(path: Path) -> Iterator[str]:
 
 
 @linux_only("the fork server")
-def test_what_a_node_imports_late_is_in_memory_before_it_serves() -> None:
+def test_lazily_imported_modules_are_preloaded() -> None:
     package = launcher_program.PACKAGE_PARENT / "swarmtui"
     parts = (
         "agent",

@@ -27,7 +27,7 @@ def cut(*sides: str, **more: object) -> TrafficRule:
     return TrafficRule(tuple(tuple(End(EndKind.SERVICE, name) for name in side.split()) for side in sides), **more)
 
 
-class World:
+class FakeContainers:
     """Fake containers, whose IDs are a service name and a number. `blocked` holds each one's blocked addresses."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -36,8 +36,8 @@ class World:
         self.broken: set[str] = set()
         self.has_image = True
         self.pulls = 0
-        self.told: list[str] = []
-        self.cuts = ContainerCuts("cluster", self._list, lambda task: Place.of(task, "n1"), self.told.append)
+        self.events: list[str] = []
+        self.cuts = ContainerCuts("cluster", self._list, lambda task: Place.of(task, "n1"), self.events.append)
         monkeypatch.setattr(container_cuts, "set_blocked_peers", self._set)
         monkeypatch.setattr(container_cuts, "have_images", self._have_image)
         for number, name in enumerate(("web", "db", "third"), start=2):
@@ -82,60 +82,66 @@ class World:
 
 
 @pytest.fixture
-def world(monkeypatch: pytest.MonkeyPatch) -> World:
-    return World(monkeypatch)
+def containers(monkeypatch: pytest.MonkeyPatch) -> FakeContainers:
+    return FakeContainers(monkeypatch)
 
 
-async def test_a_stopped_containers_address_stays_blocked_until_another_gets_it(world: World, autojump_clock) -> None:
-    async with world.running():
-        await world.set_rules(cut("web", "db"))
-        assert world.blocked == {"web1": {".3"}, "db1": {".2"}}
-        world.stop("db1")
+async def test_a_stopped_containers_address_stays_blocked_until_another_gets_it(
+    containers: FakeContainers, autojump_clock
+) -> None:
+    async with containers.running():
+        await containers.set_rules(cut("web", "db"))
+        assert containers.blocked == {"web1": {".3"}, "db1": {".2"}}
+        containers.stop("db1")
         await trio.sleep(2 * POLL_INTERVAL_S)
-        assert world.blocked == {"web1": {".3"}}
-        world.start("other1", ".3", is_task=False)
-        world.start("db2", ".5")
+        assert containers.blocked == {"web1": {".3"}}
+        containers.start("other1", ".3", is_task=False)
+        containers.start("db2", ".5")
         await trio.sleep(2 * POLL_INTERVAL_S)
-        assert world.blocked == {"web1": {".5"}, "db2": {".2"}}
-        assert world.told == ["the cut now applies to db.1; packets may have passed while it started"]
-        await world.set_rules()
-        assert world.blocked == {}
+        assert containers.blocked == {"web1": {".5"}, "db2": {".2"}}
+        assert containers.events == ["the cut now applies to db.1; packets may have passed while it started"]
+        await containers.set_rules()
+        assert containers.blocked == {}
 
 
-async def test_a_one_way_cut_blocks_only_the_sender_and_only_on_its_networks(world: World, autojump_clock) -> None:
-    world.start("db2", ".9", network="other")
-    async with world.running():
-        await world.set_rules(cut("web", "db", one_way=True), cut("web", "third", delay=Delay(5)))
-        assert world.blocked == {"web1": {".3"}}
+async def test_a_one_way_cut_blocks_only_the_sender_and_only_on_its_networks(
+    containers: FakeContainers, autojump_clock
+) -> None:
+    containers.start("db2", ".9", network="other")
+    async with containers.running():
+        await containers.set_rules(cut("web", "db", one_way=True), cut("web", "third", delay=Delay(5)))
+        assert containers.blocked == {"web1": {".3"}}
 
 
-async def test_a_cut_that_fails_on_one_side_is_refused_and_taken_back(world: World, autojump_clock) -> None:
-    world.broken = {"db1"}
-    async with world.running():
+async def test_a_cut_that_fails_on_one_side_is_refused_and_reverted(containers: FakeContainers, autojump_clock) -> None:
+    containers.broken = {"db1"}
+    async with containers.running():
         with pytest.raises(InvalidFault, match="operation not permitted"):
-            await world.cuts.prepare(cut("web", "db"))
-        assert (world.blocked, world.cuts.failure) == ({}, "")
+            await containers.cuts.prepare(cut("web", "db"))
+        assert (containers.blocked, containers.cuts.failure) == ({}, "")
 
 
-async def test_a_heal_while_the_helpers_run_is_not_lost(world: World, autojump_clock) -> None:
-    async with world.running():
-        world.cuts.set_rules([cut("web", "db")])
+async def test_a_heal_while_the_helpers_run_is_not_lost(containers: FakeContainers, autojump_clock) -> None:
+    async with containers.running():
+        containers.cuts.set_rules([cut("web", "db")])
         await trio.sleep(0.05)
-        await world.set_rules()
+        await containers.set_rules()
         await trio.sleep(POLL_INTERVAL_S)
-        assert world.blocked == {}
+        assert containers.blocked == {}
 
 
-async def test_a_missing_helper_is_pulled_once_and_used_when_it_appears(world: World, autojump_clock) -> None:
-    world.has_image = False
-    async with world.running():
-        await world.set_rules(cut("web", "db"))
+async def test_a_missing_helper_is_pulled_once_and_used_when_it_appears(
+    containers: FakeContainers, autojump_clock
+) -> None:
+    containers.has_image = False
+    async with containers.running():
+        await containers.set_rules(cut("web", "db"))
         await trio.sleep(3 * RETRY_S)
-        assert "docker pull busybox" in world.cuts.failure
-        assert (world.pulls, world.told) == (1, [f"warning: {world.cuts.failure}"])
-        world.has_image = True
+        assert "docker pull busybox" in containers.cuts.failure
+        assert (containers.pulls, containers.events) == (1, [f"warning: {containers.cuts.failure}"])
+        containers.has_image = True
         await trio.sleep(2 * RETRY_S)
-        assert (world.blocked.keys(), world.cuts.failure) == ({"web1", "db1"}, "")
+        assert (containers.blocked.keys(), containers.cuts.failure) == ({"web1", "db1"}, "")
 
 
 def coverage() -> Coverage:

@@ -44,14 +44,14 @@ def test_a_cut_between_processes_without_a_forwarded_port_is_refused() -> None:
     assert BRIDGED.refusal(cut("client", "gone")) == "no such service: gone"
 
 
-def test_a_procfile_is_told_where_to_publish_a_port() -> None:
+def test_the_refusal_for_a_procfile_says_how_to_publish_a_port() -> None:
     template = TaskSpec(ContainerSpec(env=("PORT={{add 4999 .Task.Slot}}",)), runtime=Runtime.PROCESS)
     lines = {name: Service(id=name, spec=ServiceSpec(name, task_template=template)) for name in ("api", "web")}
     assert Coverage(lines, ()).refusal(cut("web", "api")).endswith("swarmtui up -f Procfile -f dev.yaml")
     assert "Procfile" not in BRIDGED.refusal(cut("client", "own"))
 
 
-def test_an_end_that_listens_without_a_forwarded_port_gets_a_warning() -> None:
+def test_a_service_that_listens_without_a_forwarded_port_gets_a_warning() -> None:
     for name, listening in (("own", ()), ("client", ("client",))):
         (gap,) = BRIDGED.gaps(cut("forwarded", name), PLACES, listening)
         assert gap.startswith(f"{name} has no port that swarmtui forwards")

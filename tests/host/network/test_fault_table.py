@@ -11,7 +11,8 @@ from tests.objects.test_traffic import CUT, DB, SLOW, WEB1, WEB2, WORKER, sides
 
 EMPTY = FaultTable(("n1", "n2", "n3"))
 SERVICES = ("web", "db", "worker")
-SAVED_BY_0_6 = b"""{"nodes": ["n1", "n2"], "next_id": 2, "faults": [{"id": 1, "kind": "cut", "text": "cut n1 n2", "since": 1.0,
+SAVED_BY_0_6 = b"""{"nodes": ["n1", "n2"], "next_id": 2,
+"faults": [{"id": 1, "kind": "cut", "text": "cut n1 n2", "since": 1.0,
 "limit_s": null, "nodes": ["n1", "n2"], "wires": [{"source": "n1", "target": "n2", "cut_out": true, "cut_in": true},
 {"source": "n2", "target": "n1", "cut_out": true, "cut_in": true}]}]}"""
 
@@ -61,7 +62,7 @@ def test_an_impossible_rule_is_refused(rule: TrafficRule, why: str) -> None:
         EMPTY.between_services(rule, 0.0)
 
 
-def test_healing_an_end_ends_its_cuts_and_no_others() -> None:
+def test_healing_a_service_or_slot_ends_only_its_own_cuts() -> None:
     table = EMPTY.between_services(TrafficRule(sides("web.1", "db")), 0.0)
     assert heal(table, "worker web.2") == table
     assert heal(table, "web").faults == heal(table, "web.1").faults == heal(table, "db").faults == ()

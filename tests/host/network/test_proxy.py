@@ -28,7 +28,7 @@ from swarmtui.objects.traffic import Delay, TrafficRule
 from swarmtui.platforms import connections
 from swarmtui.wire.host_calls import Bypass, FaultReport
 from tests.host.helpers import until
-from tests.host.test_ports import CLUSTER_ID, World, world
+from tests.host.test_ports import CLUSTER_ID, PublishedService, published_service
 from tests.objects.test_traffic import sides
 
 CALLER = Path(__file__).with_name("caller.py")
@@ -50,7 +50,7 @@ class Program:
 
 @attrs.define
 class Scene:
-    world: World
+    web: PublishedService
     received: list[tuple[int, bytes]] = attrs.field(factory=list)  # the slot of web, and the data that it received
     table: FaultTable = FaultTable(("N1", "N2"))
 
@@ -59,7 +59,7 @@ class Scene:
             async for data in stream:
                 self.received.append((slot, data))
 
-        await self.world.task(slot, note)
+        await self.web.task(slot, note)
 
     async def start(self, service: str, sign: str = "mark") -> Program:
         """Start a task on N2 that can be identified only by `sign`: its mark, its session or its label."""
@@ -74,21 +74,21 @@ class Scene:
             start_new_session=True,
             preexec_fn=partial(set_label, label_for(mark)) if sign == "label" else None,
         )
-        process = await self.world.nursery.start(start)
+        process = await self.web.nursery.start(start)
         status = TaskStatus(TaskState.RUNNING, pid=process.pid if sign == "session" else 0)
         task = Task(id=service, service_id=service, service_name=service, slot=1, node_id="N2", status=status)
-        self.world.view.services[service] = Service(id=service, spec=ServiceSpec(service))
-        self.world.view.tasks[task.id] = task
+        self.web.view.services[service] = Service(id=service, spec=ServiceSpec(service))
+        self.web.view.tasks[task.id] = task
         return Program(process, task)
 
     async def call(self, program: Program, text: str) -> None:
-        await program.do(f"connect({self.world.port})")
+        await program.do(f"connect({self.web.port})")
         await program.do(f"send({text!r})")
 
     async def set(self, table: FaultTable) -> None:
         self.table = table
-        self.world.network.set_faults(table.faults)
-        await self.world.network.settled()
+        self.web.network.set_faults(table.faults)
+        await self.web.network.settled()
 
     async def cut(self, *written: str) -> None:
         await self.set(self.table.between_services(TrafficRule(sides(*written)), 0.0))
@@ -98,7 +98,7 @@ class Scene:
 
     @property
     def fault(self) -> FaultReport:
-        return self.world.network.with_findings(self.table.reports()[-1])
+        return self.web.network.with_findings(self.table.reports()[-1])
 
     async def until_held(self, count: int) -> None:
         await until(lambda: self.fault.held == count, f"{count} connections are held", 30)
@@ -116,15 +116,15 @@ async def scene(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch)
         pytest.skip("sock_diag is Linux's")
     else:
         assert connections._has_sock_diag()
-    async with world() as made:
-        scene = Scene(made)
+    async with published_service() as web:
+        scene = Scene(web)
         await scene.serve(1)
-        await made.listening()
+        await web.listening()
         yield scene
 
 
 @pytest.mark.parametrize("sign", ["mark", "session", *["label"] * (sys.platform == "linux")])
-async def test_a_cut_holds_open_and_new_connections_of_its_end_and_spares_others(scene: Scene, sign: str) -> None:
+async def test_a_cut_holds_only_the_open_and_new_connections_of_its_service(scene: Scene, sign: str) -> None:
     app, worker = await scene.start("app", sign), await scene.start("worker", sign)
     await scene.call(app, "before")
     await scene.until_received(b"before")
@@ -136,17 +136,17 @@ async def test_a_cut_holds_open_and_new_connections_of_its_end_and_spares_others
     await scene.until_held(2)
     await scene.call(worker, "worker")
     await scene.until_received(b"before", b"worker")
-    await scene.world.get(b"outside")  # this caller half-closes at once
+    await scene.web.get(b"outside")  # this caller half-closes at once
     await scene.until_received(b"before", b"worker", b"outside")
 
     await scene.heal()
     await scene.until_received(b"before", b"worker", b"outside", b"held", b"held")
 
 
-async def test_a_child_without_any_sign_belongs_to_its_parents_task(scene: Scene) -> None:
+async def test_an_unmarked_child_belongs_to_its_parents_task(scene: Scene) -> None:
     app = await scene.start("app")
     await scene.cut("app", "web")
-    child = f"import socket; s = socket.create_connection(('127.0.0.1', {scene.world.port})); s.send(b'x'); s.recv(1)"
+    child = f"import socket; s = socket.create_connection(('127.0.0.1', {scene.web.port})); s.send(b'x'); s.recv(1)"
     await app.do(f"__import__('subprocess').Popen([sys.executable, '-c', {child!r}], env={{}}, start_new_session=True)")
     await scene.until_held(1)
     assert not scene.received
@@ -157,22 +157,22 @@ async def test_a_child_without_any_sign_belongs_to_its_parents_task(scene: Scene
 async def test_none_of_200_calls_that_send_and_close_crosses_a_cut(scene: Scene) -> None:
     app = await scene.start("app")
     await scene.cut("app", "web")
-    await app.do(f"send_and_close({scene.world.port}, 200)")
+    await app.do(f"send_and_close({scene.web.port}, 200)")
     await scene.until_held(200)
     assert not scene.received
     await scene.heal()
     await scene.until_received(*[b"note"] * 200)
 
 
-async def test_a_task_that_the_host_has_not_heard_of_is_held_until_it_has(scene: Scene) -> None:
+async def test_a_call_from_an_unknown_task_is_held_until_the_host_learns_of_the_task(scene: Scene) -> None:
     await scene.start("app")
     worker = await scene.start("worker")
-    del scene.world.view.tasks["worker"]
+    del scene.web.view.tasks["worker"]
     await scene.cut("app", "web")
     await scene.call(worker, "early")
     await scene.until_held(1)
-    scene.world.view.tasks["worker"] = worker.task
-    scene.world.network.changed()
+    scene.web.view.tasks["worker"] = worker.task
+    scene.web.network.changed()
     await scene.until_received(b"early")
 
 
@@ -194,9 +194,9 @@ async def test_a_held_connection_outlasts_the_time_limit_and_its_targets_restart
     await scene.cut("app", "web")
     await scene.call(app, "patient")
     await scene.until_held(1)
-    scene.world.crash(1)
-    del scene.world.view.tasks["t1"]
-    scene.world.ports.changed()
+    scene.web.crash(1)
+    del scene.web.view.tasks["t1"]
+    scene.web.ports.changed()
     await trio.sleep(3 * QUIET_S)
     await scene.serve(1)
     assert scene.fault.held == 1
@@ -209,37 +209,37 @@ async def test_a_cut_hides_that_the_targets_node_was_killed(scene: Scene) -> Non
     await scene.call(app, "before")
     await scene.until_received(b"before")
     await scene.cut("app", "web")
-    scene.world.dead.add("N1")
-    scene.world.ports.changed()
+    scene.web.dead.add("N1")
+    scene.web.ports.changed()
     assert await app.do(f"__import__('select').select(connections, [], [], {QUIET_S})[0]") == "[]"
     await scene.heal()
     assert await app.do("connections[0].recv(1)") == "b''"
 
 
-async def test_a_delay_applies_to_its_end(scene: Scene) -> None:
+async def test_a_delay_applies_only_to_the_named_caller(scene: Scene) -> None:
     app = await scene.start("app")
     await scene.set(scene.table.between_services(TrafficRule(sides("app", "web"), Delay(60_000.0)), 0.0))
     await scene.call(app, "slow")
-    await scene.world.get(b"outside")
+    await scene.web.get(b"outside")
     await scene.until_received(b"outside")
     await scene.heal()
     await scene.until_received(b"outside", b"slow")
 
 
-async def test_shutting_down_releases_what_is_held(scene: Scene) -> None:
+async def test_shutting_down_releases_held_connections(scene: Scene) -> None:
     app = await scene.start("app")
     await scene.cut("app", "web")
     await scene.call(app, "held")
     await scene.until_held(1)
-    scene.world.network.release()
+    scene.web.network.release()
     await scene.until_received(b"held")
 
 
 async def test_no_caller_is_looked_up_unless_a_fault_concerns_the_target(scene: Scene, monkeypatch) -> None:
     monkeypatch.setattr("swarmtui.host.network.callers.find_owners", lambda *_: pytest.fail("a caller was looked up"))
-    await scene.world.get(b"one")
+    await scene.web.get(b"one")
     await scene.cut("app", "db")
-    await scene.world.get(b"two")
+    await scene.web.get(b"two")
     await scene.until_received(b"one", b"two")
 
 
@@ -255,11 +255,11 @@ async def test_a_direct_connection_across_a_fault_is_reported_with_its_remedy(sc
     assert scene.fault.bypasses == (Bypass("app.1", "db.1", port),)
     assert scene.fault.gaps[0].startswith("db has no port that swarmtui forwards")
 
-    scene.world.view.tasks["db"] = attrs.evolve(db.task, ports=(PortConfig(6202, port),))
+    scene.web.view.tasks["db"] = attrs.evolve(db.task, ports=(PortConfig(6202, port),))
     await scene.cut("db", "app")
     warning = (
         f"app.1 connects to db.1 directly on port {port}, which this fault does not affect; "
         "connect to its published port 6202"
     )
     assert scene.fault.warnings[0] == warning
-    assert f"warning: {warning}" in scene.world.told
+    assert f"warning: {warning}" in scene.web.event_texts

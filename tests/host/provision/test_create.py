@@ -57,7 +57,7 @@ def test_a_new_cluster_has_everything_its_start_needs(tmp_path: Path) -> None:
     assert (layout.directory / ".gitignore").read_text() == "*\n"
 
 
-def test_nobody_else_can_read_it(tmp_path: Path) -> None:
+def test_a_new_cluster_is_unreadable_to_other_users(tmp_path: Path) -> None:
     create_cluster(small_file(), tmp_path)
     for path, directories, files in os.walk(tmp_path / ".swarmtui"):
         for name in (*directories, *files):
@@ -65,7 +65,7 @@ def test_nobody_else_can_read_it(tmp_path: Path) -> None:
             assert mode & 0o077 == 0, f"{name} has mode {mode:o}"
 
 
-def test_the_directory_can_be_moved(tmp_path: Path) -> None:
+def test_no_file_holds_an_absolute_path_except_the_home_field(tmp_path: Path) -> None:
     manifest = create_cluster(small_file(), tmp_path, files=[tmp_path / "cluster.toml"])
     assert manifest.home == str(tmp_path / ".swarmtui")
     home = f'"home": "{manifest.home}"'.encode()  # the one absolute path, used to detect a copy
@@ -113,7 +113,7 @@ def test_two_creations_at_once_make_one_cluster(tmp_path: Path) -> None:
     assert len(refused) == 3
 
 
-def test_addresses_of_the_file_are_kept_and_ports_of_services_avoided(tmp_path: Path) -> None:
+def test_configured_addresses_are_kept_and_missing_ones_are_chosen(tmp_path: Path) -> None:
     text = """
 [cluster]
 managers = 2
@@ -126,13 +126,13 @@ address = "127.0.0.1:7101"
 
 
 @pytest.mark.skipif(os.geteuid() == 0, reason="nothing is unwritable to root")
-def test_a_directory_that_is_not_writable(tmp_path: Path) -> None:
+def test_creation_in_an_unwritable_directory_fails(tmp_path: Path) -> None:
     tmp_path.chmod(0o500)
     with pytest.raises(CreationFailed, match="not writable"):
         create_cluster(small_file(), tmp_path)
 
 
-def test_a_full_disk_is_said_in_one_line(tmp_path: Path) -> None:
+def test_a_full_disk_is_reported_in_one_line_and_leaves_nothing(tmp_path: Path) -> None:
     def plant_on_a_full_disk(*_: object) -> None:
         raise DiskFailure("creation", tmp_path / "raft", OSError(errno.ENOSPC, os.strerror(errno.ENOSPC)))
 
@@ -141,7 +141,7 @@ def test_a_full_disk_is_said_in_one_line(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == [], "what was begun takes no space"
 
 
-def test_what_is_not_writable_is_named_as_a_person_knows_it(tmp_path: Path) -> None:
+def test_a_permission_error_names_the_project_directory(tmp_path: Path) -> None:
     def deny(name: str) -> None:
         raise PermissionError(errno.EACCES, os.strerror(errno.EACCES), str(tmp_path / ".swarmtui.new"))
 
@@ -150,7 +150,7 @@ def test_what_is_not_writable_is_named_as_a_person_knows_it(tmp_path: Path) -> N
     assert str(failed.value) == f"{tmp_path} is not writable; choose another directory"
 
 
-def test_no_directory(tmp_path: Path) -> None:
+def test_creation_in_a_missing_directory_fails(tmp_path: Path) -> None:
     with pytest.raises(CreationFailed, match="no such directory"):
         create_cluster(small_file(), tmp_path / "absent")
 
@@ -167,7 +167,7 @@ def test_a_file_system_without_permissions_is_refused_at_once(tmp_path: Path) ->
     assert list(tmp_path.iterdir()) == []
 
 
-def test_unreadable_clusters_are_named(tmp_path: Path) -> None:
+def test_a_missing_invalid_or_newer_manifest_is_reported(tmp_path: Path) -> None:
     with pytest.raises(UnreadableCluster, match="is not a cluster directory"):
         read_manifest(tmp_path)
     (tmp_path / "cluster.json").write_text('{"id": 7}')
@@ -179,9 +179,7 @@ def test_unreadable_clusters_are_named(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("harm", [Path.unlink, lambda path: path.write_bytes(b"{"), lambda path: path.write_bytes(b"")])
-def test_a_lost_cluster_json_is_written_again_from_what_the_nodes_know(
-    tmp_path: Path, harm: Callable[[Path], object]
-) -> None:
+def test_a_lost_cluster_json_is_rebuilt_from_the_nodes_files(tmp_path: Path, harm: Callable[[Path], object]) -> None:
     manifest = create_cluster(small_file(4, 1), tmp_path)
     layout = Layout(tmp_path / ".swarmtui")
     manifest, _ = make_node(layout, manifest, NodeEntry(id="late", name="n10b", role=NodeRole.WORKER, address=""))
@@ -197,7 +195,7 @@ def test_a_lost_cluster_json_is_written_again_from_what_the_nodes_know(
     assert decode_json(layout.manifest.read_bytes(), Manifest) == manifest
 
 
-def test_a_manifest_that_may_not_be_read_is_named_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_permission_error_names_the_manifest_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def deny(path: Path) -> bytes:
         raise PermissionError(errno.EACCES, os.strerror(errno.EACCES), str(path))
 
@@ -207,10 +205,10 @@ def test_a_manifest_that_may_not_be_read_is_named_once(tmp_path: Path, monkeypat
     assert str(unreadable.value) == f"{tmp_path / 'cluster.json'} cannot be read: Permission denied"
 
 
-# ---------------------------------------------------------------------------------------------------------- before a start
+# ------------------------------------------------------------------------------------------------------- before a start
 
 
-def test_a_managers_directory_that_is_gone_is_never_made_again(tmp_path: Path) -> None:
+def test_a_lost_manager_directory_is_never_recreated(tmp_path: Path) -> None:
     manifest = create_cluster(small_file(3, 1), tmp_path)
     layout = Layout(tmp_path / ".swarmtui")
     shutil.rmtree(layout.node("n2").directory)
@@ -230,7 +228,7 @@ def test_a_manager_that_lost_its_log_is_not_started(tmp_path: Path) -> None:
     assert "has lost its log" in repair_node(layout, manifest.nodes[0], manifest)
 
 
-def test_another_nodes_directory_is_not_run_under_this_ones_name(tmp_path: Path) -> None:
+def test_a_directory_with_another_nodes_data_is_refused(tmp_path: Path) -> None:
     """If two swapped directories were started, `kill n1` would kill n2."""
     manifest = create_cluster(small_file(3, 1), tmp_path)
     layout = Layout(tmp_path / ".swarmtui")
@@ -240,8 +238,8 @@ def test_another_nodes_directory_is_not_run_under_this_ones_name(tmp_path: Path)
     shutil.rmtree(n1)
     shutil.copytree(n2, n1)
     assert repair_node(layout, manifest.nodes[0], manifest) == (
-        f"its directory {n1} belongs to n2; restore the original, or run swarmtui node rm --force n1 && swarmtui swarm join "
-        "--role manager --name n1 --label zone=a"
+        f"its directory {n1} belongs to n2; restore the original, or run swarmtui node rm --force n1 && "
+        "swarmtui swarm join --role manager --name n1 --label zone=a"
     )
     for here in (n2, n4):
         shutil.rmtree(here)
@@ -253,7 +251,7 @@ def test_another_nodes_directory_is_not_run_under_this_ones_name(tmp_path: Path)
     assert repair_node(layout, manifest.nodes[2], manifest) == ""
 
 
-def test_a_workers_directory_is_made_again_with_the_same_id(tmp_path: Path) -> None:
+def test_a_lost_worker_directory_is_recreated_with_the_same_id(tmp_path: Path) -> None:
     manifest = create_cluster(small_file(3, 1), tmp_path)
     layout = Layout(tmp_path / ".swarmtui")
     worker = manifest.nodes[3]
@@ -265,7 +263,7 @@ def test_a_workers_directory_is_made_again_with_the_same_id(tmp_path: Path) -> N
     assert sorted(path.name for path in layout.nodes.iterdir()) == ["n1", "n2", "n3", "n4"]
 
 
-def test_certificates_past_half_their_life_are_renewed_and_stay_the_same_persons(tmp_path: Path) -> None:
+def test_certificates_past_half_their_life_are_renewed_with_the_same_identity(tmp_path: Path) -> None:
     manifest = create_cluster(small_file(1, 1), tmp_path)
     layout = Layout(tmp_path / ".swarmtui")
     before = {path: path.read_bytes() for path in layout.directory.rglob("*.pem") if path.parent != layout.authority}

@@ -36,7 +36,7 @@ OTHERS = Configuration((Member("a", "n1", "127.0.0.1:1"),))
 
 
 @pytest.fixture
-def born(tmp_path: Path) -> tuple[Layout, Manifest]:
+def created(tmp_path: Path) -> tuple[Layout, Manifest]:
     return Layout(tmp_path / ".swarmtui"), create_cluster(small_file(2, 1), tmp_path)
 
 
@@ -44,8 +44,8 @@ def entry(name: str, role: NodeRole = NodeRole.WORKER, address: str = "") -> Nod
     return NodeEntry(id=f"id{name}", name=name, role=role, address=address)
 
 
-def test_a_manager_that_joins_has_a_certificate_and_an_empty_log(born: tuple[Layout, Manifest]):
-    layout, manifest = born
+def test_a_manager_that_joins_has_a_certificate_and_an_empty_log(created: tuple[Layout, Manifest]):
+    layout, manifest = created
     manifest, made = make_node(layout, manifest, entry("n9", NodeRole.MANAGER))
     assert read_manifest(layout.directory) == manifest
     assert made.address not in [node.address for node in manifest.nodes if node.name != "n9"]
@@ -55,8 +55,8 @@ def test_a_manager_that_joins_has_a_certificate_and_an_empty_log(born: tuple[Lay
     storage.close()
 
 
-def test_a_name_and_an_address_belong_to_one_node(born: tuple[Layout, Manifest]):
-    layout, manifest = born
+def test_a_duplicate_name_or_address_is_refused(created: tuple[Layout, Manifest]):
+    layout, manifest = created
     with pytest.raises(NodeChangeRefused, match="node n1 already exists"):
         make_node(layout, manifest, entry("n1"))
     with pytest.raises(NodeChangeRefused, match="is the address of n1"):
@@ -66,9 +66,9 @@ def test_a_name_and_an_address_belong_to_one_node(born: tuple[Layout, Manifest])
 
 
 @pytest.mark.parametrize("address", ["0.0.0.0:7199", "10.0.0.1:7199", "n9.example:7199", "127.0.0.1:0"])
-def test_nothing_listens_but_on_loopback(born: tuple[Layout, Manifest], address: str):
+def test_an_address_outside_loopback_is_refused(created: tuple[Layout, Manifest], address: str):
     """The host must check this itself, because any program can call it without the command line."""
-    layout, manifest = born
+    layout, manifest = created
     with pytest.raises(NodeChangeRefused, match="expected a loopback address"):
         make_node(layout, manifest, entry("n9", address=address))
     with pytest.raises(NodeChangeRefused, match="expected a loopback address"):
@@ -76,8 +76,8 @@ def test_nothing_listens_but_on_loopback(born: tuple[Layout, Manifest], address:
     assert not layout.node("n9").directory.exists()
 
 
-def test_a_directory_that_a_crash_left_over_is_not_taken_for_the_node(born: tuple[Layout, Manifest], monkeypatch):
-    layout, manifest = born
+def test_a_directory_left_by_a_crash_is_replaced(created: tuple[Layout, Manifest], monkeypatch):
+    layout, manifest = created
     with monkeypatch.context() as crashing:
         crashing.setattr(
             node_directories, "write_manifest", lambda layout, manifest: (_ for _ in ()).throw(OSError(5, "power"))
@@ -91,16 +91,16 @@ def test_a_directory_that_a_crash_left_over_is_not_taken_for_the_node(born: tupl
     assert known.id == "another"
 
 
-def test_a_forgotten_node_leaves_nothing(born: tuple[Layout, Manifest]):
-    layout, manifest = born
+def test_removing_a_node_deletes_its_entry_and_directory(created: tuple[Layout, Manifest]):
+    layout, manifest = created
     after = forget_node(layout, manifest, manifest.nodes[2])
     assert [node.name for node in after.nodes] == ["n1", "n2"]
     assert read_manifest(layout.directory) == after
     assert not layout.node("n3").directory.exists()
 
 
-def test_a_promoted_worker_gets_a_log_of_a_new_member_and_a_demoted_one_forgets_it(born: tuple[Layout, Manifest]):
-    layout, manifest = born
+def test_each_promotion_creates_a_new_log_and_demotion_discards_it(created: tuple[Layout, Manifest]):
+    layout, manifest = created
     worker = manifest.nodes[2]
     manifest = change_role(layout, manifest, worker, NodeRole.MANAGER, 1, 10)
     manager = manifest.nodes[2]
@@ -122,8 +122,8 @@ def test_a_promoted_worker_gets_a_log_of_a_new_member_and_a_demoted_one_forgets_
         assert opened.obsolete_raft_directories() == [own.directory / "raft-1"]
 
 
-def test_a_role_for_a_node_whose_directory_is_lost_is_noted_and_its_start_says_the_rest(born: tuple[Layout, Manifest]):
-    layout, manifest = born
+def test_a_role_change_is_recorded_even_if_the_nodes_directory_is_lost(created: tuple[Layout, Manifest]):
+    layout, manifest = created
     for path, role in (("n3", NodeRole.MANAGER), ("n2", NodeRole.WORKER)):
         shutil.rmtree(layout.node(path).directory)
         known = manifest.node(path)
@@ -136,8 +136,8 @@ def test_a_role_for_a_node_whose_directory_is_lost_is_noted_and_its_start_says_t
     assert known == worker
 
 
-def test_a_full_disk_or_a_broken_authority_is_a_reason_and_not_the_end_of_the_host(born: tuple[Layout, Manifest]):
-    layout, manifest = born
+def test_a_broken_certificate_authority_refuses_the_change(created: tuple[Layout, Manifest]):
+    layout, manifest = created
     layout.authority_key.write_text("no key")
     with pytest.raises(NodeChangeRefused, match="n3 cannot become a manager: invalid CA certificate or key"):
         change_role(layout, manifest, manifest.nodes[2], NodeRole.MANAGER, 1, 10)
@@ -146,9 +146,9 @@ def test_a_full_disk_or_a_broken_authority_is_a_reason_and_not_the_end_of_the_ho
     assert read_manifest(layout.directory) == manifest
 
 
-def test_a_log_that_node_json_names_is_never_made_again(born: tuple[Layout, Manifest]):
+def test_a_log_that_node_json_refers_to_is_never_recreated(created: tuple[Layout, Manifest]):
     """The host died between writing node.json and cluster.json, and the node has since voted and lost its log."""
-    layout, manifest = born
+    layout, manifest = created
     worker = manifest.nodes[2]
     change_role(layout, manifest, worker, NodeRole.MANAGER, 1, 10)
     log = layout.node("n3").directory / "raft-1"
@@ -160,8 +160,8 @@ def test_a_log_that_node_json_names_is_never_made_again(born: tuple[Layout, Mani
     assert "node rm --force n3" in repair_node(layout, again.nodes[2], again)
 
 
-def test_cluster_json_follows_what_the_nodes_themselves_say(born: tuple[Layout, Manifest]):
-    layout, manifest = born
+def test_cluster_json_is_updated_from_the_nodes_own_files(created: tuple[Layout, Manifest]):
+    layout, manifest = created
     moved, n1 = move_node(layout, manifest, manifest.nodes[0], "127.0.0.1:9")
     assert n1.address == "127.0.0.1:9"
     node_directories.write_manifest(layout, manifest)  # as if the host had crashed before updating it
@@ -169,7 +169,7 @@ def test_cluster_json_follows_what_the_nodes_themselves_say(born: tuple[Layout, 
     assert read_manifest(layout.directory) == moved
 
 
-def test_an_old_record_brings_no_role_back():
+def test_an_outdated_record_does_not_change_the_role():
     known = attrs.evolve(entry("n3"), role_version=20)
     old = Node(id="idn3", spec=NodeSpec(), role=NodeRole.MANAGER, promotions=1, version=10)
     assert not has_new_role(known, old)
@@ -177,8 +177,8 @@ def test_an_old_record_brings_no_role_back():
     assert not has_new_role(known, attrs.evolve(old, version=21, role=NodeRole.WORKER, promotions=0))
 
 
-def test_the_format_is_written_so_that_the_first_release_refuses_the_directory(born: tuple[Layout, Manifest]) -> None:
-    layout, _ = born
+def test_a_manifest_of_the_first_release_gets_a_newer_format_number(created: tuple[Layout, Manifest]) -> None:
+    layout, _ = created
     written = json.loads(layout.manifest.read_text())
     written.pop("format", None)
     layout.manifest.write_text(json.dumps(written))  # as the first release wrote it

@@ -62,7 +62,7 @@ def cluster(tmp_path: Path) -> Cluster:
     return Cluster(Layout(tmp_path / ".swarmtui"), manifest)
 
 
-def test_every_manager_is_looked_at_without_running_it(cluster: Cluster) -> None:
+def test_survey_reports_intact_lost_damaged_and_running_managers(cluster: Cluster) -> None:
     cluster.put("n1", 5, 4)
     cluster.lose("n2")
     segment = cluster.layout.node("n3").directory / "raft" / "00000001.log"
@@ -85,7 +85,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Callable[[float], None]:
     return lambda now: monkeypatch.setattr("swarmtui.host.provision.recovery.wall_time", lambda: now)
 
 
-def test_what_the_log_holds_is_kept_committed_or_not(cluster: Cluster, clock: Callable[[float], None]) -> None:
+def test_recovery_keeps_uncommitted_entries(cluster: Cluster, clock: Callable[[float], None]) -> None:
     clock(0.0)
     cluster.put("n1", 6, 3)
     epoch = force_new_cluster(cluster.layout.directory, "n1")
@@ -102,9 +102,7 @@ def test_what_the_log_holds_is_kept_committed_or_not(cluster: Cluster, clock: Ca
     assert again.index == epoch.index + INDEXES_SKIPPED
 
 
-def test_of_two_epochs_begun_with_the_same_entries_the_later_is_above(
-    cluster: Cluster, clock: Callable[[float], None]
-) -> None:
+def test_a_later_epoch_starts_at_a_higher_index_and_term(cluster: Cluster, clock: Callable[[float], None]) -> None:
     """Otherwise agents that had seen n1's terms would ignore n2 forever."""
     now = cluster.manifest.created_at
     for name, last in (("n1", 9), ("n2", 5)):
@@ -118,7 +116,9 @@ def test_of_two_epochs_begun_with_the_same_entries_the_later_is_above(
     assert (second.index, second.term) == reached_by(now + 60)
 
 
-def test_who_was_put_out_is_not_started_and_cannot_begin_anew(cluster: Cluster, clock: Callable[[float], None]) -> None:
+def test_a_removed_manager_can_neither_start_nor_be_recovered_from(
+    cluster: Cluster, clock: Callable[[float], None]
+) -> None:
     clock(0.0)
     nodes = {node.name: node for node in cluster.manifest.nodes}
     assert why_removed(cluster.layout, cluster.manifest, nodes["n2"]) == ""
@@ -133,7 +133,7 @@ def test_who_was_put_out_is_not_started_and_cannot_begin_anew(cluster: Cluster, 
 
 
 @pytest.mark.parametrize("what", ["running", "lost", "damaged", "worker", "nobody"])
-def test_what_cannot_begin_anew_is_refused_and_nothing_changes(cluster: Cluster, what: str) -> None:
+def test_recovery_from_an_unusable_node_is_refused_and_changes_nothing(cluster: Cluster, what: str) -> None:
     name, reason = {
         "running": ("n1", "this node is already running"),
         "lost": ("n1", "does not exist"),
@@ -161,7 +161,7 @@ def begin_start_of(cluster: Cluster, name: str) -> None:
     record_start(own.directory, own.raft_of(node), Seen(member=node.member_id), 1)
 
 
-def test_a_copy_that_was_put_back_is_no_manager_that_can_be_started(cluster: Cluster, tmp_path: Path) -> None:
+def test_a_manager_replaced_by_an_older_copy_counts_as_lost(cluster: Cluster, tmp_path: Path) -> None:
     """Counting such a manager as recoverable would wrongly block `--force-new-cluster`."""
     own = cluster.layout.node("n2").directory
     cluster.put("n2", 5, 4)

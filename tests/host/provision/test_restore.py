@@ -82,7 +82,7 @@ def state_of(layout: Layout, manifest: Manifest, name: str) -> tuple[RaftStorage
     return storage, replay_log(storage)
 
 
-def test_every_manager_is_born_with_the_same_state(backup: Path, tmp_path: Path) -> None:
+def test_every_restored_manager_starts_with_the_same_state(backup: Path, tmp_path: Path) -> None:
     read = read_backup(backup)
     base = _directory(tmp_path / "new")
     manifest = create_cluster(small_file(5, 1), base, plant=Planter(read))
@@ -111,7 +111,7 @@ def test_every_manager_is_born_with_the_same_state(backup: Path, tmp_path: Path)
     assert (cluster.id, cluster.name, cluster.shutting_down) == (manifest.id, "test", False)
 
 
-def test_a_backup_restored_twice_gives_no_version_twice(backup: Path, tmp_path: Path) -> None:
+def test_restoring_a_backup_twice_never_repeats_a_version(backup: Path, tmp_path: Path) -> None:
     """Versions serve as fencing tokens, so a repeated version would admit a late write from the other cluster."""
     read = read_backup(backup)
     state, old = read.state, read.head.manifest
@@ -140,7 +140,7 @@ def test_locks_of_the_old_cluster_are_free_in_the_new_one(backup: Path, tmp_path
     assert (store.get(KeyValue, "locks/deploy"), store.all(Lease)) == (None, [])
 
 
-def test_without_a_file_nodes_and_settings_are_as_they_were(backup: Path) -> None:
+def test_without_a_cluster_file_the_backups_nodes_and_settings_are_used(backup: Path) -> None:
     read = read_backup(backup)
     wish = cluster_file_of(read.head)
     assert [(node.name, node.role, node.address) for node in wish.nodes] == [
@@ -150,7 +150,7 @@ def test_without_a_file_nodes_and_settings_are_as_they_were(backup: Path) -> Non
     assert wish.services == {}
 
 
-def test_what_was_changed_of_a_node_since_it_was_made_is_kept(backup: Path, tmp_path: Path) -> None:
+def test_a_nodes_changed_availability_and_labels_are_restored(backup: Path, tmp_path: Path) -> None:
     read = read_backup(backup)
     old = read.head.manifest
     changed = {
@@ -169,7 +169,7 @@ def test_what_was_changed_of_a_node_since_it_was_made_is_kept(backup: Path, tmp_
     assert born[n3.id].spec.labels == n3.labels
 
 
-def test_a_crash_while_it_is_created_leaves_no_cluster(backup: Path, tmp_path: Path) -> None:
+def test_a_crash_during_a_restore_leaves_no_cluster(backup: Path, tmp_path: Path) -> None:
     read = read_backup(backup)
     base = _directory(tmp_path / "new")
 
@@ -184,7 +184,7 @@ def test_a_crash_while_it_is_created_leaves_no_cluster(backup: Path, tmp_path: P
     assert (base / ".swarmtui").is_dir()
 
 
-def test_a_state_that_is_none_is_refused(backup: Path, tmp_path: Path) -> None:
+def test_a_backup_with_an_invalid_state_is_refused(backup: Path, tmp_path: Path) -> None:
     head = read_backup(backup).head
     for name, pieces in (("rubbish", [b"rubbish" * 9]), ("half", list(saved_store().freeze().chunks())[:-1])):
         writer = BackupWriter(tmp_path / name, head)
@@ -231,7 +231,7 @@ def damage(layout: Layout, name: str) -> None:
     segment.write_bytes(data)
 
 
-def test_a_copy_is_read_from_the_manager_that_knows_most_and_can_be_read(copied: tuple[Layout, Manifest]) -> None:
+def test_a_copy_is_read_from_its_most_advanced_readable_manager(copied: tuple[Layout, Manifest]) -> None:
     layout, _ = copied
     assert (read_copy(layout.directory).head.saved_by, read_copy(layout.directory).state.index) == ("n2", 9)
     damage(layout, "n2")
@@ -243,7 +243,7 @@ def test_a_copy_is_read_from_the_manager_that_knows_most_and_can_be_read(copied:
 
 
 @pytest.mark.parametrize("crash_at", ["", "state of n2", "put the old one away", "rename", "sync the name"])
-def test_a_copy_gives_way_to_what_is_made_of_it_and_a_crash_loses_neither(
+def test_replacing_a_copy_keeps_its_keys_and_volumes_across_a_crash(
     copied: tuple[Layout, Manifest], crash_at: str
 ) -> None:
     layout, old = copied
@@ -280,7 +280,7 @@ def test_a_copy_gives_way_to_what_is_made_of_it_and_a_crash_loses_neither(
     assert [path.name for path in base.iterdir()] == [".swarmtui"]
 
 
-def test_what_is_no_file_is_refused_at_once(tmp_path: Path) -> None:
+def test_a_pipe_or_an_unrelated_directory_is_refused_as_a_backup(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe.swarm")
     with pytest.raises(CreationFailed, match=r"pipe\.swarm is a pipe"):
         read_backup(tmp_path / "pipe.swarm")
