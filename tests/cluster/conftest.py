@@ -21,6 +21,7 @@ import swarmtui
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import GetStatus
+from tests.container_engine import OwnEngine
 from tests.forked import forks
 
 T = TypeVar("T")
@@ -283,6 +284,13 @@ def cluster(tmp_path: Path) -> Iterator[RealCluster]:
     real = RealCluster(tmp_path)
     yield real
     ended(real)
+
+
+@pytest.fixture
+def project(cluster: RealCluster, engine: OwnEngine) -> RealCluster:
+    """A cluster directory whose commands use the tests' own container engine."""
+    cluster.environment["DOCKER_HOST"] = engine.address
+    return cluster
 
 
 @pytest.fixture(scope="module")

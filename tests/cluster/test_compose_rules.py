@@ -2,31 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import box, compose, page
-from tests.container_engine import OwnEngine, own_engine, why_none
+from tests.container_engine import OwnEngine, why_none
 from tests.ports import free_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
 
 COUNT_STARTS = 'test -z "$$BAD" || exit 1; echo -n s >> /word; echo started; exec httpd -f -p 80 -h /'
 QUICK = {"update_config": {"monitor": "1ms"}}
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    with own_engine() as engine:
-        yield engine
-
-
-@pytest.fixture
-def project(cluster: RealCluster, engine: OwnEngine) -> RealCluster:
-    cluster.environment["DOCKER_HOST"] = engine.address
-    return cluster
 
 
 def wait_starts(engine: OwnEngine, count: int) -> None:

@@ -4,29 +4,16 @@ from __future__ import annotations
 
 import json
 import subprocess
-from collections.abc import Iterator
 from urllib.request import urlopen
 
 import psutil
 import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
-from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none
+from tests.container_engine import IMAGE, OwnEngine, why_none
 from tests.ports import free_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_none()), reason=why_none())]
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    with own_engine() as engine:
-        yield engine
-
-
-@pytest.fixture
-def project(cluster: RealCluster, engine: OwnEngine) -> RealCluster:
-    cluster.environment["DOCKER_HOST"] = engine.address
-    return cluster
 
 
 def page(port: int) -> str:

@@ -4,29 +4,16 @@ from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Iterator
 
 import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import box, compose
-from tests.container_engine import OwnEngine, own_engine, why_none
+from tests.container_engine import OwnEngine, why_none
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
 
 COUNT_STARTS = "trap 'sleep 0.5; exit 0' TERM; echo -n s >> /starts; echo started $$(cat /starts); sleep 300 & wait"
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    with own_engine() as engine:
-        yield engine
-
-
-@pytest.fixture
-def project(cluster: RealCluster, engine: OwnEngine) -> RealCluster:
-    cluster.environment["DOCKER_HOST"] = engine.address
-    return cluster
 
 
 def wait_starts(project: RealCluster, count: int) -> None:

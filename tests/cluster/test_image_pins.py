@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import compose
-from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none
+from tests.container_engine import IMAGE, OwnEngine, why_none
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
 
@@ -20,12 +18,6 @@ WEB = {
     "stop_grace_period": "0s",
     "deploy": {"update_config": {"failure_action": "rollback", "monitor": "1s"}, "rollback_config": {"monitor": "1s"}},
 }
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    with own_engine() as engine:
-        yield engine
 
 
 def test_restarts_and_rollbacks_keep_the_image_and_only_an_update_takes_a_newer_one(

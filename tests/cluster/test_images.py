@@ -11,11 +11,10 @@ import pytest
 from swarmtui.commands.images.build_context import BuildContext
 from swarmtui.project.compose.build import Build
 from tests.cluster.conftest import RealCluster, wait_for
-from tests.cluster.test_containers import box, compose, engine, project, start_command
+from tests.cluster.test_containers import box, compose, start_command
 from tests.commands.images.test_build import IGNORED, make_files
 from tests.container_engine import IMAGE, OwnEngine, why_none
 
-__all__ = ["engine", "project"]
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
 COPY_ALL = f"FROM {IMAGE}\nCOPY . /app\n"
 

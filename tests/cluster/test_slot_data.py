@@ -12,7 +12,7 @@ import pytest
 
 from tests.cluster.conftest import RealCluster, ended, wait_for
 from tests.cluster.test_containers import box, compose
-from tests.container_engine import OwnEngine, own_engine, why_none
+from tests.container_engine import OwnEngine
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -137,14 +137,6 @@ def test_only_a_slots_own_data_is_waited_for(cluster: RealCluster) -> None:
     for service, count in (("uploads", 2), ("files", 1), ("overlaps", 1)):
         wait_started(cluster, service, count, on={"n3"})
     assert shared_by(cluster) == {"uploads", "files", "overlaps"}
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    if why := why_none():
-        pytest.skip(why)
-    with own_engine() as engine:
-        yield engine
 
 
 def container(mount: str) -> dict[str, object]:

@@ -30,12 +30,6 @@ def engine() -> Iterator[OwnEngine]:
         yield engine
 
 
-@pytest.fixture
-def project(cluster: RealCluster, engine: OwnEngine) -> RealCluster:
-    cluster.environment["DOCKER_HOST"] = engine.address
-    return cluster
-
-
 def database(slot: str = "{{.Task.Slot}}", **more: object) -> dict[str, object]:
     mounts = ["/cache", "./out:/out"]
     return box(COUNT_STARTS, image=DATABASE, volumes=mounts, environment={"SLOT": slot}, restart="always", **more)
