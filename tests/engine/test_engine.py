@@ -77,7 +77,9 @@ def test_with_only_podman_installed_its_socket_unit_is_named(tmp_path: Path) -> 
         ({"DOCKER_CONTEXT": "gone"}, "the docker context gone does not exist"),
     ],
 )
-def test_a_remote_or_invalid_engine_address_is_refused(tmp_path: Path, environment: Mapping[str, str], sentence: str) -> None:
+def test_a_remote_or_invalid_engine_address_is_refused(
+    tmp_path: Path, environment: Mapping[str, str], sentence: str
+) -> None:
     with pytest.raises(NoEngine, match=sentence):
         find_engine({"HOME": str(tmp_path), **environment})
 
