@@ -68,24 +68,24 @@ class _Registry(Mapping[tuple[str, ...], Command]):
     """Maps command names to commands, importing each module on first use."""
 
     def __init__(self) -> None:
-        self._homes = {tuple(words.split()): module for module, text in MODULES for words in text.split(", ")}
-        self._read: dict[tuple[str, ...], Command] = {}
+        self._modules = {tuple(words.split()): module for module, text in MODULES for words in text.split(", ")}
+        self._loaded: dict[tuple[str, ...], Command] = {}
 
     def __getitem__(self, name: tuple[str, ...]) -> Command:
-        home = self._homes[name]
-        if name not in self._read:
-            module = import_module(f"swarmtui.commands.verbs.{home}")
-            self._read.update((command.name, command) for command in module.COMMANDS)
-        return self._read[name]
+        module_name = self._modules[name]
+        if name not in self._loaded:
+            module = import_module(f"swarmtui.commands.verbs.{module_name}")
+            self._loaded.update((command.name, command) for command in module.COMMANDS)
+        return self._loaded[name]
 
     def __iter__(self) -> Iterator[tuple[str, ...]]:
-        return iter(self._homes)
+        return iter(self._modules)
 
     def __len__(self) -> int:
-        return len(self._homes)
+        return len(self._modules)
 
     def __contains__(self, name: object) -> bool:
-        return name in self._homes
+        return name in self._modules
 
 
 REGISTRY: Mapping[tuple[str, ...], Command] = _Registry()

@@ -91,7 +91,7 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
         await rest.run()
         if rest.error is not None:
             app.call_later(app.exit)
-        elif notes := [item.text for item in rest.said.items if isinstance(item, Failure | Note)]:
+        elif notes := [item.text for item in rest.buffer.items if isinstance(item, Failure | Note)]:
             app.call_later(app.notify, " · ".join(notes), severity="warning", timeout=10)
 
     def link() -> Backend:

@@ -74,7 +74,7 @@ def _selects_only(parsed: Parsed, directory: Path | None) -> bool:
 
 
 async def run_captured(
-    cluster: Cluster, words: Sequence[str], *, stays: bool = True, request_log: RequestLog | None = None
+    cluster: Cluster, words: Sequence[str], *, stays_connected: bool = True, request_log: RequestLog | None = None
 ) -> Answer:
     """Run a command line on this cluster and capture its output. Failures are returned, never raised."""
     if refused := refuse_other_cluster(words, cluster.directory):
@@ -82,7 +82,7 @@ async def run_captured(
 
     async def run(command: Command, arguments: Arguments, out: Output) -> None:
         place = Place(selector=None, start=cluster.directory.parent, environment=os.environ)
-        context = Context(out=out, place=place, machine=ThisMachine(), found=cluster, stays=stays)
+        context = Context(out=out, place=place, machine=ThisMachine(), found=cluster, stays_connected=stays_connected)
         if request_log is not None:
             context.request_log = request_log
         await run_connected(command, context, arguments)
@@ -107,7 +107,9 @@ async def run_captured_on_docker(swarm: DockerSwarm, words: Sequence[str], agree
 
     async def run(command: Command, arguments: Arguments, out: Output) -> None:
         place = Place(None, Path(), os.environ, docker=DockerTarget(swarm.context, swarm.write))
-        context = Context(out=out, place=place, machine=ThisMachine(), found_swarm=swarm, confirm=confirm, stays=True)
+        context = Context(
+            out=out, place=place, machine=ThisMachine(), found_swarm=swarm, confirm=confirm, stays_connected=True
+        )
         await run_on_docker(command, context, arguments)
 
     answer = await _capture(words, run, lambda: trio.move_on_after(COMMAND_TIMEOUT_S), swarm.context)
@@ -151,8 +153,8 @@ async def _capture(
             tuple(out.getvalue().splitlines()),
             f"timed out after {COMMAND_TIMEOUT_S:g} s; the operation may still complete",
         )
-    said = error_stream.getvalue().strip()
-    return Answer(code, tuple(out.getvalue().splitlines()), said.replace("swarmtui: ", ""))
+    stderr = error_stream.getvalue().strip()
+    return Answer(code, tuple(out.getvalue().splitlines()), stderr.replace("swarmtui: ", ""))
 
 
 def console_command_names() -> tuple[str, ...]:

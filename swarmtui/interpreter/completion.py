@@ -54,18 +54,18 @@ def completions(words: Sequence[str], names: NameLookup) -> list[Completion]:
     """Return the completions of the last word."""
     if not words:
         return []
-    *before, begun = words
-    return [found for found in _candidates(before, begun, names) if found.word.startswith(begun) or found == FILE]
+    *before, typed = words
+    return [found for found in _candidates(before, typed, names) if found.word.startswith(typed) or found == FILE]
 
 
-def _candidates(before: list[str], begun: str, names: NameLookup) -> Iterator[Completion]:
+def _candidates(before: list[str], typed: str, names: NameLookup) -> Iterator[Completion]:
     cluster = ""
     while before and before[0].startswith("-"):  # the global options
         flag, equals, value = before.pop(0).partition("=")
         option = _find_option(flag, GLOBAL_OPTIONS)
         if option is not None and not option.is_flag:
             if not before and not equals:
-                yield from _complete_value(option, begun, names, "")
+                yield from _complete_value(option, typed, names, "")
                 return
             value = value if equals else before.pop(0)
             names = _no_names if option.name == "docker" else names
@@ -77,13 +77,13 @@ def _candidates(before: list[str], begun: str, names: NameLookup) -> Iterator[Co
         prefix = (*prefix, before.pop(0))
     if not before:
         yield from _complete_subcommand(prefix)
-        if not prefix and begun.startswith("-"):
+        if not prefix and typed.startswith("-"):
             yield from _complete_flag((*COMMON, *DOCKER_OPTIONS), ())
     if prefix in INDEX:
-        yield from _complete_argument(INDEX[prefix], before, begun, names, cluster)
+        yield from _complete_argument(INDEX[prefix], before, typed, names, cluster)
 
 
-def _no_names(cluster: str, kind: str, begun: str) -> Iterable[Completion]:
+def _no_names(cluster: str, kind: str, typed: str) -> Iterable[Completion]:
     """Offer no names for a Docker swarm, because pressing Tab must not log in to another machine."""
     return ()
 
@@ -99,7 +99,7 @@ def _complete_subcommand(prefix: tuple[str, ...]) -> Iterator[Completion]:
 
 
 def _complete_argument(
-    entry: IndexedCommand, before: Sequence[str], begun: str, names: NameLookup, cluster: str
+    entry: IndexedCommand, before: Sequence[str], typed: str, names: NameLookup, cluster: str
 ) -> Iterator[Completion]:
     options = [*(word for word in entry.parameters if word.flags), *common_options(entry)]
     values: list[str] = []
@@ -118,17 +118,17 @@ def _complete_argument(
             waiting = option if option is not None and not option.is_flag and "=" not in word else None
         else:
             values.append(word)
-    flag, equals, value = begun.partition("=")
+    flag, equals, value = typed.partition("=")
     if waiting is not None:
-        yield from _complete_value(waiting, begun, names, cluster)
-    elif begun.startswith("-") and equals:
+        yield from _complete_value(waiting, typed, names, cluster)
+    elif typed.startswith("-") and equals:
         option = _find_option(flag, options)
         found = _complete_value(option, value, names, cluster) if option is not None else ()
         yield from (Completion(f"{flag}={one.word}", one.text) for one in found if one.word)
-    elif begun.startswith("-"):
+    elif typed.startswith("-"):
         yield from _complete_flag(options, before)
     elif (parameter := _positional_at(entry, len(values))) is not None:
-        yield from (one for one in _complete_value(parameter, begun, names, cluster) if one.word not in values)
+        yield from (one for one in _complete_value(parameter, typed, names, cluster) if one.word not in values)
     elif values and any(word.rest for word in entry.parameters):
         yield FILE  # a program and its arguments
 
@@ -152,11 +152,11 @@ def _positional_at(entry: IndexedCommand, position: int) -> IndexedParameter | N
     return places[-1] if places and places[-1].repeated else None
 
 
-def _complete_value(parameter: IndexedParameter, begun: str, names: NameLookup, cluster: str) -> Iterator[Completion]:
+def _complete_value(parameter: IndexedParameter, typed: str, names: NameLookup, cluster: str) -> Iterator[Completion]:
     """Yield a parameter's possible values. Lower-case words in its metavar, as in `manager|worker`, are literals."""
     yield from (Completion(word) for word in parameter.metavar.split("|") if word == word.lower())
     if parameter.completes == "file":
         yield FILE
     elif parameter.completes:
         end = "=" if "=" in parameter.metavar else ""
-        yield from (Completion(found.word + end, found.text) for found in names(cluster, parameter.completes, begun))
+        yield from (Completion(found.word + end, found.text) for found in names(cluster, parameter.completes, typed))

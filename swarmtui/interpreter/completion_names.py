@@ -21,7 +21,7 @@ class Completion(NamedTuple):
     text: str = ""
 
 
-def complete_names(cluster: str, kind: str, begun: str) -> Iterator[Completion]:
+def complete_names(cluster: str, kind: str, typed: str) -> Iterator[Completion]:
     """Yield the names of objects of this kind. Yield nothing if the cluster is not running or does not respond."""
     if kind == "cluster":
         from swarmtui.client.discovery import list_clusters
@@ -30,7 +30,7 @@ def complete_names(cluster: str, kind: str, begun: str) -> Iterator[Completion]:
     elif kind == "context":
         yield from (Completion(name, "Docker context") for name in _docker_contexts())
     elif cluster or os.environ.get("SWARMTUI_CLUSTER") or cluster_seems_running():
-        yield from _fetch_names_blocking(cluster, kind, begun)
+        yield from _fetch_names_blocking(cluster, kind, typed)
 
 
 def _docker_contexts() -> list[str]:
@@ -67,21 +67,21 @@ def _default_cluster_seems_running() -> bool:
     return any(os.path.exists(os.path.expanduser(f"{state}/swarmtui/demo/{HOST_FILE}")) for state in states)
 
 
-def _fetch_names_blocking(cluster: str, kind: str, begun: str) -> list[Completion]:
+def _fetch_names_blocking(cluster: str, kind: str, typed: str) -> list[Completion]:
     import trio
 
     from swarmtui.util.errors import ExpectedError
     from swarmtui.util.exception_groups import leading_error
 
     try:
-        return trio.run(_connect_and_fetch, cluster, kind, begun)
+        return trio.run(_connect_and_fetch, cluster, kind, typed)
     except Exception as group:
         if not isinstance(leading_error(group), ExpectedError):
             raise
         return []
 
 
-async def _connect_and_fetch(cluster: str, kind: str, begun: str) -> list[Completion]:
+async def _connect_and_fetch(cluster: str, kind: str, typed: str) -> list[Completion]:
     from pathlib import Path
 
     import trio
@@ -91,17 +91,17 @@ async def _connect_and_fetch(cluster: str, kind: str, begun: str) -> list[Comple
     machine = ThisMachine()
     async with machine.connect(machine.find(cluster or None, Path(_working_directory()))) as connected:
         with trio.move_on_after(TIMEOUT_S):
-            return await fetch_names(connected, kind, begun)
+            return await fetch_names(connected, kind, typed)
     return []
 
 
-async def fetch_names(cluster: Cluster, kind: str, begun: str) -> list[Completion]:
+async def fetch_names(cluster: Cluster, kind: str, typed: str) -> list[Completion]:
     """Fetch the names of the nodes, services, tasks, stacks, keys, secrets or configs, or of all possible targets."""
     from swarmtui.objects.records import Node, Service, Task
     from swarmtui.wire.node_calls import Consistency
 
     if kind == "key":
-        return [Completion(found.key) for found in await cluster.kv.list(begun, consistency=Consistency.STALE)]
+        return [Completion(found.key) for found in await cluster.kv.list(typed, consistency=Consistency.STALE)]
     if kind in ("secret", "config"):
         return [
             Completion(found.name, kind)

@@ -44,7 +44,7 @@ class PlainProgress:
 
     def __init__(self, stream: IO[str]) -> None:
         self._stream = stream
-        self._said = ""
+        self._last_line = ""
         self._states: dict[str, str] = {}
 
     def show(self, progress: Progress | ProjectProgress) -> None:
@@ -53,15 +53,15 @@ class PlainProgress:
                 if self._states.get(line.name) != line.state:
                     self._states[line.name] = line.state
                     detail = "" if line.mark is SlotMark.FAILED else line.detail  # the error follows in full
-                    self._say(f"{line.name}: {line.state}{_in_parentheses(detail)}")
+                    self._write_line(f"{line.name}: {line.state}{_in_parentheses(detail)}")
             return
         text = progress.text or next((f"{slot.name}: {slot.text}" for slot in progress.slots if slot.trouble), "")
-        said = f"{progress.title}: {progress.running} of {progress.wanted} {progress.word}{_in_parentheses(text)}"
-        if said != self._said:
-            self._said = said
-            self._say(said)
+        summary = f"{progress.title}: {progress.running} of {progress.wanted} {progress.word}{_in_parentheses(text)}"
+        if summary != self._last_line:
+            self._last_line = summary
+            self._write_line(summary)
 
-    def _say(self, text: str) -> None:
+    def _write_line(self, text: str) -> None:
         self._stream.write(one_line(text) + "\n")
         self._stream.flush()
 
@@ -89,23 +89,23 @@ class LiveProgress:
     def show(self, progress: Progress | ProjectProgress) -> None:
         size = self._size()
         if isinstance(progress, ProjectProgress):
-            self._time(progress)
+            self._record_durations(progress)
             rows = self._project_rows(progress, size.lines)
             self._project = None if progress.done else progress
         else:
             rows = _slot_rows(progress, size.lines)
         rows = [(_truncate(text, size.columns - 1), mark) for text, mark in rows]
         if not self._drawn:
-            self._write("".join(f"{self._painted(row)}\n" for row in rows))
+            self._write("".join(f"{self._colourise(row)}\n" for row in rows))
         elif rows != self._drawn:
             # Clearing first would flicker, and in the top row tmux would copy each frame to its history.
-            lines = "".join(f"{self._painted(row)}{_CLEAR_LINE}\n" for row in rows)
-            self._write(f"{self._to_top()}{lines}{_CLEAR_BELOW}")
+            lines = "".join(f"{self._colourise(row)}{_CLEAR_LINE}\n" for row in rows)
+            self._write(f"{self._cursor_to_top()}{lines}{_CLEAR_BELOW}")
         self._drawn = [] if progress.done else rows
 
     def erase(self) -> None:
         if self._drawn:
-            self._write(self._to_top() + _CLEAR_BELOW)
+            self._write(self._cursor_to_top() + _CLEAR_BELOW)
             self._drawn = []
 
     def redraw(self) -> None:
@@ -119,7 +119,7 @@ class LiveProgress:
             self.show(ProjectProgress(self._project.title, self._project.lines, done=True))
         self.erase()
 
-    def _time(self, progress: ProjectProgress) -> None:
+    def _record_durations(self, progress: ProjectProgress) -> None:
         if self._project is None or self._project.title != progress.title:
             self._began, self._took_s = self._clock(), {}
         elapsed_s = self._clock() - self._began
@@ -144,12 +144,12 @@ class LiveProgress:
             rows.append((f"   ... {len(lines) - len(shown)} more", None))
         return rows
 
-    def _painted(self, row: _Row) -> str:
+    def _colourise(self, row: _Row) -> str:
         text, mark = row
         colour = _COLOURS.get(mark, "") if self._colours and mark is not None else ""
         return f"{colour}{text}{_RESET}" if colour else text
 
-    def _to_top(self) -> str:
+    def _cursor_to_top(self) -> str:
         """Return the escape sequence that moves the cursor to the top of the block, allowing for rewrapped lines."""
         columns = self._size().columns
         count = sum(max(1, -(-sum(map(_cell_width, text)) // columns)) for text, _ in self._drawn)

@@ -90,22 +90,22 @@ class Terminal:
             case Listing():
                 if self.form.style is Style.TEMPLATE:
                     item = attrs.evolve(
-                        item, rows=[attrs.evolve(row, values=self._fit(row.values)) for row in item.rows]
+                        item, rows=[attrs.evolve(row, values=self._sanitise(row.values)) for row in item.rows]
                     )
                 if item.live and self.width is not None:
                     self.out.write(_FRESH_SCREEN)
                 for line in listing_lines(item, self.form, quiet=self.quiet, width=self.width):
                     self._write(line)
             case Document():
-                self._document(item)
+                self._write_document(item)
             case Inspection():
-                self._inspection(item)
+                self._write_inspection(item)
             case Line():
-                self._value({item.field: item.text}, item.text)
+                self._write_value({item.field: item.text}, item.text)
             case Note():
-                self._say(one_line(item.text))
+                self._write_error(one_line(item.text))
             case Failure():
-                self._say(f"{PROGRAM}: {one_line(item.text)}")
+                self._write_error(f"{PROGRAM}: {one_line(item.text)}")
         self.out.flush()
         if not isinstance(item, Document):  # task output can come in floods, so leave the redraw to the next update
             self._live.redraw()
@@ -115,40 +115,42 @@ class Terminal:
         self._live.close()
         if text:
             lines = [one_line(line) for line in text.split("\n") if line.strip()]
-            self._say(f"{PROGRAM}: " + "\n  ".join(lines))
+            self._write_error(f"{PROGRAM}: " + "\n  ".join(lines))
 
     def close(self) -> None:
         self._live.close()
 
-    def _document(self, item: Document) -> None:
+    def _write_document(self, item: Document) -> None:
         for_people = self.form.style in (Style.TABLE, Style.PLAIN)
-        if item.goes_on if for_people else not item.value:
+        if item.is_partial if for_people else not item.value:
             return
         if for_people and item.to_error:
             self.out.flush()
             if item.data is None or self.error_is_terminal:
-                self._say(item.text, item.own)
+                self._write_error(item.text, item.prefix_length)
             else:
                 _write_raw(self.error, item.data)
         elif for_people and item.data is not None and not (item.text and self.width is not None):
-            self._bytes(item.data)
+            self._write_bytes(item.data)
         elif item.escapable and self.form.ascii_only:
-            self._value(item.value, escape_non_ascii(item.text))
+            self._write_value(item.value, escape_non_ascii(item.text))
         else:
-            self._value(item.value, item.text, item.own, item.shade)
+            self._write_value(item.value, item.text, item.prefix_length, item.shade)
 
-    def _value(self, value: Mapping[str, Any], text: str, own: int = 0, shade: int | None = None) -> None:
+    def _write_value(
+        self, value: Mapping[str, Any], text: str, prefix_length: int = 0, shade: int | None = None
+    ) -> None:
         if self.form.style is Style.JSON:
             self._write(to_json(value, self.form.ascii_only))
         elif self.form.style is Style.TEMPLATE:
-            self._write(render_template(self.form.parts, self._fit(value)))
+            self._write(render_template(self.form.parts, self._sanitise(value)))
         else:
-            self._write(text, own, shade if self.shades else None)
+            self._write(text, prefix_length, shade if self.shades else None)
 
-    def _inspection(self, item: Inspection) -> None:
+    def _write_inspection(self, item: Inspection) -> None:
         if self.form.style is Style.TEMPLATE:
             for value in item.objects:
-                self._write(render_template(self.form.parts, self._fit(value)))
+                self._write(render_template(self.form.parts, self._sanitise(value)))
         elif self.form.style is Style.JSON:
             for value in item.objects:
                 self._write(to_json(value, self.form.ascii_only))
@@ -159,32 +161,34 @@ class Terminal:
                 json.dumps(list(item.objects), indent=INSPECT_INDENT, ensure_ascii=self.form.ascii_only, default=str)
             )
 
-    def _bytes(self, data: bytes) -> None:
+    def _write_bytes(self, data: bytes) -> None:
         """Write raw bytes. On a terminal, decode them and end with a newline so that the prompt gets its own line."""
         if self.width is not None:
             self._write(data.decode(errors="replace").removesuffix("\n"))
         else:
             _write_raw(self.out, data)
 
-    def _write(self, text: str, own: int = 0, shade: int | None = None) -> None:
-        head, rest = text[:own], text[own:]
+    def _write(self, text: str, prefix_length: int = 0, shade: int | None = None) -> None:
+        head, rest = text[:prefix_length], text[prefix_length:]
         if shade is not None and head:
             head = f"\x1b[{_SHADES[shade % len(_SHADES)]}m{head}{_RESET}"
         self.out.write(head + (rest if self.width is None else for_terminal(rest)) + "\n")
 
-    def _say(self, text: str, own: int = 0) -> None:
-        self.error.write((text[:own] + for_terminal(text[own:]) if self.error_is_terminal else text) + "\n")
+    def _write_error(self, text: str, prefix_length: int = 0) -> None:
+        self.error.write(
+            (text[:prefix_length] + for_terminal(text[prefix_length:]) if self.error_is_terminal else text) + "\n"
+        )
         self.error.flush()
 
-    def _fit(self, value: Any) -> Any:
+    def _sanitise(self, value: Any) -> Any:
         """Sanitise each string in a template's values separately, so that none can overwrite its neighbour."""
         if self.width is None:
             return value
         if isinstance(value, str):
             return for_terminal(value)
         if isinstance(value, Mapping):
-            return {key: self._fit(one) for key, one in value.items()}
-        return [self._fit(one) for one in value] if isinstance(value, (list, tuple)) else value
+            return {key: self._sanitise(one) for key, one in value.items()}
+        return [self._sanitise(one) for one in value] if isinstance(value, (list, tuple)) else value
 
 
 def _write_raw(stream: IO[str], data: bytes) -> None:
@@ -201,13 +205,13 @@ def _write_raw(stream: IO[str], data: bytes) -> None:
 def shell_terminal(form: Format, *, quiet: bool, environment: Mapping[str, str]) -> Terminal:
     """Create the `Terminal` for this process's standard streams."""
     replace_unencodable()
-    says_everything = codecs.lookup(sys.stdout.encoding or "ascii").name == "utf-8"
+    is_utf8 = codecs.lookup(sys.stdout.encoding or "ascii").name == "utf-8"
     is_smart = environment.get("TERM", "").lower() not in DUMB_TERMINALS
     draws = sys.stderr.isatty() and is_smart
     return Terminal(
         sys.stdout,
         sys.stderr,
-        form=form._replace(ascii_only=not says_everything),
+        form=form._replace(ascii_only=not is_utf8),
         quiet=quiet,
         width=shutil.get_terminal_size().columns if sys.stdout.isatty() else None,
         error_is_terminal=sys.stderr.isatty(),

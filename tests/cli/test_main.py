@@ -347,12 +347,12 @@ def test_a_carriage_return_cannot_overwrite_the_line_prefix():
         for to_error in (False, True):
             screen = terminal(width=80, error_is_terminal=True, form=parse_format(form))
             value = {"task": "web.1", "text": "10%\r100%"}
-            screen.show(Document(value, words, own=len("web.1@n1    | "), to_error=to_error))
+            screen.show(Document(value, words, prefix_length=len("web.1@n1    | "), to_error=to_error))
             assert screen.out.getvalue() + screen.error.getvalue() == shown
 
 
 def test_the_line_prefix_is_coloured_only_if_colours_are_on():
-    line = Document({}, "web.1 | \x1b[1mhello", own=len("web.1 | "), shade=1)
+    line = Document({}, "web.1 | \x1b[1mhello", prefix_length=len("web.1 | "), shade=1)
     for shades, shown in (
         (True, "\x1b[33mweb.1 | \x1b[0m\x1b[1mhello\x1b[0m\n"),
         (False, "web.1 | \x1b[1mhello\x1b[0m\n"),

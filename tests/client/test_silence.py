@@ -23,7 +23,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import Done, LogLines, LogRange
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 from tests.client.conftest import FakeSwarm, connected, node_id
-from tests.silence.orders import Names, asked_of_nodes, calls, obey
+from tests.silence.orders import Names, asked_of_nodes, calls, execute
 
 LIMIT_S = 6.0  # generous, for a machine that is busy with other tests
 AT_ONCE = 6  # commands
@@ -59,7 +59,7 @@ async def test_every_command_finishes_quickly_with_a_paused_manager(world, names
         async with places:
             began = time.monotonic()
             with trio.move_on_after(LIMIT_S):
-                await obey(words, world.directory)
+                await execute(words, world.directory)
             took_s[" ".join(words)] = time.monotonic() - began
 
     with socket.create_server((host, int(port))):  # like a paused process, it accepts connections

@@ -31,15 +31,15 @@ def cluster(machine: FakeMachine) -> FakeCluster:
 
 
 @pytest.fixture
-def order(machine: FakeMachine, tmp_path: Path) -> Callable[..., Awaitable[Recorder]]:
+def run_command(machine: FakeMachine, tmp_path: Path) -> Callable[..., Awaitable[Recorder]]:
     """`await order("service ls")` gives what was shown; errors are raised."""
 
-    async def give(line: str, *, read_input: bytes = b"", **changes: Any) -> Recorder:
+    async def run(line: str, *, read_input: bytes = b"", **changes: Any) -> Recorder:
         parsed = parse(split_line(line))
         assert parsed.command is not None
-        out = give.out = Recorder()  # type: ignore[attr-defined] # what was shown before an error
+        out = run.out = Recorder()  # type: ignore[attr-defined] # what was shown before an error
         start = changes.get("start", tmp_path)
-        place = Place(None, start, give.environment, is_terminal=changes.get("is_terminal", False))
+        place = Place(None, start, run.environment, is_terminal=changes.get("is_terminal", False))
         place, arguments = with_global_options(parsed, place)
         context = Context(
             out=out,
@@ -48,11 +48,11 @@ def order(machine: FakeMachine, tmp_path: Path) -> Callable[..., Awaitable[Recor
             found=machine.cluster,
             read_input=lambda limit: read_input[:limit],
             confirm=changes.get("confirm"),
-            wall=give.wall,
+            wall=run.wall,
         )
         await parsed.command.run(context, arguments)
         return out
 
-    give.environment = {}  # type: ignore[attr-defined] # the shell's
-    give.wall = lambda: NOW  # type: ignore[attr-defined]
-    return give
+    run.environment = {}  # type: ignore[attr-defined] # the shell's
+    run.wall = lambda: NOW  # type: ignore[attr-defined]
+    return run

@@ -19,8 +19,8 @@ from swarmtui.objects.specs import PortConfig
         ("published=8080", PortConfig(8080, 0)),
     ],
 )
-async def test_a_port_in_dockers_long_form(order, cluster, words, port):
-    await order(f"service create -d --name web -p {words} -- sleep 100")
+async def test_a_port_in_dockers_long_form(run_command, cluster, words, port):
+    await run_command(f"service create -d --name web -p {words} -- sleep 100")
     service = cluster.store.by_name(Service, "web")
     assert service is not None
     assert service.spec.endpoint_spec.ports == (port,)

@@ -155,11 +155,11 @@ class FakeKv:
         return self.version
 
 
-class FakeCluster:
+class FakeKvClient:
     def __init__(self) -> None:
         self.kv = FakeKv()
 
-    async def __aenter__(self) -> FakeCluster:
+    async def __aenter__(self) -> FakeKvClient:
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -169,7 +169,7 @@ class FakeCluster:
 async def test_ticker_keeps_counting_and_reports_the_latency_of_an_outage(
     autojump_clock: trio.testing.MockClock, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    cluster = FakeCluster()
+    cluster = FakeKvClient()
     monkeypatch.setattr("swarmtui.connect", lambda: cluster, raising=False)
 
     async def break_it() -> None:
@@ -200,7 +200,7 @@ async def test_a_late_write_does_not_set_the_ticker_back(
     autojump_clock: trio.testing.MockClock, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """After a partition, a write that timed out can arrive when the counter has long moved on."""
-    cluster = FakeCluster()
+    cluster = FakeKvClient()
     monkeypatch.setattr("swarmtui.connect", lambda: cluster, raising=False)
     with trio.move_on_after(1.4):
         async with trio.open_nursery() as nursery:

@@ -20,7 +20,7 @@ import trio
 import swarmtui
 from swarmtui.client import ClientError, Cluster
 from tests.cluster.conftest import RealCluster
-from tests.silence.orders import ENDS_THE_TROUBLE, Names, asked_of_nodes, calls, obey
+from tests.silence.orders import ENDS_THE_TROUBLE, Names, asked_of_nodes, calls, execute
 
 FILE = """
 [cluster]
@@ -99,11 +99,11 @@ async def try_one(directory: Path, judge: Judge, trouble: str, whom: str) -> Non
             await judge.time(f"{name}, again", call, AGAIN_S + call.patience_s)
     for command in asked_of_nodes():
         words = names.words(command)
-        await judge.time(" ".join(words), partial(obey, words, directory))
+        await judge.time(" ".join(words), partial(execute, words, directory))
         if command.name in ENDS_THE_TROUBLE:
             async with swarmtui.connect(directory) as cluster:
                 await TROUBLES[trouble](cluster, victim)
-    await obey(["heal"], directory)
+    await execute(["heal"], directory)
 
 
 def main() -> int:

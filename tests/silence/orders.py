@@ -98,7 +98,7 @@ def asked_of_nodes() -> list[Command]:
     return sorted(wanted, key=lambda one: (one.name in ENDS_THE_TROUBLE, one.name[0] in ("swarm", "node")))
 
 
-async def obey(words: list[str], directory: Path) -> str:
+async def execute(words: list[str], directory: Path) -> str:
     """Run a command with a new client, as the command line does. Return its error message, or ""."""
     parsed = parse(words)
     assert parsed.command is not None

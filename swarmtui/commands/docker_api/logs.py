@@ -76,7 +76,7 @@ class _LogBuffer:
         elif item.value and self.request.flag("stderr" if item.to_error else "stdout"):
             key = (item.value["task_id"], item.to_error)
             self._unfinished[key] = item
-            if not item.goes_on:
+            if not item.is_partial:
                 self._add_line(self._unfinished.pop(key))
 
     def finish(self) -> None:

@@ -38,7 +38,7 @@ async def run_docker(
         stdin=stdin,
         capture_stdout=True,
         capture_stderr=True,
-        start_new_session=context.stays,  # ssh must not prompt on the console's terminal
+        start_new_session=context.stays_connected,  # ssh must not prompt on the console's terminal
     )
     for line in () if quiet else done.stdout.decode(errors="replace").splitlines():
         context.out.show(Line(line))

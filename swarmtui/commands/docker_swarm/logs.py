@@ -33,17 +33,17 @@ SILENCE_S = 10.0  # Docker keeps the stream open while it waits for a node that 
 
 
 async def show(context: Context, arguments: Arguments) -> None:
-    await _show(context, arguments, arguments.texts("targets"), EVERY_KIND, apart=False)
+    await _show(context, arguments, arguments.texts("targets"), EVERY_KIND, split_streams=False)
 
 
 async def show_service(context: Context, arguments: Arguments) -> None:
-    await _show(context, arguments, (arguments.text("service"),), (Kind.TASK, Kind.SERVICE), apart=True)
+    await _show(context, arguments, (arguments.text("service"),), (Kind.TASK, Kind.SERVICE), split_streams=True)
 
 
 async def _show(
-    context: Context, arguments: Arguments, words: Sequence[str], kinds: Collection[Kind], *, apart: bool
+    context: Context, arguments: Arguments, words: Sequence[str], kinds: Collection[Kind], *, split_streams: bool
 ) -> None:
-    request = LogRequest.of(arguments, context.wall(), apart)
+    request = LogRequest.of(arguments, context.wall(), split_streams)
     view = await read_view(context.swarm, tasks=True)
     words = with_stacks_expanded(words, view, kinds)
     targets = {resolve(word, view, kinds).id for word in words} or {service.id for service in view.services}
@@ -66,7 +66,7 @@ class _LogReader:
         self._view, self._node_names = view, node_names(view)
         self._tasks = {task.id: task for task in view.tasks}
         self._printer = LinePrinter(context, request)
-        self._tail = None if request.last_before_end or request.tail == OUTPUT_TAIL_MAX else request.tail
+        self._tail = None if request.tails_before_until or request.tail == OUTPUT_TAIL_MAX else request.tail
         self._since = request.span.since or 0.0
         self._held: list[tuple[Source, OutputLine]] = []
 
@@ -85,7 +85,7 @@ class _LogReader:
                 async for line in lines:
                     silence.deadline = math.inf  # printing may block, as in a pipe to a pager
                     if found := await self._accept(service, line):
-                        (last[found[0].task.id] if self._request.last_before_end else self._held).append(found)
+                        (last[found[0].task.id] if self._request.tails_before_until else self._held).append(found)
                     if len(self._held) >= SORTED_LINES_MAX:
                         self._flush()
                     silence.deadline = trio.current_time() + SILENCE_S

@@ -256,7 +256,7 @@ class Context:
     interrupted: str = ""
     read_input: Callable[[int], bytes] = lambda limit: b""  # reads at most `limit` bytes of standard input
     confirm: Callable[[str], bool] | None = None  # prompts the user; None when not interactive
-    stays: bool = False  # the caller stays connected after the command, as the console does
+    stays_connected: bool = False  # the caller stays connected after the command, as the console does
     wall: Callable[[], float] = time.time
     request_log: RequestLog = attrs.field(factory=RequestLog)
 

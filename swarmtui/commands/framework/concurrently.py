@@ -8,14 +8,14 @@ from typing import Any
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
-async def gather(*asks: Callable[[], Awaitable[Any]]) -> list[Any]:
+async def gather(*calls: Callable[[], Awaitable[Any]]) -> list[Any]:
     """Run the calls concurrently and return their results in order. The first error cancels the rest and is raised."""
-    results: list[Any] = [None] * len(asks)
+    results: list[Any] = [None] * len(calls)
 
-    async def keep(position: int, ask: Callable[[], Awaitable[Any]]) -> None:
-        results[position] = await ask()
+    async def keep(position: int, call: Callable[[], Awaitable[Any]]) -> None:
+        results[position] = await call()
 
     async with open_unwrapping_nursery() as nursery:
-        for position, ask in enumerate(asks):
-            nursery.start_soon(keep, position, ask)
+        for position, call in enumerate(calls):
+            nursery.start_soon(keep, position, call)
     return results

@@ -12,21 +12,21 @@ from swarmtui.util.errors import ExpectedError
 
 async def for_each(
     context: Context,
-    words: Sequence[str],
+    targets: Sequence[str],
     act: Callable[[str], Awaitable[None]],
     *,
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
     """Call `act` for each target, continuing after failures. If any failed, raise with the highest exit code."""
     failures: list[tuple[str, int]] = []
-    for word in dict.fromkeys(words):
+    for target in dict.fromkeys(targets):
         try:
-            await act(word)
+            await act(target)
         except ExpectedError as error:
             failures.append((str(error), error.exit_code))
     if before_raising is not None:
         await before_raising()
-    if failures and len(words) == 1:
+    if failures and len(targets) == 1:
         raise FailedWith(*failures[0])
     for text, _ in failures:
         context.out.show(Failure(text))

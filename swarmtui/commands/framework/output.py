@@ -57,10 +57,10 @@ class Document:
     value: Mapping[str, Any]
     text: str = ""
     data: bytes | None = None
-    own: int = 0  # length of our own prefix in `text`, which a task's control characters must not overwrite
+    prefix_length: int = 0  # length of our own prefix in `text`, which a task's control characters must not overwrite
     shade: int | None = None  # index of the prefix's colour on a terminal
     to_error: bool = False  # a line that its task wrote to standard error
-    goes_on: bool = False  # part of a long line; text formats skip it and print the whole line with the last part
+    is_partial: bool = False  # part of a long line; text formats skip it and print the whole line with the last part
     escapable: bool = False  # TOML or YAML with all non-ASCII text in double quotes, where escapes can replace it
 
 

@@ -16,33 +16,33 @@ Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
 
 
 class RestOfUp:
-    """The remaining steps of `up`. Their output is buffered in `said` and printed after the console has closed."""
+    """The remaining steps of `up`. Their output is buffered in `buffer` and printed after the console has closed."""
 
     def __init__(self, context: Context, project_words: tuple[str, ...], steps: Steps) -> None:
         self.project_words = project_words  # arguments that make another `up` select the same services
-        self.said = Recorder()
+        self.buffer = Recorder()
         self.error: Exception | None = None
-        self._context = attrs.evolve(context, out=self.said, confirm=None)
+        self._context = attrs.evolve(context, out=self.buffer, confirm=None)
         self._steps = steps
         self._is_applied = False
 
-    def _applied(self) -> None:
+    def _mark_applied(self) -> None:
         self._is_applied = True
 
     async def run(self) -> None:
         """Run the steps. If `error` is set afterwards, the console must close."""
         try:
-            await self._steps(self._context, HEALTH_TIMEOUT_S, self._applied)
+            await self._steps(self._context, HEALTH_TIMEOUT_S, self._mark_applied)
         except Exception as error:
             if not self._is_applied:  # later errors may be caused by what the user does in the console
                 self.error = error
 
     async def finish(self, context: Context, arguments: Arguments) -> None:
         """Print the buffered output once the console has closed, and finish the steps if the user quit early."""
-        for item in self.said.items:
+        for item in self.buffer.items:
             if not isinstance(item, ProjectProgress):
                 context.out.show(item)
         if self.error is not None:
             raise self.error
         if not self._is_applied:
-            await self._steps(context, HEALTH_TIMEOUT_S, self._applied)
+            await self._steps(context, HEALTH_TIMEOUT_S, self._mark_applied)

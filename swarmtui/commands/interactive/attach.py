@@ -51,7 +51,7 @@ class DetachFilter:
 class TaskEndpoint(Protocol):
     """The task's side of an attachment. It accepts `type`, `size` and `eof` frames, and yields `shown`, then `exit`."""
 
-    async def tell(self, **frame: Any) -> None: ...
+    async def send(self, **frame: Any) -> None: ...
     def frames(self) -> AsyncIterator[dict[str, Any]]: ...
 
 
@@ -60,10 +60,10 @@ class LauncherEndpoint:
     """An attachment to a process task, through its launcher's socket."""
 
     stream: trio.SocketStream
-    _one_at_a_time: trio.Lock = attrs.field(factory=trio.Lock)
+    _send_lock: trio.Lock = attrs.field(factory=trio.Lock)
 
-    async def tell(self, **frame: object) -> None:
-        async with self._one_at_a_time:
+    async def send(self, **frame: object) -> None:
+        async with self._send_lock:
             await self.stream.send_all(pack(frame))
 
     def frames(self) -> AsyncIterator[dict[str, Any]]:
@@ -118,13 +118,13 @@ async def _forward_input(task: TaskEndpoint, typed: DetachFilter, is_raw: bool, 
         while data := await read_input():
             passed = typed.take(data) if is_raw else data
             if passed:
-                await task.tell(type=passed.decode("latin-1"))
+                await task.send(type=passed.decode("latin-1"))
             if typed.is_over:
                 scope.cancel()
                 return
-        await task.tell(eof=True)
+        await task.send(eof=True)
 
 
 async def _send_size_changes(task: TaskEndpoint) -> None:
     with contextlib.suppress(trio.BrokenResourceError):
-        await follow_size(lambda rows, columns: task.tell(size=[rows, columns]))
+        await follow_size(lambda rows, columns: task.send(size=[rows, columns]))

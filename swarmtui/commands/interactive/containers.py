@@ -63,7 +63,7 @@ class _ContainerEndpoint:
     _id: str
     _attachment: Attachment
 
-    async def tell(self, **frame: Any) -> None:
+    async def send(self, **frame: Any) -> None:
         with contextlib.suppress(EngineAway, EngineRefused):  # the container has exited, which `frames` reports
             if "type" in frame:
                 await self._attachment.write(frame["type"].encode("latin-1"))

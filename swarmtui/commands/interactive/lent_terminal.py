@@ -17,7 +17,7 @@ class SavedTerminal:
             if os.tcgetpgrp(0) == os.getpgrp():
                 self._modes = termios.tcgetattr(0)
 
-    def take_back(self) -> None:
+    def restore(self) -> None:
         """Restore the saved state after the program has exited."""
         if self._modes is None:
             return

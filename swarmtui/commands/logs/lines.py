@@ -43,10 +43,10 @@ class LogRequest:
     follow: bool
     with_time: bool
     raw: bool
-    apart: bool  # write the task's standard error to standard error
+    split_streams: bool  # write the task's standard error to standard error
 
     @classmethod
-    def of(cls, arguments: Arguments, now: float, apart: bool) -> LogRequest:
+    def of(cls, arguments: Arguments, now: float, split_streams: bool) -> LogRequest:
         span = requested_span(arguments, now)
         tail = arguments.get(TAIL)
         return cls(
@@ -55,11 +55,11 @@ class LogRequest:
             arguments.flag("follow") and (span.until is None or span.until > now),
             arguments.flag("timestamps"),
             arguments.flag("raw"),
-            apart,
+            split_streams,
         )
 
     @property
-    def last_before_end(self) -> bool:
+    def tails_before_until(self) -> bool:
         """Whether --tail counts back from --until, so that the client must apply it instead of the node."""
         return not self.follow and self.span.until is not None and self.tail < OUTPUT_TAIL_MAX
 
@@ -69,9 +69,9 @@ class LinePrinter:
     """Prints log lines. In text formats, it reassembles a long line that arrives in parts."""
 
     _context: Context
-    _wanted: LogRequest
+    _request: LogRequest
     # Unfinished lines, by (task ID, stream).
-    _begun: dict[tuple[str, str], tuple[Source, OutputLine]] = attrs.field(factory=dict)
+    _unfinished: dict[tuple[str, str], tuple[Source, OutputLine]] = attrs.field(factory=dict)
     # Characters of each unfinished line already shown.
     _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)
     _shades: dict[str, int] = attrs.field(factory=dict)  # colour index by service ID
@@ -80,34 +80,34 @@ class LinePrinter:
     def show(self, source: Source, line: OutputLine) -> None:
         self.any = True
         key = (source.task.id, line.stream)
-        _, before = self._begun.pop(key, (source, None))
+        _, before = self._unfinished.pop(key, (source, None))
         whole = line if before is None else _joined(before, line)
-        goes_on = line.partial and len(whole.text) < JOINED_CHARACTERS_MAX
-        if goes_on:
-            self._begun[key] = (source, whole)
+        is_partial = line.partial and len(whole.text) < JOINED_CHARACTERS_MAX
+        if is_partial:
+            self._unfinished[key] = (source, whole)
         else:
             self._previewed.pop(key, None)
         shade = self._shades.setdefault(source.task.service_id, len(self._shades))
-        shown = _document(source, line, whole, self._wanted, goes_on=goes_on)
+        shown = _document(source, line, whole, self._request, is_partial=is_partial)
         self._context.out.show(attrs.evolve(shown, shade=shade))
 
     async def preview(self) -> None:
         """Keep showing new text of unfinished lines, such as a prompt. The whole line is still printed when it ends."""
         while True:
-            before = dict(self._begun)
+            before = dict(self._unfinished)
             await trio.sleep(PREVIEW_S)
             for key, (source, line) in before.items():
-                if self._begun.get(key) is before[key] and (new := line.text[self._previewed.get(key, 0) :]):
+                if self._unfinished.get(key) is before[key] and (new := line.text[self._previewed.get(key, 0) :]):
                     self._previewed[key] = len(line.text)
-                    shown = _document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._wanted)
+                    shown = _document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._request)
                     self._context.out.show(attrs.evolve(shown, value={}, shade=self._shades[source.task.service_id]))
 
     def finish(self) -> None:
         """Print the lines that were never finished."""
-        for source, line in self._begun.values():
-            known = _document(source, line, line, self._wanted)
+        for source, line in self._unfinished.values():
+            known = _document(source, line, line, self._request)
             self._context.out.show(attrs.evolve(known, value={}))  # JSON and templates already got its parts
-        self._begun.clear()
+        self._unfinished.clear()
 
 
 def _joined(before: OutputLine, line: OutputLine) -> OutputLine:
@@ -116,10 +116,10 @@ def _joined(before: OutputLine, line: OutputLine) -> OutputLine:
 
 
 def _document(
-    source: Source, line: OutputLine, whole: OutputLine, wanted: LogRequest, *, goes_on: bool = False
+    source: Source, line: OutputLine, whole: OutputLine, request: LogRequest, *, is_partial: bool = False
 ) -> Document:
-    head = "" if wanted.raw else f"{source.prefix}    | "
-    if wanted.with_time:
+    head = "" if request.raw else f"{source.prefix}    | "
+    if request.with_time:
         moment = datetime.fromtimestamp(line.time, UTC).isoformat(timespec="microseconds").replace("+00:00", "Z")
         head = f"{moment} {head}"
     value = {
@@ -135,7 +135,7 @@ def _document(
         value,
         head + whole.text,
         data=head.encode() + whole.raw + b"\n" if whole.raw else None,
-        own=len(head),
-        to_error=wanted.apart and line.stream == "stderr",
-        goes_on=goes_on,
+        prefix_length=len(head),
+        to_error=request.split_streams and line.stream == "stderr",
+        is_partial=is_partial,
     )

@@ -31,7 +31,7 @@ class _Backlog:
 
     source: Source
     lines: deque[OutputLine] = attrs.field(factory=deque)
-    heard: bool = False  # a response has arrived, possibly without lines
+    has_responded: bool = False  # a response has arrived, possibly without lines
     complete: bool = False
     latest: float = 0.0  # time of the latest line queued for printing
     room: trio.Event = attrs.field(factory=trio.Event)
@@ -55,10 +55,10 @@ class PastMerger:
         self._awaited = dict(self._backlogs)  # tasks whose next line has not arrived yet
         self._ready: list[tuple[float, int, _Backlog]] = []  # heap of (time, tie-breaker, backlog)
         self._numbers = itertools.count()
-        self._news = trio.Event()
+        self._changed = trio.Event()
         self._shown = trio.Event()
 
-    def holds_up(self, source: Source) -> bool:
+    def is_merging(self, source: Source) -> bool:
         """Whether this task is still part of the merge, so that its lines count as past output."""
         return source.task.id in self._backlogs
 
@@ -67,40 +67,40 @@ class PastMerger:
         backlog = self._backlogs.get(source.task.id)
         if backlog is None:
             return
-        backlog.heard = True
+        backlog.has_responded = True
         backlog.lines.extend(lines)
         if backlog.lines and source.task.id in self._awaited:
             del self._awaited[source.task.id]
-            self._line_up(backlog)
-            self._news.set()
-        while len(backlog.lines) > HELD_LINES_MAX and self.holds_up(source):
+            self._enqueue(backlog)
+            self._changed.set()
+        while len(backlog.lines) > HELD_LINES_MAX and self.is_merging(source):
             backlog.room = trio.Event()
             await backlog.room.wait()
 
-    def is_here(self, source: Source) -> None:
+    def mark_complete(self, source: Source) -> None:
         """Record that all of this task's past lines have arrived."""
         backlog = self._backlogs.get(source.task.id)
         if backlog is not None:
             backlog.complete = True
             if self._awaited.pop(source.task.id, None):
                 self._drop(backlog)
-                self._news.set()
+                self._changed.set()
 
-    async def until_shown(self) -> None:
+    async def wait_until_shown(self) -> None:
         await self._shown.wait()
 
-    async def show_all(self, patience_s: float) -> list[Source]:
+    async def show_all(self, timeout_s: float) -> list[Source]:
         """Print the past lines of all tasks. Return the tasks that were dropped because they timed out."""
         left_out: list[Source] = []
         while self._backlogs:
             if not self._awaited:
                 self._show_next()
                 continue
-            silent = [backlog for backlog in self._awaited.values() if not backlog.heard]
-            self._news = trio.Event()
-            with trio.move_on_after(patience_s if silent else STALL_TIMEOUT_S) as patience:
-                await self._news.wait()
-            if patience.cancelled_caught:
+            silent = [backlog for backlog in self._awaited.values() if not backlog.has_responded]
+            self._changed = trio.Event()
+            with trio.move_on_after(timeout_s if silent else STALL_TIMEOUT_S) as timeout:
+                await self._changed.wait()
+            if timeout.cancelled_caught:
                 for backlog in silent or list(self._awaited.values()):
                     left_out.append(backlog.source)
                     self._drop(backlog)
@@ -118,13 +118,13 @@ class PastMerger:
         if len(backlog.lines) <= HELD_LINES_MAX // 2:
             backlog.room.set()
         if backlog.lines:
-            self._line_up(backlog)
+            self._enqueue(backlog)
         elif backlog.complete:
             self._drop(backlog)
         else:
             self._awaited[backlog.source.task.id] = backlog
 
-    def _line_up(self, backlog: _Backlog) -> None:
+    def _enqueue(self, backlog: _Backlog) -> None:
         heapq.heappush(self._ready, (backlog.next_time(), next(self._numbers), backlog))
 
     def _drop(self, backlog: _Backlog) -> None:
@@ -140,7 +140,7 @@ class LiveMerger:
     show: Show
     _held: list[_HeldLine] = attrs.field(factory=list)
     _latest: dict[str, float] = attrs.field(factory=dict)  # time of the latest line, by task ID
-    _bell: trio.Event = attrs.field(factory=trio.Event)
+    _has_lines: trio.Event = attrs.field(factory=trio.Event)
 
     def hold(self, source: Source, lines: Iterable[OutputLine]) -> None:
         for line in lines:
@@ -148,33 +148,33 @@ class LiveMerger:
             self._latest[source.task.id] = time
             self._held.append(_HeldLine(trio.current_time(), time, source, line))
         if self._held:
-            self._bell.set()
+            self._has_lines.set()
 
     async def run(self) -> None:
         """Print lines as they become due. On cancellation, print the rest at once."""
         try:
             while True:
-                await self._bell.wait()
-                oldest = self._held[0].came_at
+                await self._has_lines.wait()
+                oldest = self._held[0].received_at
                 await trio.sleep_until(oldest + REORDER_WINDOW_S)
-                self._show_what_came_by(oldest)
+                self._show_received_by(oldest)
         finally:
-            self._show_what_came_by(math.inf)
+            self._show_received_by(math.inf)
 
-    def _show_what_came_by(self, moment: float) -> None:
+    def _show_received_by(self, moment: float) -> None:
         """Print the lines received by `moment`, and all lines that were written before any of them."""
-        newest = max((held.time for held in self._held if held.came_at <= moment), default=-math.inf)
-        ripe = [held for held in self._held if held.time <= newest]
+        newest = max((held.time for held in self._held if held.received_at <= moment), default=-math.inf)
+        due = [held for held in self._held if held.time <= newest]
         self._held = [held for held in self._held if held.time > newest]
-        for held in sorted(ripe, key=lambda held: held.time):
+        for held in sorted(due, key=lambda held: held.time):
             self.show(held.source, held.line)
         if not self._held:
-            self._bell = trio.Event()
+            self._has_lines = trio.Event()
 
 
 @attrs.frozen
 class _HeldLine:
-    came_at: float
+    received_at: float
     time: float  # when it was written, but not before the task's previous line
     source: Source
     line: OutputLine

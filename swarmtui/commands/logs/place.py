@@ -17,21 +17,21 @@ class ReadPosition:
     """A position in a task's output: the time of the last line read, and the number of lines read with that time."""
 
     time: float
-    told: int = 0
-    _passed: int = 0  # repeated lines that remain to be skipped after a reconnect
+    count: int = 0
+    _to_skip: int = 0  # repeated lines that remain to be skipped after a reconnect
 
-    def begin_again(self) -> None:
-        self._passed = self.told
+    def restart(self) -> None:
+        self._to_skip = self.count
 
-    def pass_over(self, lines: Sequence[OutputLine]) -> list[OutputLine]:
+    def advance(self, lines: Sequence[OutputLine]) -> list[OutputLine]:
         """Advance the position and return the lines that were not read before."""
         fresh = []
         for line in lines:
-            if self._passed and line.time == self.time:
-                self._passed -= 1
+            if self._to_skip and line.time == self.time:
+                self._to_skip -= 1
                 continue
-            self._passed = 0
-            self.told = self.told + 1 if line.time == self.time else 1
+            self._to_skip = 0
+            self.count = self.count + 1 if line.time == self.time else 1
             self.time = line.time
             fresh.append(line)
         return fresh

@@ -69,36 +69,36 @@ async def show_logs(
 
     With `as_docker`, print all stored output, and write the tasks' standard error to standard error.
     """
-    wanted = LogRequest.of(arguments, context.wall(), as_docker)
-    lines = LinePrinter(context, wanted)
-    is_all = as_docker or arguments.flag("all") or wanted.span.since is not None
+    request = LogRequest.of(arguments, context.wall(), as_docker)
+    lines = LinePrinter(context, request)
+    is_all = as_docker or arguments.flag("all") or request.span.since is not None
     started_at = 0.0 if is_all else await _started_at(context)
 
     def find(now: View) -> list[Source]:
         return resolve_sources(words, now, arguments, kinds, started_at)
 
-    if wanted.follow:
+    if request.follow:
         view = await fetch_view(context, "node", "service", "task")
-        await _follow(context, wanted, view, find(view), find, lines)
+        await _follow(context, request, view, find(view), find, lines)
     elif words:
-        await _show_from_nodes(context, wanted, find(await fetch_view(context, "node", "service", "task")), lines.show)
+        await _show_from_nodes(context, request, find(await fetch_view(context, "node", "service", "task")), lines.show)
     else:  # without targets to resolve, skip the status, which polls every node
         tables = await fetch(context, "node", "task")
         await _show_from_nodes(
-            context, wanted, as_sources(tables.tasks, tables.node_names, arguments, started_at), lines.show
+            context, request, as_sources(tables.tasks, tables.node_names, arguments, started_at), lines.show
         )
     lines.finish()
-    if started_at and wanted.tail and not lines.any:
+    if started_at and request.tail and not lines.any:
         context.out.show(Note("no output since the cluster started; for earlier output, use: logs --all"))
 
 
 async def show_stored_logs(context: Context, arguments: Arguments, stream: Stream, started_at: float) -> None:
     """Run `logs` on a stopped cluster, ignoring -f."""
-    wanted = attrs.evolve(LogRequest.of(arguments, context.wall(), apart=False), follow=False)
-    lines, view = LinePrinter(context, wanted), await fetch_view(context, "node", "service", "task")
-    since = 0.0 if arguments.flag("all") or wanted.span.since is not None else started_at
+    request = attrs.evolve(LogRequest.of(arguments, context.wall(), split_streams=False), follow=False)
+    lines, view = LinePrinter(context, request), await fetch_view(context, "node", "service", "task")
+    since = 0.0 if arguments.flag("all") or request.span.since is not None else started_at
     sources = resolve_sources(arguments.texts("targets"), view, arguments, since=since)
-    await _show_once(context, wanted, sources, lines.show, stream, math.inf)
+    await _show_once(context, request, sources, lines.show, stream, math.inf)
     lines.finish()
 
 
@@ -111,44 +111,44 @@ async def _started_at(context: Context) -> float:
     return started_at if started_at <= context.wall() else 0.0
 
 
-async def _show_from_nodes(context: Context, wanted: LogRequest, sources: Sequence[Source], show: Show) -> None:
+async def _show_from_nodes(context: Context, request: LogRequest, sources: Sequence[Source], show: Show) -> None:
     paused = await paused_nodes(context.cluster)
     skipped = {source.prefix: source.node_name for source in sources if source.task.node_id in paused}
     sources = [source for source in sources if source.task.node_id not in paused]
-    await _show_once(context, wanted, sources, show, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S)
+    await _show_once(context, request, sources, show, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S)
     for prefix, node in skipped.items():
         context.out.show(Note(f"{prefix}: {node} is paused, so its output is not shown"))
 
 
 async def _show_once(
-    context: Context, wanted: LogRequest, sources: Sequence[Source], show: Show, stream: Stream, patience_s: float
+    context: Context, request: LogRequest, sources: Sequence[Source], show: Show, stream: Stream, timeout_s: float
 ) -> None:
     past, notes = PastMerger(show, sources), _MissingOutputNotes(context)
 
     async def read(source: Source) -> None:
-        if wanted.last_before_end:
-            last: deque[OutputLine] = deque(maxlen=wanted.tail)
-            async for said in _stream_task_output(context, notes, wanted, source, stream):
-                last.extend(said.lines)
+        if request.tails_before_until:
+            last: deque[OutputLine] = deque(maxlen=request.tail)
+            async for response in _stream_task_output(context, notes, request, source, stream):
+                last.extend(response.lines)
             await past.hold(source, last)
         else:
-            async for said in _stream_task_output(context, notes, wanted, source, stream):
-                await past.hold(source, said.lines)
-        past.is_here(source)
+            async for response in _stream_task_output(context, notes, request, source, stream):
+                await past.hold(source, response.lines)
+        past.mark_complete(source)
 
     async with trio.open_nursery() as nursery:
         for source in sources:
             nursery.start_soon(read, source)
-        for source in await past.show_all(patience_s):
+        for source in await past.show_all(timeout_s):
             text = f"{source.node_name} is not responding, so its logs are not shown"
             context.out.show(Note(f"{source.prefix}: {text}"))
-        await notes.past_is_over()
+        await notes.flush()
         nursery.cancel_scope.cancel()
 
 
 async def _follow(
     context: Context,
-    wanted: LogRequest,
+    request: LogRequest,
     view: View,
     sources: Sequence[Source],
     find: Callable[[View], list[Source]],
@@ -156,20 +156,20 @@ async def _follow(
 ) -> None:
     seen = {source.task.id for source in sources}
     past, live, notes = PastMerger(lines.show, sources), LiveMerger(lines.show), _MissingOutputNotes(context)
-    limit_s = math.inf if wanted.span.until is None else wanted.span.until - context.wall() + UNTIL_GRACE_S
+    limit_s = math.inf if request.span.until is None else request.span.until - context.wall() + UNTIL_GRACE_S
 
     async def follow_one(source: Source) -> None:
-        async for said in _stream_task_output(context, notes, wanted, source, context.cluster.stream):
-            if not past.holds_up(source):
-                live.hold(source, said.lines)
+        async for response in _stream_task_output(context, notes, request, source, context.cluster.stream):
+            if not past.is_merging(source):
+                live.hold(source, response.lines)
                 continue
-            await past.hold(source, said.lines)
-            if said.caught_up:
-                past.is_here(source)
-                await past.until_shown()
-        past.is_here(source)  # the stream has ended or failed
+            await past.hold(source, response.lines)
+            if response.caught_up:
+                past.mark_complete(source)
+                await past.wait_until_shown()
+        past.mark_complete(source)  # the stream has ended or failed
 
-    async def look_for_new() -> None:
+    async def poll_new_tasks() -> None:
         while True:
             await trio.sleep(NEW_TASKS_POLL_S)
             for source in await _refresh_sources(context, view, find):
@@ -183,10 +183,10 @@ async def _follow(
                 nursery.start_soon(follow_one, source)
             await past.show_all(FOLLOW_FIRST_RESPONSE_TIMEOUT_S)
             nursery.start_soon(live.run)
-            if not wanted.raw:  # programs that parse raw output need whole lines
+            if not request.raw:  # programs that parse raw output need whole lines
                 nursery.start_soon(lines.preview)
-            await notes.past_is_over()
-            nursery.start_soon(look_for_new)
+            await notes.flush()
+            nursery.start_soon(poll_new_tasks)
     past.show_held()  # --until may have cancelled the merge
 
 
@@ -212,30 +212,32 @@ class _MissingOutputNotes:
     """
 
     _context: Context
-    _said: set[str] = attrs.field(factory=set)
-    _heard: set[str] = attrs.field(factory=set)  # IDs of the tasks and services that have output
+    _printed: set[str] = attrs.field(factory=set)
+    _with_output: set[str] = attrs.field(factory=set)  # IDs of the tasks and services that have output
     _held: list[tuple[Source, str]] | None = attrs.field(factory=list)  # None once the past output has been printed
 
-    def hear(self, source: Source) -> None:
-        self._heard.update((source.task.id, source.task.service_id))
+    def record_output(self, source: Source) -> None:
+        self._with_output.update((source.task.id, source.task.service_id))
 
-    async def say(self, source: Source, missing: str) -> None:
-        if self._held is None or source.task.id in self._heard:
-            await self._say([(source, missing)])
+    async def report(self, source: Source, missing: str) -> None:
+        if self._held is None or source.task.id in self._with_output:
+            await self._print([(source, missing)])
         else:
             self._held.append((source, missing))
 
-    async def past_is_over(self) -> None:
+    async def flush(self) -> None:
         held, self._held = self._held or (), None
-        await self._say([(source, missing) for source, missing in held if source.task.service_id not in self._heard])
+        await self._print(
+            [(source, missing) for source, missing in held if source.task.service_id not in self._with_output]
+        )
 
-    async def _say(self, silent: Sequence[tuple[Source, str]]) -> None:
+    async def _print(self, silent: Sequence[tuple[Source, str]]) -> None:
         errors = await self._errors({source.task.service_id for source, _ in silent if not source.task.status.error})
         for source, missing in silent:
             cause = source.task.status.error or errors.get(source.task.id)
             text = f"{source.prefix}: {cause}; {missing}" if cause else f"{source.prefix}: {missing}"
-            if text not in self._said:
-                self._said.add(text)
+            if text not in self._printed:
+                self._printed.add(text)
                 self._context.out.show(Note(text))
 
     async def _errors(self, services: set[str]) -> dict[str, str]:
@@ -250,34 +252,34 @@ class _MissingOutputNotes:
 
 
 async def _stream_task_output(
-    context: Context, notes: _MissingOutputNotes, wanted: LogRequest, source: Source, stream: Stream
+    context: Context, notes: _MissingOutputNotes, request: LogRequest, source: Source, stream: Stream
 ) -> AsyncIterator[OutputLines]:
     """Stream one task's lines within the time span, reporting missing output as a note.
 
     With -f, reconnect after a lost connection and resume after the last line received.
     """
-    place = ReadPosition(source.since if wanted.span.since is None else wanted.span.since)
-    tail = OUTPUT_TAIL_MAX if wanted.last_before_end else wanted.tail
+    position = ReadPosition(source.since if request.span.since is None else request.span.since)
+    tail = OUTPUT_TAIL_MAX if request.tails_before_until else request.tail
     trouble = ""
     while True:
-        call = TaskOutput(source.task.id, follow=wanted.follow, tail=tail, since=place.time)
+        call = TaskOutput(source.task.id, follow=request.follow, tail=tail, since=position.time)
         try:
             async for answer in stream(source.node_name, call):
                 trouble = ""
-                lines = place.pass_over(answer.lines)
+                lines = position.advance(answer.lines)
                 if lines:
-                    notes.hear(source)
+                    notes.record_output(source)
                 if answer.missing:
-                    await notes.say(source, answer.missing)
-                yield attrs.evolve(answer, lines=tuple(line for line in lines if line.time in wanted.span))
+                    await notes.report(source, answer.missing)
+                yield attrs.evolve(answer, lines=tuple(line for line in lines if line.time in request.span))
             return
         except ExpectedError as error:
             if not trouble:
                 trouble = f"cannot read output: {error}"
                 context.out.show(Note(f"{source.prefix}: {trouble}"))
-            if not wanted.follow or error.exit_code != TryLater.exit_code:
+            if not request.follow or error.exit_code != TryLater.exit_code:
                 return
-        if place.told:
+        if position.count:
             tail = OUTPUT_TAIL_MAX
-            place.begin_again()
+            position.restart()
         await trio.sleep(RETRY_S)

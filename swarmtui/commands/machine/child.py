@@ -66,7 +66,7 @@ async def run_program(
                 with trio.CancelScope(shield=True):
                     await program.stop(grace_s)
                 if program.was_killed:
-                    terminal.take_back()
+                    terminal.restore()
                 nursery.cancel_scope.cancel()
     return program.exit_code(argv[0])
 

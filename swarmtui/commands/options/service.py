@@ -192,9 +192,9 @@ def build_spec(
     arguments: Arguments,
     name: str,
     surroundings: Surroundings = NO_SURROUNDINGS,
-    say: Callable[[str], None] = lambda text: None,
+    warn: Callable[[str], None] = lambda text: None,
 ) -> Spec:
-    """Build the spec for `service create`, passing warnings to `say`. Raises WrongUsage or CommandFailed."""
+    """Build the spec for `service create`, passing warnings to `warn`. Raises WrongUsage or CommandFailed."""
     args = arguments.texts("command")
     if not args:
         raise WrongUsage("missing command; put it after --, for example: service create --name web -- sleep 1000")
@@ -207,7 +207,7 @@ def build_spec(
                 image=arguments.text("image"),
                 args=args,
                 env=merge_env(
-                    _env_from_files(arguments.texts("env_file"), surroundings, say),
+                    _env_from_files(arguments.texts("env_file"), surroundings, warn),
                     _env_from_arguments(arguments.texts("env"), surroundings),
                 ),
                 labels=dict(arguments.repeated(CONTAINER_LABEL)),
@@ -375,7 +375,7 @@ def _env_from_arguments(entries: Iterable[str], surroundings: Surroundings) -> t
     return tuple(written)
 
 
-def _env_from_files(names: Iterable[str], surroundings: Surroundings, say: Callable[[str], None]) -> tuple[str, ...]:
+def _env_from_files(names: Iterable[str], surroundings: Surroundings, warn: Callable[[str], None]) -> tuple[str, ...]:
     entries: list[str] = []
     for name in names:
         try:
@@ -384,7 +384,7 @@ def _env_from_files(names: Iterable[str], surroundings: Surroundings, say: Calla
             if read.faults:
                 raise ValueError(read.faults[0])
             for note in read.notes:
-                say(f"--env-file {name}: {note}")
+                warn(f"--env-file {name}: {note}")
             for key, value in read.variables.items():
                 if foreign_byte(value):
                     raise ValueError(f"{key} is not valid UTF-8; save the file as UTF-8")

@@ -36,15 +36,15 @@ OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
 
 async def quorum_advice(cluster: Cluster, status: ClusterStatus | None = None) -> str:
     """Return advice for restoring the quorum, or "" if there is a quorum or its state is unknown."""
-    look = await _inspect_voters(cluster, status)
-    if look is None:
+    states = await _inspect_voters(cluster, status)
+    if states is None:
         return ""
-    if look.begin_anew:
-        return look.begin_anew
-    lost = {one.name for one in look.lost}
-    here = [node for node in look.voters if node.name not in lost]
+    if states.recovery_text:
+        return states.recovery_text
+    lost = {one.name for one in states.lost}
+    here = [node for node in states.voters if node.name not in lost]
     off = [node.name for node in here if node.power in OFF]
-    if look.has_faults or any(node.power is Power.EXITED for node in here):
+    if states.has_faults or any(node.power is Power.EXITED for node in here):
         return "restore the quorum with: swarmtui heal"
     if off:
         return f"restore the quorum with: swarmtui start {' '.join(off)}"
@@ -58,8 +58,8 @@ async def quorum_advice(cluster: Cluster, status: ClusterStatus | None = None) -
 
 async def recovery_advice(cluster: Cluster) -> str:
     """Return recovery advice if the majority is permanently lost, or else "". It replaces advice about single nodes."""
-    look = await _inspect_voters(cluster, None)
-    return look.begin_anew if look is not None else ""
+    states = await _inspect_voters(cluster, None)
+    return states.recovery_text if states is not None else ""
 
 
 @attrs.frozen
@@ -72,7 +72,7 @@ class _VoterStates:
     has_faults: bool
 
     @property
-    def begin_anew(self) -> str:
+    def recovery_text(self) -> str:
         if len(self.voters) - len(self.lost) >= self.needed:
             return ""
         why = "; ".join(f"{one.name}: {one.text}" for one in self.lost)
@@ -128,9 +128,9 @@ async def with_quorum_advice(context: Context, group: Exception) -> Exception:
     """Return the error to raise for a failed command, with recovery advice added if it failed for lack of a quorum."""
     error = leading_error(group)
     may_lack_quorum = isinstance(error, ExpectedError) and error.exit_code == TryLater.exit_code
-    if context.found is None or not may_lack_quorum or not (way := await quorum_advice(context.found)):
+    if context.found is None or not may_lack_quorum or not (advice := await quorum_advice(context.found)):
         return group
     if isinstance(error, SomeFailed):  # the failures were already printed
-        context.out.show(Failure(way))
+        context.out.show(Failure(advice))
         return error
-    return TryLater(f"{error}; {way}")
+    return TryLater(f"{error}; {advice}")

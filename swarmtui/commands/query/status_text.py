@@ -39,13 +39,13 @@ def headline_text(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> st
 
 def format_status(
     status: ClusterStatus,
-    way: str = "",
+    advice: str = "",
     troubles: Sequence[Trouble] = (),
     waiting: Sequence[str] = (),
     *,
     is_local: bool = True,
 ) -> str:
-    """Format `status` as text. `way` is advice for a lost quorum; `waiting` describes the starting services."""
+    """Format `status` as text. `advice` is advice for a lost quorum; `waiting` describes the starting services."""
     quorum = status.quorum
     leader = f", leader {status.leader}" if status.leader else ", no leader" if quorum.known else ""
     term = f", term {status.term}" if is_local else ""
@@ -61,7 +61,7 @@ def format_status(
     lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
     told = {trouble.text for trouble in troubles}
     lines += [f"NOTE: {text}" for text in status.ports if text not in told]
-    if not way:  # the advice already includes these reasons
+    if not advice:  # the advice already includes these reasons
         lines += [f"NOTE: {node.name}: {node.why}" for node in status.nodes if node.why]
     hidden = RAFT_HEADINGS if is_plain else () if is_local else LOCAL_HEADINGS
     shown = [heading not in hidden for heading in HEADINGS]
@@ -77,8 +77,8 @@ def format_status(
     lines += [f"  {line}" for line in (*troubles, *waiting)]
     lines.append(f"tasks: {tasks}")
     lines += [f"fault: {fault}" for fault in status.faults]
-    if way:
-        lines.append(way)
+    if advice:
+        lines.append(advice)
     elif status.faults:
         lines.append("heal them with: swarmtui heal")
     return "\n".join(lines)

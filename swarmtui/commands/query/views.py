@@ -112,8 +112,8 @@ async def paused_nodes(cluster: client.Cluster) -> set[str]:
 async def fetch_view(context: Context, *tables: str) -> View:
     """Fetch the status and these tables concurrently, for resolving targets and predicting effects."""
 
-    async def tables_now() -> Tables:
+    async def fetch_tables() -> Tables:
         return await fetch(context, *tables) if tables else Tables(0, False)
 
-    status, of_store = await gather(context.state.status, tables_now)
+    status, of_store = await gather(context.state.status, fetch_tables)
     return View(status, of_store.nodes, of_store.services, of_store.tasks, of_store.stale)

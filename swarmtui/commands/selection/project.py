@@ -76,21 +76,21 @@ class _Selector:
 
     def __init__(self, context: Context, options: ProjectOptions) -> None:
         self._context, self._machine, self._options = context, context.machine, options
-        self._around = Surroundings(context, options.env_files)
-        self._start = self._around.start
+        self._surroundings = Surroundings(context, options.env_files)
+        self._start = self._surroundings.start
 
     # ------------------------------------------------------------------------------------------------------- projects
 
     def default_project(self) -> Selection:
         if self._options.paths:
             return self._named_project()
-        found = self._around.nearest_project()
+        found = self._surroundings.nearest_project()
         return self._found_project(found) if found else Selection(self._start / DIRECTORY_NAME)
 
     def project(self) -> Selection:
         if selector := self._selector_outside_task():
             try:
-                directory = self._selected(selector)
+                directory = self._explicit_cluster(selector)
             except CopiedCluster as copy:
                 directory = copy.directory
             return self._named_project() if self._options.paths else self._project_of(directory)
@@ -99,12 +99,12 @@ class _Selector:
             discovery.check_trusted(selection.directory)
             return selection
         try:
-            nearest = discovery.nearest_cluster(self._around.here())
+            nearest = discovery.nearest_cluster(self._surroundings.working_directory())
         except UntrustedCluster as error:
-            if nested := self._around.nested_project(error.directory):
+            if nested := self._surroundings.nested_project(error.directory):
                 return self._found_project(nested)
             raise
-        found = self._around.nested_project(nearest) if nearest else self._around.nearest_project()
+        found = self._surroundings.nested_project(nearest) if nearest else self._surroundings.nearest_project()
         if found is None:
             default = self._machine.default_base() / DIRECTORY_NAME
             return self._project_of(nearest) if nearest else Selection(default, is_packaged=True)
@@ -115,19 +115,21 @@ class _Selector:
     def _named_project(self) -> Selection:
         base = self._named_base()
         paths = files.named_files(self._options.paths, self._start, piped_in=base)
-        return Selection(base / DIRECTORY_NAME, paths, self._piped(paths), self._around.defaults(base), is_named=True)
+        return Selection(
+            base / DIRECTORY_NAME, paths, self._read_piped(paths), self._surroundings.defaults(base), is_named=True
+        )
 
     def _found_project(self, found: FoundFiles) -> Selection:
         paths = found.trusted(self._start)
-        return Selection(found.base / DIRECTORY_NAME, paths, self._piped(paths), defaults=paths)
+        return Selection(found.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
 
     def _project_of(self, directory: Path) -> Selection:
         """Select the project files of an existing cluster."""
-        found, piped = self._around.files_of(directory)
+        found, piped = self._surroundings.files_of(directory)
         paths = found.trusted(directory.parent if self._context.place.selector else self._start) if found else ()
-        return Selection(directory, paths, piped, self._around.defaults(directory.parent))
+        return Selection(directory, paths, piped, self._surroundings.defaults(directory.parent))
 
-    def _piped(self, paths: Sequence[Path]) -> dict[Path, str]:
+    def _read_piped(self, paths: Sequence[Path]) -> dict[Path, str]:
         if not (piped := [path for path in paths if path.name == PIPED_NAME]):
             return {}
         data = self._context.read_input(BYTES_MAX + 1)
@@ -142,7 +144,7 @@ class _Selector:
     def cluster(self, scope: Scope, stopped_default: bool) -> Path:
         selector = self._selector_outside_task()
         if selector:
-            return self._selected(selector)
+            return self._explicit_cluster(selector)
         task = self._context.place.selector
         if task and scope is Scope.NEAREST_CLUSTER and not (self._options.paths or self._options.name):
             return self._machine.find(task, self._start)
@@ -166,7 +168,7 @@ class _Selector:
             return selector
         return None if os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes) else selector
 
-    def _selected(self, selector: str) -> Path:
+    def _explicit_cluster(self, selector: str) -> Path:
         """Return the cluster named by --cluster, regardless of its owner. Other options must not contradict it."""
         base = self._named_base() if self._options.paths else None
         if base and Path(self._start, selector).resolve() not in (base, base / DIRECTORY_NAME):
@@ -186,7 +188,8 @@ class _Selector:
         for name in (*self._options.files[:1], self._options.directory):
             if name and name != STANDARD_INPUT:
                 path = files.locate_file(
-                    name, self._start if os.path.isabs(os.path.expanduser(name)) else self._around.here()
+                    name,
+                    self._start if os.path.isabs(os.path.expanduser(name)) else self._surroundings.working_directory(),
                 )
                 bases.add(path if path.is_dir() else path.parent)
         if len(bases) > 1:
@@ -194,7 +197,7 @@ class _Selector:
                 "--project-directory must be the directory of the first file; to use a file from elsewhere, "
                 "write a compose.yaml there with: include: [{path: FILE, project_directory: .}]"
             )
-        return bases.pop() if bases else self._around.here()
+        return bases.pop() if bases else self._surroundings.working_directory()
 
     def _named_cluster(self) -> Path:
         """Return the cluster named by -f or -p. If several have that name, prefer the one in or above this
@@ -226,29 +229,31 @@ class _Selector:
 
     def _nearest_cluster(self, scope: Scope, stopped_default: bool) -> Path:
         try:
-            directory = self._machine.find(None, self._around.here(), stopped_default=stopped_default)
+            directory = self._machine.find(
+                None, self._surroundings.working_directory(), stopped_default=stopped_default
+            )
         except UntrustedCluster:
             raise
         except CopiedCluster as copy:
-            if nearer := self._instead_of(copy.directory, scope):
+            if nearer := self._nearer_cluster(copy.directory, scope):
                 return nearer
             raise
         except NoCluster as error:
-            if (found := self._around.found_in(self._around.upward())) is None:
+            if (found := self._surroundings.search_leniently(self._surroundings.upward())) is None:
                 raise
             return self._cluster_of(found, _not_started_error(found, str(error)))
-        return self._instead_of(directory, scope) or directory
+        return self._nearer_cluster(directory, scope) or directory
 
-    def _instead_of(self, directory: Path, scope: Scope) -> Path | None:
+    def _nearer_cluster(self, directory: Path, scope: Scope) -> Path | None:
         """Return the cluster of a project that is nearer than the cluster in `directory`, if there is such a project.
 
         Raises NoCluster if that project has no cluster and the scope forbids using the one above it.
         """
         is_above = self._start.is_relative_to(directory.parent)  # otherwise it is the built-in default cluster
-        found = self._around.found_in(self._around.upward(directory))
+        found = self._surroundings.search_leniently(self._surroundings.upward(directory))
         if scope is not Scope.OWN_CLUSTER and not (found and discovery.holds_cluster(found.base / DIRECTORY_NAME)):
             return None  # skip the slow check for includes, which could not change the result
-        if (project := self._around.nested_project(directory) if is_above else found) is None:
+        if (project := self._surroundings.nested_project(directory) if is_above else found) is None:
             return None
         refusal = no_cluster_yet(project.paths[0], directory)
         return self._cluster_of(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))

@@ -46,7 +46,7 @@ class Surroundings:
         return (FoundFiles(paths), piped) if exist else (None, {})
 
     def _default_files(self, base: Path) -> FoundFiles | None:
-        found = self.found_in([base])
+        found = self.search_leniently([base])
         return found if found and found.base == base else None
 
     def defaults(self, base: Path) -> tuple[Path, ...]:
@@ -57,7 +57,7 @@ class Surroundings:
 
     def nested_project(self, cluster: Path) -> FoundFiles | None:
         """Return the project that is nearer than this cluster and is not part of the cluster's project, if any."""
-        found = self.found_in(self.upward(cluster))
+        found = self.search_leniently(self.upward(cluster))
         if found is None and not any(os.path.exists(base / ".git") for base in self.upward(cluster)):
             return None
         try:
@@ -84,7 +84,7 @@ class Surroundings:
                 return FoundFiles(tuple(filter(os.path.isfile, paths)))
         return None
 
-    def found_in(self, directories: Sequence[Path]) -> FoundFiles | None:
+    def search_leniently(self, directories: Sequence[Path]) -> FoundFiles | None:
         """Search for project files, ignoring a stale COMPOSE_FILE or missing env file so that the cluster stays
         usable.
         """
@@ -96,9 +96,9 @@ class Surroundings:
 
     def upward(self, cluster: Path | None = None) -> list[Path]:
         """Return the current directory and its parents, stopping below the one that holds `cluster`."""
-        return list(upward(self.here(), cluster.parent if cluster else None))
+        return list(upward(self.working_directory(), cluster.parent if cluster else None))
 
-    def here(self) -> Path:
+    def working_directory(self) -> Path:
         if self._context.place.start == DELETED_DIRECTORY:
             raise TryLater(discovery.DIRECTORY_DELETED)
         return self.start

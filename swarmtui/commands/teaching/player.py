@@ -46,7 +46,7 @@ class Player:
             finally:
                 self.request_log.nursery = None
 
-    async def look(self, cluster: Cluster) -> Figures:
+    async def poll(self, cluster: Cluster) -> Figures:
         """Refresh `figures`. This needs no quorum, because it reads from the manager that has applied the most
         entries.
         """
@@ -83,7 +83,7 @@ class Player:
 
     async def _wait(self, step: Step, cluster: Cluster) -> None:
         while True:
-            figures = await self.look(cluster)
+            figures = await self.poll(cluster)
             unmet = next((condition for condition in step.until if not condition.holds(figures)), None)
             if unmet is None:
                 return
@@ -92,7 +92,7 @@ class Player:
 
     async def _require(self, conditions: Sequence[Condition], cluster: Cluster) -> Figures:
         for _ in range(REQUIRE_ATTEMPTS):
-            figures = await self.look(cluster)
+            figures = await self.poll(cluster)
             unmet = [condition for condition in conditions if not condition.holds(figures)]
             if not unmet:
                 return figures

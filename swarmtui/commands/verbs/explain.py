@@ -88,7 +88,7 @@ async def _gather_facts(context: Context) -> tuple[Facts, View]:
     cluster = context.cluster
     reports: list[NodeReport] = []
 
-    async def tables_now() -> Tables:
+    async def fetch_tables() -> Tables:
         try:
             return await fetch(context, "cluster", "node", "service", "task", quiet=False)
         except ClientError:  # even without any manager, the nodes' events can explain what happened
@@ -104,7 +104,7 @@ async def _gather_facts(context: Context) -> tuple[Facts, View]:
                 nursery.start_soon(report, node.name)
         return [event async for event in cluster.events(since=0.0, follow=False)]
 
-    (status, tables), events = await gather(lambda: gather(cluster.status, tables_now), kept_events)
+    (status, tables), events = await gather(lambda: gather(cluster.status, fetch_tables), kept_events)
     view = View(status, tables.nodes, tables.services, tables.tasks, tables.stale)
     names = node_names(view)
     standings = {

@@ -223,8 +223,8 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
         names = [word_for(resolve_healed(word, view, named)) for word in words]
     text = await context.cluster.host.heal(names) or "healed"
     healed, _, refused = text.partition("; ")
-    if refused and (way := await recovery_advice(context.cluster)):
-        text = f"{healed}; {way}"
+    if refused and (advice := await recovery_advice(context.cluster)):
+        text = f"{healed}; {advice}"
     context.out.show(Line(text, "Text"))
 
 

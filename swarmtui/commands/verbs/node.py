@@ -52,19 +52,19 @@ NODES = positional("nodes", repeated=True, completes=Completes.NODE, metavar="NO
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
-    async def tables_now() -> Tables:
+    async def fetch_tables() -> Tables:
         return await fetch_for_listing(context, arguments, "node")
 
-    tables, status = await gather(tables_now, context.state.status)
+    tables, status = await gather(fetch_tables, context.state.status)
     nodes = filtered(tables.nodes, arguments.repeated(FILTER), NODE_FILTERS)
     context.out.show(node_listing(nodes, status, tables.shown(context, arguments), tables.answering))
 
 
 async def run_inspect(context: Context, arguments: Arguments) -> None:
-    async def tables_now() -> Tables:
+    async def fetch_tables() -> Tables:
         return await fetch_for_listing(context, arguments, "node")
 
-    tables, status = await gather(tables_now, context.state.status)
+    tables, status = await gather(fetch_tables, context.state.status)
     view = View(status, tables.nodes)
     found, missing = look_up(
         arguments.texts("nodes"), lambda word: find_node(_resolve_node_id(word, tables, view), tables.nodes)
@@ -102,7 +102,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     word = arguments.text("node")
     if arguments.get(ADDRESS) is not None:
         await _change_address(context, word, arguments.text("address"))
-        if not any(arguments.get(one) for one in (AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE)):
+        if not any(arguments.by_name(one.name) for one in (AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE)):
             context.out.show(Line(word))
             return
     tables = await fetch(context, "node")

@@ -133,9 +133,9 @@ async def _start_node(context: Context, name: str, action: PowerAction) -> None:
         await context.cluster.host.power(name, action)
         await _wait_until_started(context, name)
     except ExpectedError as error:
-        if not (way := await recovery_advice(context.cluster)):
+        if not (advice := await recovery_advice(context.cluster)):
             raise
-        raise FailedWith(f"{str(error).partition('; ')[0]}; {way}", error.exit_code) from None
+        raise FailedWith(f"{str(error).partition('; ')[0]}; {advice}", error.exit_code) from None
 
 
 async def _wait_until_started(context: Context, name: str) -> None:

@@ -30,16 +30,16 @@ from swarmtui.objects.states import TaskState
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
-    async def tables_now() -> Tables:
+    async def fetch_tables() -> Tables:
         return await fetch_for_listing(context, arguments, "service", "task", "node")
 
     filters = given_filters(arguments)
     if words := arguments.texts("target"):
-        tables, status = await gather(tables_now, context.state.status)
+        tables, status = await gather(fetch_tables, context.state.status)
         view = View(status, tables.nodes, tables.services, tables.tasks)
         tasks = list({task.id: task for word in words for task in tasks_of(view, resolve(word, view))}.values())
     else:
-        tables = await tables_now()
+        tables = await fetch_tables()
         tasks = list(tables.tasks)
     hidden: set[str] = set()
     shows_history = arguments.flag("all") or any_of(filters, "desired-state")

@@ -71,8 +71,8 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
         return not now.stale and not any(one.id == service.id and one.moves for one in now.services)
 
     tasks = {task.id: task for task in tables.tasks}
-    patience_s = arguments.value(TIMEOUT) + service.spec.update_config.delay_ns / SECOND_NS
-    slots = await _follow_moves(context, name, tables, [tasks[move.task_id] for move in moves], is_over, patience_s)
+    timeout_s = arguments.value(TIMEOUT) + service.spec.update_config.delay_ns / SECOND_NS
+    slots = await _follow_moves(context, name, tables, [tasks[move.task_id] for move in moves], is_over, timeout_s)
     if left := [slot for slot in slots if slot.mark is not SlotMark.RUNNING]:
         moved = f"{len(slots) - len(left)} of {counted(len(slots), 'move')}"
         raise CommandFailed(f"the rebalance of {name} stopped after {moved}: {_first_trouble(left)}")
@@ -131,7 +131,7 @@ async def _follow_moves(
     before: Tables,
     moving: Sequence[Task],
     is_over: Callable[[Tables, Sequence[SlotProgress]], bool],
-    patience_s: float,
+    timeout_s: float,
 ) -> Sequence[SlotProgress]:
     """Show the progress of the moving tasks until `is_over` returns true, and return the final progress."""
     context.interrupted = "tasks are still being replaced; check with: swarmtui ps"
@@ -148,14 +148,14 @@ async def _follow_moves(
         moved = sum(slot.mark is SlotMark.RUNNING for slot in slots)
         poller.observe((tasks[-1] for _, tasks in found if not tasks[-1].failures), moved)
         over = is_over(tables, slots)
-        gives_up = poller.has_stalled(patience_s)
+        gives_up = poller.has_stalled(timeout_s)
         context.out.show(Progress(title, slots, moved, len(slots), done=over or gives_up, word="moved"))
         if over:
             break
         if gives_up:
             why = "there is no quorum" if tables.stale else _first_trouble(slots)
             raise FailedWith(
-                f"no progress for {patience_s:g} s: {why}; the operation continues in the background", EXIT_UNKNOWN
+                f"no progress for {timeout_s:g} s: {why}; the operation continues in the background", EXIT_UNKNOWN
             )
     return slots
 

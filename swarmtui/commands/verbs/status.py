@@ -19,11 +19,11 @@ if TYPE_CHECKING:
 
 async def run_status(context: Context, arguments: Arguments) -> None:
     status, records, host = await context.cluster.status_with_sources()
-    way = await quorum_advice(context.cluster, status)
+    advice = await quorum_advice(context.cluster, status)
     tables = tables_of(records) if records is not None else Tables(0, False)
     troubles = troubles_in(tables, host, context.wall())
     waiting = _describe_waiting(tables, context.wall()) if status.quorum.held else ()
-    text = format_status(status, way, troubles, waiting) + _upgrade_note(host)
+    text = format_status(status, advice, troubles, waiting) + _upgrade_note(host)
     context.out.show(Document(status_json(status, troubles), text))
 
 

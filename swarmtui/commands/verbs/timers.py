@@ -35,7 +35,7 @@ FACTOR = positional("factor", required=False, reader=parse_pace)
 
 async def run_pace(context: Context, arguments: Arguments) -> None:
     pace, for_s, host = arguments.get(FACTOR), arguments.get(FOR), context.cluster.host
-    hold = context.stays and for_s is None
+    hold = context.stays_connected and for_s is None
     if pace == STOP:
         text = await host.pace(stop=True, for_s=for_s, hold=hold)
     elif isinstance(pace, str):

@@ -67,7 +67,7 @@ async def _run_in_foreground(argv: Sequence[str], variables: Mapping[str, str]) 
         return await _wait_for_exit(process)
     finally:
         process.send_signal(signal.SIGHUP)  # in case the console exits first
-        terminal.take_back()
+        terminal.restore()
 
 
 async def run_in_background(argv: Sequence[str]) -> Answer:

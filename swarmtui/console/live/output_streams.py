@@ -57,16 +57,16 @@ class OutputStreams:
         with scope:
             while True:
                 call = TaskOutput(
-                    task_id, follow=True, tail=OUTPUT_TAIL_MAX if place.told else OUTPUT_TAIL, since=place.time
+                    task_id, follow=True, tail=OUTPUT_TAIL_MAX if place.count else OUTPUT_TAIL, since=place.time
                 )
                 try:
                     async for lines in self._cluster.stream(node, call):
                         if isinstance(lines, OutputLines):
-                            fresh = tuple(place.pass_over(lines.lines))
+                            fresh = tuple(place.advance(lines.lines))
                             if fresh or lines.missing:
                                 self._sink(OutputSeen(node, attrs.evolve(lines, lines=fresh)))
                     return  # the task has exited and all of its output was read
                 except (ClientError, CallFailed) as error:
                     self._sink(OutputSeen(node, OutputLines(task_id, (), missing=str(error))))
-                place.begin_again()
+                place.restart()
                 await trio.sleep(RETRY_S)

@@ -22,31 +22,31 @@ def files(machine, tmp_path, autojump_clock):
 
 
 @pytest.fixture
-def up_again(order):
+def up_again(run_command):
     """Run `down` and `up`, and return the line that names the files and the warnings about them."""
 
     async def run(options: str = "", **changes) -> tuple[str, list[str]]:
-        await order("down")
-        items = (await order(f"up -d {options}", **changes)).items
+        await run_command("down")
+        items = (await run_command(f"up -d {options}", **changes)).items
         notes = [item.text for item in items if isinstance(item, Note) and "earlier up" in item.text]
         return next(item.text for item in items if isinstance(item, Line)), notes
 
     return run
 
 
-async def test_a_plain_up_warns_and_its_suggested_command_restores_the_defaults(order, up_again):
-    await order("up -d -f compose.yaml -f prod.yaml")
-    assert not any(isinstance(item, Note) for item in (await order("up -d")).items)
+async def test_a_plain_up_warns_and_its_suggested_command_restores_the_defaults(run_command, up_again):
+    await run_command("up -d -f compose.yaml -f prod.yaml")
+    assert not any(isinstance(item, Note) for item in (await run_command("up -d")).items)
     assert await up_again("-f compose.yaml -f prod.yaml") == (PRODUCTION, [])
     used, (warning,) = await up_again()
     assert used == PRODUCTION
     assert "instead of the default, compose.yaml with compose.override.yaml" in warning
-    await order(warning.rpartition(": swarmtui ")[2])
+    await run_command(warning.rpartition(": swarmtui ")[2])
     assert await up_again() == (DEFAULT, [])
 
 
-async def test_a_plain_up_asks_on_a_terminal(order, up_again):
-    await order("up -d -f compose.yaml -f prod.yaml")
+async def test_a_plain_up_asks_on_a_terminal(run_command, up_again):
+    await run_command("up -d -f compose.yaml -f prod.yaml")
     questions = []
     assert await up_again(confirm=questions.append) == (PRODUCTION, [])
     assert "compose.override.yaml" in questions.pop()
@@ -55,22 +55,22 @@ async def test_a_plain_up_asks_on_a_terminal(order, up_again):
     assert not questions
 
 
-async def test_other_files_apply_once(order, up_again):
-    await order("up -d")
+async def test_other_files_apply_once(run_command, up_again):
+    await run_command("up -d")
     assert await up_again("-f compose.yaml -f prod.yaml") == (PRODUCTION, [])
     assert await up_again() == (DEFAULT, [])
 
 
-async def test_compose_file_counts_as_the_default(order, up_again):
-    await order("up -d")
-    order.environment["COMPOSE_FILE"] = "compose.yaml:prod.yaml"
+async def test_compose_file_counts_as_the_default(run_command, up_again):
+    await run_command("up -d")
+    run_command.environment["COMPOSE_FILE"] = "compose.yaml:prod.yaml"
     used, (warning,) = await up_again()
     assert used == DEFAULT
     assert warning.endswith("swarmtui up -f compose.yaml -f prod.yaml")
 
 
-async def test_defaults_with_another_project_name_are_not_offered(order, up_again, machine, tmp_path):
-    await order("up -d -f prod.yaml")
+async def test_defaults_with_another_project_name_are_not_offered(run_command, up_again, machine, tmp_path):
+    await run_command("up -d -f prod.yaml")
     machine.cluster.manifest = attrs.evolve(machine.cluster.manifest, compose_project="prod")
     (tmp_path / "compose.yaml").write_text("name: shop")
     used, (warning,) = await up_again(confirm=lambda question: True)
@@ -87,10 +87,10 @@ async def test_the_first_up_replaces_the_files_of_a_run(machine, up_again, tmp_p
     assert (await up_again())[0] == kept
 
 
-async def test_a_cluster_keeps_the_latest_file_from_standard_input(order, up_again):
+async def test_a_cluster_keeps_the_latest_file_from_standard_input(run_command, up_again):
     for command in ("first", "second"):
-        await order("up -d -f -", read_input=f"services: {{web: {{command: {command}}}}}".encode())
-        (shown,) = [item for item in (await order("config")).items if isinstance(item, Document)]
+        await run_command("up -d -f -", read_input=f"services: {{web: {{command: {command}}}}}".encode())
+        (shown,) = [item for item in (await run_command("config")).items if isinstance(item, Document)]
         assert command in shown.text
     used, (warning,) = await up_again()
     assert used == "using the file from standard input"

@@ -50,9 +50,9 @@ def _said(call: TaskOutput, time: float, text: str, *, caught_up: bool = False) 
 
 
 @pytest.fixture
-async def talk(order, cluster, monkeypatch) -> Talk:
+async def talk(run_command, cluster, monkeypatch) -> Talk:
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 2 -- sleep 1")
+    await run_command("service create -d --name web --replicas 2 -- sleep 1")
     talk = Talk(cluster)
     monkeypatch.setattr(cluster, "stream", talk.stream)
     return talk
@@ -183,7 +183,7 @@ async def test_a_line_in_pieces_is_one_for_people_and_marked_for_programs(
     with trio.move_on_after(1):
         await show_logs(context, Arguments({"follow": follow, "raw": True}), ("web",))
     documents = [item for item in out.items if isinstance(item, Document)]
-    whole = sorted(item.text for item in documents if not item.goes_on)
+    whole = sorted(item.text for item in documents if not item.is_partial)
     assert whole == ["a0a1a2", "b0b1b2", *(["begun"] * (not follow))]
     pieces = [(item.value["text"], item.value["partial"]) for item in documents if item.value]
     assert sorted(pieces) == [
@@ -202,7 +202,11 @@ async def test_an_unfinished_line_is_previewed_and_then_shown_whole(talk, machin
     context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=talk.cluster, wall=lambda: NOW)
     with trio.move_on_after(6):
         await show_logs(context, Arguments({"follow": True}), ("web.1",))
-    assert [item.text[item.own :] for item in out.items if not item.goes_on] == ["Sure? …", "..…", "Sure? ..yes"]
+    assert [item.text[item.prefix_length :] for item in out.items if not item.is_partial] == [
+        "Sure? …",
+        "..…",
+        "Sure? ..yes",
+    ]
     assert [item.value["text"] for item in out.items if item.value] == ["Sure? ", "..", "yes"]
 
 
@@ -275,7 +279,7 @@ async def test_a_task_that_cannot_start_again_and_again_says_why_once(
     assert len(notes) == 3  # the two that ran before wrote nothing either
 
 
-async def test_logs_does_not_wait_for_a_node_that_the_host_has_paused(order, talk, autojump_clock):
+async def test_logs_does_not_wait_for_a_node_that_the_host_has_paused(run_command, talk, autojump_clock):
     async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
         if node == "n2":
             await trio.sleep_forever()
@@ -284,11 +288,11 @@ async def test_logs_does_not_wait_for_a_node_that_the_host_has_paused(order, tal
     talk.cluster.stream = stream
     talk.cluster.host.powers["n2"] = (Power.PAUSED, "")
     with trio.fail_after(0.1):
-        out = await order("logs --raw web")
+        out = await run_command("logs --raw web")
     assert [item.text for item in out.items] == ["from n1", "web.2@n2: n2 is paused, so its output is not shown"]
 
 
-async def test_a_node_that_says_nothing_is_named_and_not_waited_for(order, talk, autojump_clock):
+async def test_a_node_that_says_nothing_is_named_and_not_waited_for(run_command, talk, autojump_clock):
     """Somebody paused it; without -f too the others are shown at once."""
     talk.delay_s[2] = 60.0
     stream = talk.stream
@@ -301,7 +305,7 @@ async def test_a_node_that_says_nothing_is_named_and_not_waited_for(order, talk,
 
     talk.cluster.stream = ended
     began = trio.current_time()
-    out = await order("logs web")
+    out = await run_command("logs web")
     assert trio.current_time() - began < FIRST_RESPONSE_TIMEOUT_S + 0.1
     texts = [item.text.replace("    | ", " ") for item in out.items]
     assert texts == [*PAST[::2], "web.2@n2: n2 is not responding, so its logs are not shown"]

@@ -61,16 +61,16 @@ async def test_a_container_is_silent_while_its_engine_hangs_up() -> None:
         nursery.cancel_scope.cancel()
 
 
-async def test_up_waits_for_a_port_and_then_warns(order, machine, tmp_path, autojump_clock) -> None:
+async def test_up_waits_for_a_port_and_then_warns(run_command, machine, tmp_path, autojump_clock) -> None:
     machine.cluster = None
     (tmp_path / "compose.yaml").write_text("services: {web: {command: x, scale: 2, ports: ['8080:auto']}}")
     silence = Note(
         "nothing is listening on $PORT (20001) of web.1: the program must listen there; see: swarmtui logs web"
     )
-    assert silence not in (await order("up -d")).items
+    assert silence not in (await run_command("up -d")).items
     machine.silent_ports = {20001, 20002}
     began = trio.current_time()
-    out = await order("up -d")
+    out = await run_command("up -d")
     assert [item for item in out.items if isinstance(item, Note) and "nothing is listening" in item.text] == [silence]
     assert 5 < trio.current_time() - began < 30
     assert isinstance(out.items[-1], Line)
@@ -89,12 +89,12 @@ async def test_a_stopping_task_need_not_listen(machine) -> None:
     assert await silent_tasks([(service, [old])], machine.accepts) == []
 
 
-async def test_nothing_starts_while_another_cluster_holds_a_dependencys_port(order, machine, tmp_path) -> None:
+async def test_nothing_starts_while_another_cluster_holds_a_dependencys_port(run_command, machine, tmp_path) -> None:
     """Otherwise a second checkout would migrate the first one's database."""
     machine.cluster = None
     services = "{db: {command: x, ports: ['5432:auto']}, migrate: {command: x, depends_on: [db]}}"
     (tmp_path / "compose.yaml").write_text(f"services: {services}")
     machine.cluster_at_port = {5432: tmp_path / "first" / ".swarmtui"}.get
     with pytest.raises(CommandFailed, match=r"port 5432 of db is taken by the cluster in .*first, and migrate would"):
-        await order("up -d")
+        await run_command("up -d")
     assert not machine.created

@@ -103,43 +103,43 @@ def at_each_look(cluster: FakeCluster, play: Callable[[FakeCluster], None]) -> N
 # ------------------------------------------------------------------------------------------------------------------- up
 
 
-async def test_up_fails_at_once_where_a_service_crashes_again_and_again(order, empty, tmp_path, autojump_clock):
+async def test_up_fails_at_once_where_a_service_crashes_again_and_again(run_command, empty, tmp_path, autojump_clock):
     """It said that all is up: at any moment a task that has just been started runs."""
     (tmp_path / "cluster.toml").write_text(FILE)
     empty.after_connect = lambda cluster: crash_after(cluster, 9, times=4)
     with pytest.raises(SomeFailed):
-        await order("up -d")
-    assert texts(order.out)[-2:] == [
+        await run_command("up -d")
+    assert texts(run_command.out)[-2:] == [
         "web is crashing: 4 restarts in 3 s: KeyError: 'DATABASE'; see: swarmtui logs web",
         "dev is running, but there are problems with web: leader n1, 4 of 4 nodes ready, 2 tasks running",
     ]
     assert trio.current_time() < 5
 
 
-async def test_a_service_that_crashes_no_more_is_up(order, empty, tmp_path, autojump_clock):
+async def test_a_service_that_crashes_no_more_is_up(run_command, empty, tmp_path, autojump_clock):
     """The variable that it lacked is in `.env` now."""
     (tmp_path / "cluster.toml").write_text(FILE)
-    await order("up -d")
+    await run_command("up -d")
     crash(empty.cluster)
-    order.wall = lambda: NOW + trio.current_time()
-    assert texts(await order("up -d")) == [
+    run_command.wall = lambda: NOW + trio.current_time()
+    assert texts(await run_command("up -d")) == [
         "web crashed recently but is running now",
         "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running",
     ]
     assert 8 < trio.current_time() < 12
 
 
-async def test_who_creates_a_service_that_crashes_is_told_and_waits_no_longer(order, cluster, autojump_clock):
+async def test_who_creates_a_service_that_crashes_is_told_and_waits_no_longer(run_command, cluster, autojump_clock):
     """It waited for ever, and a script with it."""
     cluster.play = FakeCluster.run_services
     crash_after(cluster, 8)
     with trio.fail_after(20), pytest.raises(CommandFailed) as failed:
-        await order("service create --name web -- ./app")
+        await run_command("service create --name web -- ./app")
     assert str(failed.value) == "web is crashing: 3 restarts in 2 s: KeyError: 'DATABASE'; see: swarmtui logs web"
-    await order("service scale web=3")  # those ends are known
+    await run_command("service scale web=3")  # those ends are known
 
 
-async def test_up_fails_as_soon_as_what_is_not_restarted_has_failed(order, empty, tmp_path, autojump_clock):
+async def test_up_fails_as_soon_as_what_is_not_restarted_has_failed(run_command, empty, tmp_path, autojump_clock):
     """The others go on, and may take as long as they like."""
     text = FILE + '[services.once]\ncommand = "migrate"\ndeploy.restart_policy.condition = "none"\n'
     (tmp_path / "cluster.toml").write_text(text)
@@ -155,15 +155,15 @@ async def test_up_fails_as_soon_as_what_is_not_restarted_has_failed(order, empty
         at_each_look(cluster, play)
 
     empty.after_connect = begin
-    order.wall = lambda: NOW + trio.current_time()
+    run_command.wall = lambda: NOW + trio.current_time()
     with pytest.raises(SomeFailed):
-        await order("up -d")
+        await run_command("up -d")
     said = "1 of 1 tasks failed and will not be restarted: task: non-zero exit (1): no such table"
-    assert f"once: {said}; see: swarmtui logs once" in texts(order.out)
+    assert f"once: {said}; see: swarmtui logs once" in texts(run_command.out)
     assert 3 < trio.current_time() < 4
 
 
-async def test_up_is_patient_while_something_moves(order, empty, tmp_path, autojump_clock):
+async def test_up_is_patient_while_something_moves(run_command, empty, tmp_path, autojump_clock):
     """A large service, or a slow machine, took longer than the limit and was called ill."""
     (tmp_path / "cluster.toml").write_text(FILE)
     steps = (TaskState.ASSIGNED, TaskState.PREPARING, TaskState.READY, TaskState.STARTING, TaskState.RUNNING)
@@ -178,12 +178,12 @@ async def test_up_is_patient_while_something_moves(order, empty, tmp_path, autoj
                 cluster.write(Remove("task", task.id), Create(attrs.evolve(task, status=status)))
 
     empty.after_connect = lambda cluster: at_each_look(cluster, play)
-    order.wall = lambda: NOW + trio.current_time()
-    await order("up -d --wait-timeout 10s")
+    run_command.wall = lambda: NOW + trio.current_time()
+    await run_command("up -d --wait-timeout 10s")
     assert trio.current_time() > 32
 
 
-async def test_a_service_that_no_node_fits_is_given_up(order, cluster, autojump_clock):
+async def test_a_service_that_no_node_fits_is_given_up(run_command, cluster, autojump_clock):
     def play(cluster: FakeCluster) -> None:
         service = cluster.store.by_name(Service, "web")
         if service is not None and not cluster.store.tasks():
@@ -193,24 +193,24 @@ async def test_a_service_that_no_node_fits_is_given_up(order, cluster, autojump_
 
     cluster.play = play
     with trio.fail_after(20), pytest.raises(CommandFailed) as failed:
-        await order("service create --name web --constraint node.labels.zone==x -- ./app")
+        await run_command("service create --name web --constraint node.labels.zone==x -- ./app")
     assert str(failed.value) == (
         "web: 0 of 1 tasks running: no suitable node (4 nodes: label zone is not x); see: swarmtui service ps web"
     )
 
 
-async def test_up_fails_for_a_port_that_another_program_has(order, empty, tmp_path, autojump_clock):
+async def test_up_fails_for_a_port_that_another_program_has(run_command, empty, tmp_path, autojump_clock):
     """It said that all is up, and whoever asked at the port got the stranger."""
     (tmp_path / "cluster.toml").write_text(FILE + 'ports = ["8080:auto"]\n')
     ports = (PublishedPort(8080, "web", 2, trouble="Address already in use; tried again every second"),)
     empty.after_connect = lambda cluster: setattr(cluster.host, "published", ports)
     empty.holders[8080] = "python3, process 7, in /shop"
     with pytest.raises(SomeFailed):
-        await order("up -d")
-    assert "port 8080 is taken by python3, process 7, in /shop" in texts(order.out)
+        await run_command("up -d")
+    assert "port 8080 is taken by python3, process 7, in /shop" in texts(run_command.out)
     said = "port 8080 of web is not listening: Address already in use; tried again every second"
-    assert texts(order.out)[-2].startswith(said)
-    assert not any("is up" in text for text in texts(order.out))
+    assert texts(run_command.out)[-2].startswith(said)
+    assert not any("is up" in text for text in texts(run_command.out))
     assert trio.current_time() < 5
 
 
@@ -221,7 +221,7 @@ def test_who_listens_on_a_port_is_found():
     assert holder_of(port) == ""
 
 
-async def test_a_port_that_is_just_being_given_up_is_waited_for(order, empty, tmp_path, autojump_clock):
+async def test_a_port_that_is_just_being_given_up_is_waited_for(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(FILE + 'ports = ["8080:auto"]\n')
     taken = PublishedPort(8080, "web", 2, trouble="Address already in use; tried again every second")
 
@@ -237,22 +237,22 @@ async def test_a_port_that_is_just_being_given_up_is_waited_for(order, empty, tm
         cluster.host.report = later
 
     empty.after_connect = free_soon
-    assert texts(await order("up -d"))[-1].startswith("dev is up")
+    assert texts(await run_command("up -d"))[-1].startswith("dev is up")
 
 
-async def test_what_has_just_been_started_is_watched_for_a_moment(order, empty, tmp_path, autojump_clock):
+async def test_what_has_just_been_started_is_watched_for_a_moment(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(FILE)
-    await order("up -d")
+    await run_command("up -d")
     began = trio.current_time()
     assert began < 0.5  # all of it has run for minutes
     for task in empty.cluster.store.tasks():
         young = attrs.evolve(task, id=task.id.replace("x", "y"), status=attrs.evolve(task.status, timestamp=NOW))
         empty.cluster.write(Remove("task", task.id), Create(young))
-    await order("up -d")
+    await run_command("up -d")
     assert 1 <= trio.current_time() - began < 1.5
 
 
-async def test_up_that_gives_up_says_why_a_task_does_not_run(order, empty, tmp_path, autojump_clock):
+async def test_up_that_gives_up_says_why_a_task_does_not_run(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(FILE)
 
     def reject_once(cluster: FakeCluster) -> None:
@@ -262,16 +262,16 @@ async def test_up_that_gives_up_says_why_a_task_does_not_run(order, empty, tmp_p
     empty.after_connect = lambda cluster: setattr(cluster, "play", reject_once)
     said = r'web has 0 of 2 tasks running: exec: "nope": executable file not found in \$PATH'
     with pytest.raises(CommandFailed, match=said):
-        await order("up -d --wait-timeout 2s")
+        await run_command("up -d --wait-timeout 2s")
 
 
-async def test_only_services_of_the_file_fail_up(order, empty, tmp_path, autojump_clock):
+async def test_only_services_of_the_file_fail_up(run_command, empty, tmp_path, autojump_clock):
     """One that was taken out of the file and went on crashing failed every `up`."""
     (tmp_path / "cluster.toml").write_text(FILE + '[services.old]\ncommand = "x"\n')
-    await order("up -d")
+    await run_command("up -d")
     (tmp_path / "cluster.toml").write_text(FILE)
     crash(empty.cluster, "old")
-    assert texts(await order("up -d")) == [
+    assert texts(await run_command("up -d")) == [
         "old is no longer in the file and keeps running; remove it with: swarmtui service rm old",
         "old is crashing: 3 restarts in 3 s: KeyError: 'DATABASE'; see: swarmtui logs old",
         "dev is up: leader n1, 4 of 4 nodes ready, 3 tasks running",
@@ -282,21 +282,21 @@ async def test_only_services_of_the_file_fail_up(order, empty, tmp_path, autojum
 
 
 @pytest.fixture
-async def web(order, cluster) -> Service:
+async def web(run_command, cluster) -> Service:
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 2 -p 8080:auto -- sleep 100")
+    await run_command("service create -d --name web --replicas 2 -p 8080:auto -- sleep 100")
     return cluster.store.by_name(Service, "web")
 
 
-async def status_of(order) -> tuple[list[str], dict]:
-    (document,) = (await order("status")).items
+async def status_of(run_command) -> tuple[list[str], dict]:
+    (document,) = (await run_command("status")).items
     return document.text.splitlines(), document.value
 
 
-async def test_status_is_healthy_only_where_there_is_nothing_to_mend(order, cluster, web):
-    assert (await status_of(order))[0][0] == "dev: HEALTHY, leader n1, term 7"
+async def test_status_is_healthy_only_where_there_is_nothing_to_mend(run_command, cluster, web):
+    assert (await status_of(run_command))[0][0] == "dev: HEALTHY, leader n1, term 7"
     crash(cluster)
-    lines, value = await status_of(order)
+    lines, value = await status_of(run_command)
     assert lines[0] == "dev: web CRASHING, leader n1, term 7"
     assert f"  {CRASHING}; see: swarmtui logs web" in lines
     assert value["services"] == [
@@ -304,51 +304,51 @@ async def test_status_is_healthy_only_where_there_is_nothing_to_mend(order, clus
     ]
 
 
-async def test_status_names_a_port_that_does_not_listen(order, cluster, web):
+async def test_status_names_a_port_that_does_not_listen(run_command, cluster, web):
     cluster.host.published = (PublishedPort(8080, "web", 2, trouble="Address already in use"),)
-    lines, _ = await status_of(order)
+    lines, _ = await status_of(run_command)
     assert lines[0] == "dev: web UNREACHABLE, leader n1, term 7"
     assert "  port 8080 of web is not listening: Address already in use; free it, or publish another one" in lines
 
 
-async def test_a_service_that_is_unhealthy_and_not_restarted_is_in_trouble(order, cluster, web):
+async def test_a_service_that_is_unhealthy_and_not_restarted_is_in_trouble(run_command, cluster, web):
     (task, *_) = cluster.store.tasks(service_id=web.id)
     sick = attrs.evolve(task.status, timestamp=NOW, error="unhealthy: /health answers 500")
     cluster.write(Advance(task.id, sick))
-    lines, _ = await status_of(order)
+    lines, _ = await status_of(run_command)
     assert lines[0] == "dev: web UNHEALTHY, leader n1, term 7"
     assert "  web is unhealthy: /health answers 500; see: swarmtui logs web" in lines
 
 
-async def test_without_a_quorum_that_comes_first(order, cluster, web):
+async def test_without_a_quorum_that_comes_first(run_command, cluster, web):
     crash(cluster)
     cluster.states, cluster.leader = {"n2": "down", "n3": "down"}, None
-    assert "NO QUORUM" in (await status_of(order))[0][0]
+    assert "NO QUORUM" in (await status_of(run_command))[0][0]
 
 
-async def test_tables_say_why_a_service_crashes(order, cluster, web):
+async def test_tables_say_why_a_service_crashes(run_command, cluster, web):
     crash(cluster)
-    listing, note = (await order("service ls")).items
+    listing, note = (await run_command("service ls")).items
     assert note == Note(f"{CRASHING}; see: swarmtui logs web")
-    assert len((await order("service ls -q")).items) == 1
-    (listing,) = (await order("ps web")).items
+    assert len((await run_command("service ls -q")).items) == 1
+    (listing,) = (await run_command("ps web")).items
     assert {row.cells["Error"] for row in listing.rows} == {CRASHING.removeprefix("web is ")}
     assert {row.values["Error"] for row in listing.rows} == {""}  # for scripts: each task's own
 
 
-async def test_ps_says_why_a_service_has_no_task(order, cluster):
+async def test_ps_says_why_a_service_has_no_task(run_command, cluster):
     """Its table was empty after a failure, as if there were no such service."""
     cluster.play = partial(
         FakeCluster.run_services_once, state=TaskState.FAILED, error="task: non-zero exit (1): taken"
     )
-    await order("service create -d --name web --restart-condition none -- x")
+    await run_command("service create -d --name web --restart-condition none -- x")
     failed = Note(
         "web: 1 of 1 tasks failed and will not be restarted: task: non-zero exit (1): taken; see: swarmtui logs web"
     )
     for words in ("ps", "ps web"):
-        listing, note = (await order(words)).items
+        listing, note = (await run_command(words)).items
         assert (listing.rows, note) == ([], failed)
-    assert len((await order("ps -q")).items) == len((await order("ps -a")).items) == 1
+    assert len((await run_command("ps -q")).items) == len((await run_command("ps -a")).items) == 1
 
 
 def update_status(cluster: FakeCluster, state: UpdateState, why: str) -> None:
@@ -361,60 +361,66 @@ def update_status(cluster: FakeCluster, state: UpdateState, why: str) -> None:
 FAILED = "due to failure or early termination of task web.1: exit status 1"
 
 
-async def test_an_update_that_paused_is_said_with_both_ways_on(order, empty, tmp_path, autojump_clock):
+async def test_an_update_that_paused_is_said_with_both_ways_on(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(FILE)
-    await order("up -d")
+    await run_command("up -d")
     update_status(empty.cluster, UpdateState.PAUSED, f"update paused {FAILED}")
     said = f"web: update paused {FAILED}; resume with: swarmtui service update web"
-    assert said in texts(await order("service ls"))
+    assert said in texts(await run_command("service ls"))
     with pytest.raises(SomeFailed):
-        await order("up -d")
-    assert said in texts(order.out)
+        await run_command("up -d")
+    assert said in texts(run_command.out)
 
 
-async def test_a_paused_forced_update_offers_no_rollback(order, cluster):
+async def test_a_paused_forced_update_offers_no_rollback(run_command, cluster):
     """That would go back behind a version that had completed."""
-    await order("service create -d --name web -- v1")
-    await order("service update -d --args v2 web")
+    await run_command("service create -d --name web -- v1")
+    await run_command("service update -d --args v2 web")
     update_status(cluster, UpdateState.COMPLETED, "update completed")
-    await order("service update -d --force web")
+    await run_command("service update -d --force web")
     update_status(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
-    assert f"web: update paused {FAILED}; resume with: swarmtui service update web" in texts(await order("service ls"))
+    assert f"web: update paused {FAILED}; resume with: swarmtui service update web" in texts(
+        await run_command("service ls")
+    )
 
 
-async def test_a_paused_update_whose_tasks_are_not_restarted_names_logs_and_force(order, cluster):
+async def test_a_paused_update_whose_tasks_are_not_restarted_names_logs_and_force(run_command, cluster):
     """A plain `service update` starts nothing then."""
     cluster.play = partial(FakeCluster.run_services_once, state=TaskState.FAILED, error="task: non-zero exit (1)")
-    await order("service create -d --name web --restart-condition none -- x")
+    await run_command("service create -d --name web --restart-condition none -- x")
     update_status(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
     said = f"web: update paused {FAILED}; see: swarmtui logs web; try again with: swarmtui service update --force web"
-    assert said in texts(await order("service ls"))
+    assert said in texts(await run_command("service ls"))
 
 
-async def test_up_fails_where_the_new_version_did_and_the_one_before_runs_again(order, empty, tmp_path, autojump_clock):
+async def test_up_fails_where_the_new_version_did_and_the_one_before_runs_again(
+    run_command, empty, tmp_path, autojump_clock
+):
     (tmp_path / "cluster.toml").write_text(FILE)
-    order.wall = lambda: NOW + trio.current_time()
+    run_command.wall = lambda: NOW + trio.current_time()
     rolled_back = partial(update_status, state=UpdateState.ROLLBACK_COMPLETED, why=f"rollback completed: {FAILED}")
     empty.after_connect = lambda cluster: at_each_look(cluster, rolled_back)
     with pytest.raises(SomeFailed):
-        await order("up -d")
-    assert f"web: rollback completed: {FAILED}; see: swarmtui logs web" in texts(order.out)
+        await run_command("up -d")
+    assert f"web: rollback completed: {FAILED}; see: swarmtui logs web" in texts(run_command.out)
     empty.after_connect = lambda cluster: None
     await trio.sleep(1)
-    await order("up -d")  # that was before
+    await run_command("up -d")  # that was before
 
 
-async def test_what_a_health_check_found_well_is_up_at_once(order, cluster, autojump_clock):
+async def test_what_a_health_check_found_well_is_up_at_once(run_command, cluster, autojump_clock):
     """Without one a task has to run for a second first."""
     cluster.play = FakeCluster.run_services
-    await order("service create --name plain -- ./app")
+    await run_command("service create --name plain -- ./app")
     assert trio.current_time() >= 1
     began = trio.current_time()
-    await order("service create --name web --health-cmd true -- ./app")
+    await run_command("service create --name web --health-cmd true -- ./app")
     assert trio.current_time() - began < 0.5
 
 
-async def test_up_after_a_power_cut_starts_what_its_node_reports_lost_later(order, empty, tmp_path, autojump_clock):
+async def test_up_after_a_power_cut_starts_what_its_node_reports_lost_later(
+    run_command, empty, tmp_path, autojump_clock
+):
     (tmp_path / "cluster.toml").write_text(FILE + '[services.db]\ncommand = "db"\nrestart = "no"\n')
 
     def play(cluster: FakeCluster) -> None:
@@ -425,13 +431,13 @@ async def test_up_after_a_power_cut_starts_what_its_node_reports_lost_later(orde
             cluster.run_services()
 
     empty.after_connect = lambda cluster: setattr(cluster, "play", play)
-    assert texts(await order("up -d db")).count("started db") == 1
+    assert texts(await run_command("up -d db")).count("started db") == 1
 
 
 @pytest.mark.parametrize("how", [{"state": TaskState.REJECTED}, {"message": "could not be started"}])
-async def test_what_never_ran_is_not_called_crashing(order, cluster, how):
-    await order("service create -d --name web -- app")
+async def test_what_never_ran_is_not_called_crashing(run_command, cluster, how):
+    await run_command("service create -d --name web -- app")
     crash(cluster, error="image web:1 cannot be pulled", **how)
-    said = str((await order("status")).items)
+    said = str((await run_command("status")).items)
     assert "web is not starting: 3 attempts in 3 s: image web:1 cannot be pulled; see: swarmtui service ps" in said
     assert "crash" not in said.lower()

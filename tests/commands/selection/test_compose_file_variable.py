@@ -17,32 +17,32 @@ def project(machine, tmp_path):
     return tmp_path
 
 
-async def services(order, **changes) -> list[str]:
-    return [item.text for item in (await order("config --services", **changes)).items if isinstance(item, Line)]
+async def services(run_command, **changes) -> list[str]:
+    return [item.text for item in (await run_command("config --services", **changes)).items if isinstance(item, Line)]
 
 
-async def test_the_files_are_those_of_compose_file(order, project):
+async def test_the_files_are_those_of_compose_file(run_command, project):
     """They were left out without a word: other services came up than with Compose."""
-    assert await services(order) == ["compose", "compose-override"]
+    assert await services(run_command) == ["compose", "compose-override"]
     (project / ".env").write_text("COMPOSE_FILE=compose.yaml:dev.yaml\n")
-    assert await services(order) == ["compose", "dev"]
+    assert await services(run_command) == ["compose", "dev"]
     (project / "src").mkdir()
-    assert await services(order, start=project / "src") == ["compose", "dev"]
-    order.environment |= {"COMPOSE_FILE": "dev.yaml;compose.yaml", "COMPOSE_PATH_SEPARATOR": ";"}
-    assert await services(order) == ["dev", "compose"]
-    assert (await order("config -f compose.yaml")).items[0].text == "using compose.yaml"
+    assert await services(run_command, start=project / "src") == ["compose", "dev"]
+    run_command.environment |= {"COMPOSE_FILE": "dev.yaml;compose.yaml", "COMPOSE_PATH_SEPARATOR": ";"}
+    assert await services(run_command) == ["dev", "compose"]
+    assert (await run_command("config -f compose.yaml")).items[0].text == "using compose.yaml"
     (project / "compose.yaml").unlink()
     with pytest.raises(CommandFailed, match=r"COMPOSE_FILE: no such file: compose.yaml"):
-        await order("config")
+        await run_command("config")
 
 
-async def test_a_project_may_have_no_file_of_the_usual_name(order, project):
+async def test_a_project_may_have_no_file_of_the_usual_name(run_command, project):
     (project / "compose.yaml").unlink()
     (project / ".env").write_text("COMPOSE_FILE=dev.yaml\n")
-    assert await services(order) == ["dev"]
+    assert await services(run_command) == ["dev"]
 
 
-async def test_a_cluster_toml_comes_before_it(order, project):
+async def test_a_cluster_toml_comes_before_it(run_command, project):
     (project / ".env").write_text("COMPOSE_FILE=dev.yaml\n")
     (project / "cluster.toml").write_text('[services.own]\ncommand = "x"\n')
-    assert await services(order) == ["own"]
+    assert await services(run_command) == ["own"]

@@ -32,22 +32,24 @@ def lines(out) -> list[str]:
 
 
 @pytest.mark.parametrize(("stale", "doubt"), [(False, ""), (True, " (not confirmed by a quorum)")])
-async def test_a_restored_cluster_names_its_backup(order, empty, autojump_clock, monkeypatch, stale, doubt):
+async def test_a_restored_cluster_names_its_backup(run_command, empty, autojump_clock, monkeypatch, stale, doubt):
     head = SimpleNamespace(manifest=SimpleNamespace(name="old"), index=412, stale=stale)
     backup = SimpleNamespace(head=head, with_held=lambda names: backup, lost_secrets=())
     monkeypatch.setattr(empty, "read_backup", lambda path: backup, raising=False)
-    out = await order("up -d --restore b.swarm")
+    out = await run_command("up -d --restore b.swarm")
     assert lines(out)[0] == f"created cluster dev: 3 managers, 1 worker, from the state of old at index 412{doubt}"
 
 
-async def test_only_one_of_two_concurrent_ups_reports_creating_the_cluster(order, empty, autojump_clock, monkeypatch):
+async def test_only_one_of_two_concurrent_ups_reports_creating_the_cluster(
+    run_command, empty, autojump_clock, monkeypatch
+):
     create = empty.create
 
     def create_too_late(*words):
         create(*words)  # the other `up` wins the race
 
     monkeypatch.setattr(empty, "create", create_too_late)
-    out = await order("up -d")
+    out = await run_command("up -d")
     assert lines(out)[0] == "found cluster dev: 3 managers, 1 worker; another swarmtui up has just created it"
     assert not any(line.startswith("created cluster") for line in lines(out))
 

@@ -47,14 +47,14 @@ def exits_with(service: str, code: int | None, state: TaskState = TaskState.FAIL
     return lambda cluster: setattr(cluster, "play", play)
 
 
-def shown_texts(order) -> list[str]:
-    return [item.text for item in order.out.items if isinstance(item, (Line, Note, Failure, Document))]
+def shown_texts(run_command) -> list[str]:
+    return [item.text for item in run_command.out.items if isinstance(item, (Line, Note, Failure, Document))]
 
 
-async def run_for_exit_code(order, line: str) -> int:
+async def run_for_exit_code(run_command, line: str) -> int:
     with trio.fail_after(30):
         try:
-            await order(line)
+            await run_command(line)
         except CommandFailed as error:
             return error.exit_code
     return 0
@@ -62,42 +62,42 @@ async def run_for_exit_code(order, line: str) -> int:
 
 @pytest.mark.parametrize(("code", "state"), [(7, TaskState.FAILED), (0, TaskState.COMPLETE)])
 async def test_exit_code_from_stops_the_cluster_and_returns_the_services_code(
-    order, project, autojump_clock, code, state
+    run_command, project, autojump_clock, code, state
 ):
     project.after_connect = exits_with("tests", code, state)
-    assert await run_for_exit_code(order, "up --exit-code-from tests") == code
-    assert f"tests.1 exited with code {code}" in shown_texts(order)
-    assert shown_texts(order)[-1].endswith(" is down")
+    assert await run_for_exit_code(run_command, "up --exit-code-from tests") == code
+    assert f"tests.1 exited with code {code}" in shown_texts(run_command)
+    assert shown_texts(run_command)[-1].endswith(" is down")
     assert not project.cluster.running
 
 
-async def test_exit_code_from_enables_the_profile_of_its_service(order, project, tmp_path, autojump_clock):
+async def test_exit_code_from_enables_the_profile_of_its_service(run_command, project, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(f'{FILE}profiles = ["test"]')
     project.after_connect = exits_with("tests", 7)
     with pytest.raises(WrongUsage, match="tests is not among the services to start"):
-        await order("up --exit-code-from tests db")
-    assert await run_for_exit_code(order, "up --exit-code-from tests") == 7
+        await run_command("up --exit-code-from tests db")
+    assert await run_for_exit_code(run_command, "up --exit-code-from tests") == 7
     assert {task.service_name for task in project.cluster.store.all(Task)} == {"db", "tests"}
 
 
-async def test_exit_code_from_ignores_an_exit_from_an_earlier_run(order, project, autojump_clock):
+async def test_exit_code_from_ignores_an_exit_from_an_earlier_run(run_command, project, autojump_clock):
     project.after_connect = exits_with("tests", 7)
-    assert await run_for_exit_code(order, "up --exit-code-from tests") == 7
-    order.wall = lambda: NOW + 60
+    assert await run_for_exit_code(run_command, "up --exit-code-from tests") == 7
+    run_command.wall = lambda: NOW + 60
     project.after_connect = lambda cluster: None
     project.cluster.play = type(project.cluster).run_services
     with trio.move_on_after(20) as waiting:
-        await order("up --exit-code-from tests")
+        await run_command("up --exit-code-from tests")
     assert waiting.cancelled_caught
 
 
-async def test_exit_code_from_fails_if_the_program_is_missing(order, project, autojump_clock):
+async def test_exit_code_from_fails_if_the_program_is_missing(run_command, project, autojump_clock):
     project.after_connect = exits_with("tests", None, TaskState.REJECTED, "no such program")
-    assert await run_for_exit_code(order, "up --exit-code-from tests") == 1
-    assert "tests.1 stopped: no such program" in shown_texts(order)
+    assert await run_for_exit_code(run_command, "up --exit-code-from tests") == 1
+    assert "tests.1 stopped: no such program" in shown_texts(run_command)
 
 
-async def test_exit_code_from_fails_if_its_service_cannot_start(order, project, autojump_clock):
+async def test_exit_code_from_fails_if_its_service_cannot_start(run_command, project, autojump_clock):
 
     def play(cluster) -> None:
         ending_db = cluster.play
@@ -115,29 +115,29 @@ async def test_exit_code_from_fails_if_its_service_cannot_start(order, project, 
         play(cluster)
 
     project.after_connect = after_connect
-    assert await run_for_exit_code(order, "up --exit-code-from tests") == 1
-    assert "tests cannot start" in shown_texts(order)
+    assert await run_for_exit_code(run_command, "up --exit-code-from tests") == 1
+    assert "tests cannot start" in shown_texts(run_command)
 
 
-async def test_each_task_exit_is_reported_once(order, project, autojump_clock):
+async def test_each_task_exit_is_reported_once(run_command, project, autojump_clock):
     project.after_connect = exits_with("db", 3)
     with trio.move_on_after(20):
-        await order("up --foreground")
-    assert shown_texts(order).count("db.1 exited with code 3") == 1
+        await run_command("up --foreground")
+    assert shown_texts(run_command).count("db.1 exited with code 3") == 1
 
 
-async def test_a_service_that_went_into_the_background_is_reported(order, project, autojump_clock):
+async def test_a_service_that_went_into_the_background_is_reported(run_command, project, autojump_clock):
     """Its exit code is 0, so without the note it would seem to have finished its work."""
     why = "task: process 7 went into the background and ended with it; run it in the foreground"
     project.after_connect = exits_with("db", 0, TaskState.COMPLETE, why)
-    await order("up -d")
-    assert f"db.1 exited: {why}" in shown_texts(order)
+    await run_command("up -d")
+    assert f"db.1 exited: {why}" in shown_texts(run_command)
     with trio.move_on_after(20):
-        await order("up --foreground")
-    assert f"db.1 exited with code 0: {why}" in shown_texts(order)
+        await run_command("up --foreground")
+    assert f"db.1 exited with code 0: {why}" in shown_texts(run_command)
 
 
-async def test_task_output_is_shown_during_shutdown(order, project, monkeypatch, autojump_clock):
+async def test_task_output_is_shown_during_shutdown(run_command, project, monkeypatch, autojump_clock):
     stopping = trio.Event()
 
     async def stream(self, node, call):
@@ -155,28 +155,30 @@ async def test_task_output_is_shown_during_shutdown(order, project, monkeypatch,
     monkeypatch.setattr(FakeCluster, "stream", stream)
     monkeypatch.setattr(FakeHost, "shut_down", shut_down)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(order, "up --foreground")
+        nursery.start_soon(run_command, "up --foreground")
         await trio.sleep(20)
         signal.raise_signal(signal.SIGINT)
     name = project.cluster.manifest.name
-    stopping_line, *last_words, down = shown_texts(order)[-4:]
+    stopping_line, *last_words, down = shown_texts(run_command)[-4:]
     assert (stopping_line, down) == (f"stopping {name} …", f"{name} is down")
     assert sorted(last_words) == ["db.1@n1    | saved", "tests.1@n1    | saved"]
 
 
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
-async def test_a_signal_makes_exit_code_from_fail(order, project, autojump_clock, number, code):
+async def test_a_signal_makes_exit_code_from_fail(run_command, project, autojump_clock, number, code):
     async def cancel() -> None:
         await trio.sleep(5)
         signal.raise_signal(number)
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(cancel)
-        assert await run_for_exit_code(order, "up --exit-code-from tests") == code
+        assert await run_for_exit_code(run_command, "up --exit-code-from tests") == code
     assert not project.cluster.running
 
 
-async def test_output_is_shown_before_the_project_is_healthy(order, project, tmp_path, monkeypatch, autojump_clock):
+async def test_output_is_shown_before_the_project_is_healthy(
+    run_command, project, tmp_path, monkeypatch, autojump_clock
+):
     async def stream(self, node, call):
         yield OutputLines(call.task_id, (OutputLine(NOW, "stdout", "loading"),), caught_up=True)
         await trio.sleep_forever()
@@ -185,13 +187,13 @@ async def test_output_is_shown_before_the_project_is_healthy(order, project, tmp
     (tmp_path / "cluster.toml").write_text(f"[cluster]\nmanagers = 1\nworkers = 1\n{FILE}")
     project.after_connect = lambda cluster: cluster.states.update(n2="unknown")
     with trio.move_on_after(10):
-        await order("up --foreground")
-    assert "db.1@n1    | loading" in shown_texts(order)
-    assert not any("is up" in text for text in shown_texts(order))
+        await run_command("up --foreground")
+    assert "db.1@n1    | loading" in shown_texts(run_command)
+    assert not any("is up" in text for text in shown_texts(run_command))
 
 
-async def test_exit_code_from_rejects_an_unknown_service_and_detach(order, project):
+async def test_exit_code_from_rejects_an_unknown_service_and_detach(run_command, project):
     with pytest.raises(WrongUsage, match="no such service: test; did you mean tests"):
-        await order("up --exit-code-from test")
+        await run_command("up --exit-code-from test")
     with pytest.raises(WrongUsage, match="--detach cannot be combined with --exit-code-from"):
-        await order("up -d --exit-code-from tests")
+        await run_command("up -d --exit-code-from tests")

@@ -36,7 +36,7 @@ NAMES = (
 )
 
 
-async def test_project_files_are_chosen_in_a_fixed_order(order, empty, tmp_path):
+async def test_project_files_are_chosen_in_a_fixed_order(run_command, empty, tmp_path):
     for name in NAMES:
         text = {
             "Procfile.dev": "web: x\n",
@@ -44,51 +44,51 @@ async def test_project_files_are_chosen_in_a_fixed_order(order, empty, tmp_path)
             "cluster.toml": "[services.web]\ncommand = 'x'\n",
         }.get(name, COMPOSE)
         (tmp_path / name).write_text(text)
-        out = await order("config --services")
+        out = await run_command("config --services")
         assert lines(out)[0] == f"using {name}"
 
 
-async def test_up_first_prints_the_files_it_uses(order, empty, tmp_path, autojump_clock):
+async def test_up_first_prints_the_files_it_uses(run_command, empty, tmp_path, autojump_clock):
     """The override file is included, and full paths are shown from a subdirectory."""
     (tmp_path / "compose.yaml").write_text(COMPOSE)
     (tmp_path / "compose.override.yaml").write_text("services: {web: {environment: {A: 1}}}")
-    assert first_line(await order("up -d")) == "using compose.yaml with compose.override.yaml"
+    assert first_line(await run_command("up -d")) == "using compose.yaml with compose.override.yaml"
     assert empty.created[0].services["web"].task_template.container_spec.env == ("A=1",)
     below = tmp_path / "src"
     below.mkdir()
-    out = await order("up -d", start=below)
+    out = await run_command("up -d", start=below)
     assert first_line(out) == f"using {tmp_path / 'compose.yaml'} with {tmp_path / 'compose.override.yaml'}"
     assert "updated web" not in lines(out)
 
 
-async def test_a_cluster_keeps_the_files_it_was_created_from(order, empty, tmp_path, autojump_clock):
+async def test_a_cluster_keeps_the_files_it_was_created_from(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text("[services.other]\ncommand = 'x'\n")
     (tmp_path / "dev.yaml").write_text(COMPOSE)
     (tmp_path / "mine.yaml").write_text("services: {db: {command: mine}}")
-    await order("up -d -f dev.yaml -f mine.yaml")
-    assert first_line(await order("up -d")) == "using dev.yaml with mine.yaml"
-    assert first_line(await order("up -d -f cluster.toml")) == "using cluster.toml"
+    await run_command("up -d -f dev.yaml -f mine.yaml")
+    assert first_line(await run_command("up -d")) == "using dev.yaml with mine.yaml"
+    assert first_line(await run_command("up -d -f cluster.toml")) == "using cluster.toml"
     (tmp_path / "mine.yaml").unlink()
-    assert first_line(await order("up -d")) == "using cluster.toml"
+    assert first_line(await run_command("up -d")) == "using cluster.toml"
 
 
-async def test_a_cluster_without_a_file_does_not_adopt_a_compose_file(order, empty, tmp_path, autojump_clock):
+async def test_a_cluster_without_a_file_does_not_adopt_a_compose_file(run_command, empty, tmp_path, autojump_clock):
     """The file may be meant for another tool."""
-    await order("up -d --managers 3")
+    await run_command("up -d --managers 3")
     path = tmp_path / "compose.yaml"
     path.write_text("services: {db: {image: postgres}}")
-    assert first_line(await order("up -d")) == (
+    assert first_line(await run_command("up -d")) == (
         f"using the cluster in {tmp_path}, which was created without a file; to use {path}: swarmtui up -f compose.yaml"
     )
     (tmp_path / "cluster.toml").write_text("[services.web]\ncommand = 'x'\n")
-    assert "created web" in lines(await order("up -d"))
+    assert "created web" in lines(await run_command("up -d"))
 
 
-async def test_naming_a_service_also_starts_its_dependencies(order, empty, tmp_path, autojump_clock):
+async def test_naming_a_service_also_starts_its_dependencies(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "compose.yaml").write_text(COMPOSE + "  \n")
-    assert {"created web", "created db"} <= set(lines(await order("up -d web")))
-    assert not any("no longer in the file" in line for line in lines(await order("up -d db")))
-    assert "created look" in lines(await order("up -d look"))  # naming a service enables its profile
+    assert {"created web", "created db"} <= set(lines(await run_command("up -d web")))
+    assert not any("no longer in the file" in line for line in lines(await run_command("up -d db")))
+    assert "created look" in lines(await run_command("up -d look"))  # naming a service enables its profile
 
 
 @pytest.mark.parametrize(
@@ -99,28 +99,28 @@ async def test_naming_a_service_also_starts_its_dependencies(order, empty, tmp_p
         ("-f compose.yaml --profile nobody", ["web", "db"]),
     ],
 )
-async def test_profiles_select_services(order, empty, tmp_path, words, services):
+async def test_profiles_select_services(run_command, empty, tmp_path, words, services):
     (tmp_path / "compose.yaml").write_text(COMPOSE)
-    out = await order(f"config --services {words}")
+    out = await run_command(f"config --services {words}")
     assert [item.text for item in out.items if isinstance(item, Line)] == services
-    order.environment["COMPOSE_PROFILES"] = "other,debug"
-    out = await order("config --services")
+    run_command.environment["COMPOSE_PROFILES"] = "other,debug"
+    out = await run_command("config --services")
     assert [item.text for item in out.items if isinstance(item, Line)] == ["web", "db", "look"]
 
 
 @pytest.mark.parametrize(
     ("profile", "more"), [("debgu", ""), ("classroom", '; timings are set by profile = "classroom" in [cluster]')]
 )
-async def test_an_unknown_profile_causes_a_note(order, empty, tmp_path, profile, more):
+async def test_an_unknown_profile_causes_a_note(run_command, empty, tmp_path, profile, more):
     (tmp_path / "compose.yaml").write_text(COMPOSE)
-    assert lines(await order(f"config -q --profile {profile} --profile debug")) == [
+    assert lines(await run_command(f"config -q --profile {profile} --profile debug")) == [
         f"no service has the profile {profile}{more}"
     ]
 
 
-async def test_no_deps_removes_the_dependencies(order, empty, tmp_path, autojump_clock):
+async def test_no_deps_removes_the_dependencies(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "compose.yaml").write_text(COMPOSE)
-    await order("up -d --no-deps web")
+    await run_command("up -d --no-deps web")
     (web,) = empty.created[0].services.values()
     assert (web.name, web.depends_on) == ("web", ())
 
@@ -132,45 +132,45 @@ async def test_no_deps_removes_the_dependencies(order, empty, tmp_path, autojump
         ("up -d --env-file no.env", "cannot read --env-file no.env: No such file or directory"),
     ],
 )
-async def test_an_unknown_service_or_env_file_creates_nothing(order, empty, tmp_path, words, why):
+async def test_an_unknown_service_or_env_file_creates_nothing(run_command, empty, tmp_path, words, why):
     (tmp_path / "compose.yaml").write_text("services: {web: {command: x}}")
     with pytest.raises(CommandFailed) as refused:
-        await order(words)
+        await run_command(words)
     assert str(refused.value).startswith(why)
     assert empty.created == []
 
 
-async def test_env_file_option_replaces_the_projects_env_file(order, empty, tmp_path, autojump_clock):
+async def test_env_file_option_replaces_the_projects_env_file(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "compose.yaml").write_text('services: {web: {command: "serve ${A} ${B:-none}"}}')
     (tmp_path / ".env").write_text("A=1\nB=1\n")
     (tmp_path / "test.env").write_text("A=2\n")
-    await order("up -d --env-file test.env")
+    await run_command("up -d --env-file test.env")
     container = empty.created[0].services["web"].task_template.container_spec
     assert (container.args, container.env) == (("serve", "2", "none"), ("A=2",))
 
 
-async def test_config_prints_an_equivalent_cluster_toml(order, empty, tmp_path):
+async def test_config_prints_an_equivalent_cluster_toml(run_command, empty, tmp_path):
     (tmp_path / "Procfile").write_text("web: serve\n")
-    out = await order("config")
+    out = await run_command("config")
     (shown,) = [item for item in out.items if isinstance(item, Document)]
     assert shown.text.startswith(f'[cluster]\nname = "{tmp_path.name}'.replace("_", "-")[:20])
     assert shown.value["services"]["web"]["command"] == ["sh", "-c", "serve"]
-    assert not any(isinstance(item, Document) for item in (await order("config -q")).items)
+    assert not any(isinstance(item, Document) for item in (await run_command("config -q")).items)
 
 
-async def test_config_fails_without_a_project(order, empty):
+async def test_config_fails_without_a_project(run_command, empty):
     with pytest.raises(
         CommandFailed,
         match=r"^no cluster\.toml, Compose file or Procfile in this directory or its parents; specify one with -f$",
     ):
-        await order("config")
+        await run_command("config")
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le"])
 @pytest.mark.parametrize(("name", "text"), [("compose.yaml", COMPOSE), ("Procfile", "web: serve\ndb: store\n")])
-async def test_files_with_crlf_a_bom_or_utf_16_are_read(order, empty, tmp_path: Path, name, text, encoding):
+async def test_files_with_crlf_a_bom_or_utf_16_are_read(run_command, empty, tmp_path: Path, name, text, encoding):
     (tmp_path / name).write_bytes(text.replace("\n", "\r\n").encode(encoding))
-    out = await order("config --services")
+    out = await run_command("config --services")
     assert [item.text for item in out.items if isinstance(item, Line)] == ["web", "db"]
 
 
@@ -184,11 +184,11 @@ def test_config_does_not_read_its_own_output_file(tmp_path):
     assert "specify the input file: swarmtui config -f Procfile > cluster.toml" in done.stderr
 
 
-async def test_of_two_services_with_one_port_only_one_can_be_started(order, empty, tmp_path):
+async def test_of_two_services_with_one_port_only_one_can_be_started(run_command, empty, tmp_path):
     one = "{command: x, ports: ['3306:3306']}"
     (tmp_path / "compose.yaml").write_text(f"services: {{mysql: {one}, mariadb: {one}}}")
-    await order("config -q")
+    await run_command("config -q")
     with pytest.raises(CommandFailed, match="mysql and mariadb cannot run together: both need port 3306"):
-        await order("up -d")
+        await run_command("up -d")
     assert not (tmp_path / ".swarmtui").exists()
-    await order("up -d mariadb")
+    await run_command("up -d mariadb")

@@ -52,9 +52,9 @@ def texts(out) -> list[str]:
     return messages[1:] if messages[:1] == ["using cluster.toml"] else messages
 
 
-async def test_up_creates_applies_waits_and_returns(order, empty, tmp_path, autojump_clock):
+async def test_up_creates_applies_waits_and_returns(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    out = await order("up -d")
+    out = await run_command("up -d")
     assert texts(out) == [
         "created cluster dev: 3 managers, 1 worker",
         "created web",
@@ -63,81 +63,83 @@ async def test_up_creates_applies_waits_and_returns(order, empty, tmp_path, auto
     assert [item for item in out.items if isinstance(item, ProjectProgress)][-1].done
 
 
-async def test_up_starts_a_stopped_service_only_if_it_is_named(order, empty, tmp_path, autojump_clock):
+async def test_up_starts_a_stopped_service_only_if_it_is_named(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
-    await order("stop web")
-    again = await order("up -d")
+    await run_command("up -d")
+    await run_command("stop web")
+    again = await run_command("up -d")
     assert texts(again)[0] == "web is stopped; start it with: swarmtui start web"
     assert "0 tasks running" in texts(again)[-1]
-    assert "web is stopped; start it with: swarmtui start web" in texts(await order("ps"))
-    named = await order("up -d web")
+    assert "web is stopped; start it with: swarmtui start web" in texts(await run_command("ps"))
+    named = await run_command("up -d web")
     assert texts(named) == ["started web", "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running"]
 
 
-async def test_up_again_changes_nothing(order, empty, tmp_path, autojump_clock):
+async def test_up_again_changes_nothing(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
-    out = await order("up -d")
+    await run_command("up -d")
+    out = await run_command("up -d")
     assert texts(out) == ["dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running"]
 
 
-async def test_up_applies_only_what_the_file_changed(order, empty, tmp_path, autojump_clock):
+async def test_up_applies_only_what_the_file_changed(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
-    await order("service scale -d web=5")
-    assert "updated web" not in texts(await order("up -d"))  # the file is unchanged, so the manual count stays
+    await run_command("up -d")
+    await run_command("service scale -d web=5")
+    assert "updated web" not in texts(await run_command("up -d"))  # the file is unchanged, so the manual count stays
     write(tmp_path, FILE.replace("scale = 2", "scale = 3") + '[services.api]\ncommand = "sleep 1"\n')
-    out = await order("up -d")
+    out = await run_command("up -d")
     assert texts(out)[:2] == ["created api", "updated web"]
     assert empty.cluster.store.by_name(Service, "web").spec.mode == ReplicatedMode(3)
     write(tmp_path)
     assert "api is no longer in the file and keeps running; remove it with: swarmtui service rm api" in texts(
-        await order("up -d")
+        await run_command("up -d")
     )
 
 
-async def test_a_manual_replica_count_survives_other_changes_and_is_reported(order, empty, tmp_path, autojump_clock):
+async def test_a_manual_replica_count_survives_other_changes_and_is_reported(
+    run_command, empty, tmp_path, autojump_clock
+):
     write(tmp_path)
-    await order("up -d")
-    await order("service scale -d web=5")
+    await run_command("up -d")
+    await run_command("service scale -d web=5")
     back = "revert with: swarmtui up --reset web"
     by_hand = f"web differs from the file: replicas 5 (the file says 2); {back}"
-    assert by_hand in texts(await order("up -d"))
+    assert by_hand in texts(await run_command("up -d"))
     write(tmp_path, FILE.replace("sleep 100", "sleep 200"))
-    assert texts(await order("up -d"))[:2] == ["updated web", by_hand]
+    assert texts(await run_command("up -d"))[:2] == ["updated web", by_hand]
     web = empty.cluster.store.by_name(Service, "web").spec
     assert (web.mode, web.task_template.container_spec.args) == (ReplicatedMode(5), ("sleep", "200"))
     write(tmp_path, FILE.replace("scale = 2", "scale = 3"))  # a new count in the file wins
     taken_back = "web: the file overrides manual changes to: replicas"
-    assert texts(await order("up -d"))[:2] == ["updated web", taken_back]
+    assert texts(await run_command("up -d"))[:2] == ["updated web", taken_back]
     assert empty.cluster.store.by_name(Service, "web").spec.mode == ReplicatedMode(3)
 
 
-async def test_a_manual_variable_survives_a_new_replica_count(order, empty, tmp_path, autojump_clock):
+async def test_a_manual_variable_survives_a_new_replica_count(run_command, empty, tmp_path, autojump_clock):
 
     def env() -> tuple[str, ...]:
         return empty.cluster.store.by_name(Service, "web").spec.task_template.container_spec.env
 
     write(tmp_path)
-    await order("up -d")
-    await order("service update -d --env-add COLOR=red web")
+    await run_command("up -d")
+    await run_command("service update -d --env-add COLOR=red web")
     write(tmp_path, FILE.replace("scale = 2", "scale = 3"))
-    out = texts(await order("up -d"))
+    out = texts(await run_command("up -d"))
     assert out[0] == "updated web"
     assert out[1].startswith("web differs from the file: environment COLOR; revert with")
     assert env() == ("COLOR=red",)
     with pytest.raises(CommandFailed, match="--reset: no such service in the file: wbe; did you mean web"):
-        await order("up -d --reset wbe")
-    assert texts(await order("up -d --reset web"))[:2] == [
+        await run_command("up -d --reset wbe")
+    assert texts(await run_command("up -d --reset web"))[:2] == [
         "updated web",
         "web: the file overrides manual changes to: environment COLOR",
     ]
     assert env() == ()
-    assert not any("differs" in text for text in texts(await order("up -d")))
+    assert not any("differs" in text for text in texts(await run_command("up -d")))
 
 
-async def test_services_that_swap_ports_are_written_together(order, empty, tmp_path, autojump_clock):
+async def test_services_that_swap_ports_are_written_together(run_command, empty, tmp_path, autojump_clock):
     """Written one at a time, each would be rejected because another still holds its port."""
 
     def publishing(**ports: int) -> str:
@@ -145,17 +147,17 @@ async def test_services_that_swap_ports_are_written_together(order, empty, tmp_p
         return FILE + "".join(tables)
 
     write(tmp_path, publishing(aa=8001, bb=8002, cc=8003))
-    await order("up -d")
+    await run_command("up -d")
     write(tmp_path, publishing(aa=8002, bb=8001, cc=8004, dd=8003))
-    assert texts(await order("up -d"))[:4] == ["updated aa", "updated bb", "created dd", "updated cc"]
+    assert texts(await run_command("up -d"))[:4] == ["updated aa", "updated bb", "created dd", "updated cc"]
     ports = {one.name: one.spec.endpoint_spec.ports for one in empty.cluster.store.all(Service)}
     assert [ports[name][0].published_port for name in ("aa", "bb", "cc", "dd")] == [8002, 8001, 8004, 8003]
 
 
-async def test_services_are_written_together_if_one_publishes_a_port(order, empty, tmp_path, autojump_clock):
+async def test_services_are_written_together_if_one_publishes_a_port(run_command, empty, tmp_path, autojump_clock):
     """A task of `web` that starts before `db` is written would have no SWARMTUI_DB_ADDR."""
     write(tmp_path, FILE + '[services.db]\ncommand = "x"\nports = ["8001:auto"]\n')
-    await order("up -d")
+    await run_command("up -d")
     created = [
         [
             one.record.name
@@ -167,7 +169,7 @@ async def test_services_are_written_together_if_one_publishes_a_port(order, empt
     assert list(filter(None, created)) == [["web", "db"]]
 
 
-async def test_up_succeeds_if_a_concurrent_up_writes_first(order, empty, tmp_path, autojump_clock):
+async def test_up_succeeds_if_a_concurrent_up_writes_first(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
     asked = []
 
@@ -183,36 +185,38 @@ async def test_up_succeeds_if_a_concurrent_up_writes_first(order, empty, tmp_pat
         cluster.transact = late
 
     empty.after_connect = other_is_first
-    assert "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running" in texts(await order("up -d"))
+    assert "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running" in texts(await run_command("up -d"))
     assert len(empty.cluster.store.all(Service)) == 1
 
 
-async def test_a_port_of_another_service_is_rejected(order, empty, tmp_path, autojump_clock):
+async def test_a_port_of_another_service_is_rejected(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
-    await order("service create -d --name other -p 8001:auto -- sleep 1")
+    await run_command("up -d")
+    await run_command("service create -d --name other -p 8001:auto -- sleep 1")
     write(tmp_path, FILE + 'ports = ["8001:auto"]\n')
     with pytest.raises(SomeFailed):
-        await order("up -d")
+        await run_command("up -d")
     assert [
-        text for text in texts(order.out) if text.startswith("web: port '8001' is already in use by service 'other'")
+        text
+        for text in texts(run_command.out)
+        if text.startswith("web: port '8001' is already in use by service 'other'")
     ]
 
 
-async def test_a_different_node_count_is_only_a_note(order, empty, tmp_path, autojump_clock):
+async def test_a_different_node_count_is_only_a_note(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
     write(tmp_path, FILE.replace("workers = 1", "workers = 2"))
-    messages = (await order("up -d")).items
+    messages = (await run_command("up -d")).items
     assert [item.text.partition(":")[0] for item in messages if isinstance(item, Note)] == [
         "node n5 is in the file but not in the cluster; run"
     ]
 
 
-async def test_up_works_without_a_writable_home_and_warns(order, empty, tmp_path, autojump_clock):
+async def test_up_works_without_a_writable_home_and_warns(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
     empty.unregistered = "it is not found by name"
-    assert texts(await order("up -d")) == [
+    assert texts(await run_command("up -d")) == [
         "created cluster dev: 3 managers, 1 worker",
         "it is not found by name",
         "created web",
@@ -220,29 +224,29 @@ async def test_up_works_without_a_writable_home_and_warns(order, empty, tmp_path
     ]
 
 
-async def test_up_fails_for_a_changed_profile_or_service_mode(order, empty, tmp_path, autojump_clock):
+async def test_up_fails_for_a_changed_profile_or_service_mode(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
     write(
         tmp_path,
         FILE.replace('name = "dev"', 'name = "dev"\nprofile = "docker"').replace("workers = 1", "workers = 2")
         + '[nodes.n2]\navailability = "drain"\nlabels = { disk = "ssd" }\n',
     )
     with pytest.raises(SomeFailed):
-        await order("up -d")
+        await run_command("up -d")
     write(tmp_path, FILE.replace("scale = 2", 'deploy = { mode = "global" }'))
     with pytest.raises(SomeFailed):
-        await order("up -d")
+        await run_command("up -d")
 
 
-async def test_node_differences_are_reported_with_their_commands(order, empty, tmp_path, autojump_clock):
+async def test_node_differences_are_reported_with_their_commands(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
     write(
         tmp_path,
         FILE.replace("workers = 1", "workers = 2") + '[nodes.n2]\navailability = "drain"\nlabels = { disk = "ssd" }\n',
     )
-    out = await order("up -d")
+    out = await run_command("up -d")
     messages = texts(out)
     join = "swarmtui swarm join --role worker --name n5 --label zone=b"
     assert f"node n5 is in the file but not in the cluster; run: {join}" in messages
@@ -251,11 +255,11 @@ async def test_node_differences_are_reported_with_their_commands(order, empty, t
     node = next(node for node in empty.cluster.store.all(Node) if node.name == "n2")
     spec = attrs.evolve(node.spec, availability=Availability.DRAIN, labels={**node.spec.labels, "disk": "ssd"})
     empty.cluster.write(Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version))
-    assert not any("n2" in line for line in texts(await order("up -d")))
+    assert not any("n2" in line for line in texts(await run_command("up -d")))
 
 
-async def test_up_without_a_file_announces_the_packaged_default(order, empty, tmp_path, autojump_clock):
-    out = await order("up")
+async def test_up_without_a_file_announces_the_packaged_default(run_command, empty, tmp_path, autojump_clock):
+    out = await run_command("up")
     assert texts(out)[0] == (
         f"no cluster.toml, Compose file or Procfile in this directory or its parents: "
         f"using the built-in default cluster 'demo', with data in {tmp_path / 'state'}"
@@ -263,18 +267,18 @@ async def test_up_without_a_file_announces_the_packaged_default(order, empty, tm
     assert not (tmp_path / ".swarmtui").exists()
 
 
-async def test_a_bare_cluster_is_created_in_the_current_directory(order, empty, tmp_path, autojump_clock):
-    out = await order("up --managers 1 --workers 2")
+async def test_a_bare_cluster_is_created_in_the_current_directory(run_command, empty, tmp_path, autojump_clock):
+    out = await run_command("up --managers 1 --workers 2")
     assert "created cluster" in texts(out)[0]
     assert (tmp_path / ".swarmtui").is_dir()
     assert len(empty.created[0].services) == 0
     assert len(empty.created[0].nodes) == 3
 
 
-async def test_an_invalid_manager_count_is_rejected_with_the_valid_range(order, empty, tmp_path):
+async def test_an_invalid_manager_count_is_rejected_with_the_valid_range(run_command, empty, tmp_path):
     for count in (0, -1, 16):
         with pytest.raises(WrongUsage, match=f"^--managers: must be a whole number from 1 to 15, not {count}$"):
-            await order(f"up -d --managers {count}")
+            await run_command(f"up -d --managers {count}")
 
 
 @pytest.mark.parametrize(
@@ -292,45 +296,45 @@ def test_a_directory_name_that_is_not_utf_8_is_rejected(tmp_path):
         plan_up(context, UpOptions.from_arguments(parse(["up", "--managers", "3"]).arguments))
 
 
-async def test_a_named_file_is_used_and_a_missing_one_refused(order, empty, tmp_path, autojump_clock):
+async def test_a_named_file_is_used_and_a_missing_one_refused(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "sub").mkdir()
     write(tmp_path / "sub")
-    await order("up -f sub/cluster.toml")
+    await run_command("up -f sub/cluster.toml")
     assert (tmp_path / "sub" / ".swarmtui").is_dir()
-    await order("up -f sub")
+    await run_command("up -f sub")
     (tmp_path / "empty").mkdir()
     with pytest.raises(CommandFailed, match=r"^no cluster\.toml, Compose file or Procfile in empty$"):
-        await order("up -f empty -d")
+        await run_command("up -f empty -d")
     with pytest.raises(CommandFailed, match=r"no such file: nope\.toml"):
-        await order("up -f nope.toml")
+        await run_command("up -f nope.toml")
     with pytest.raises(WrongUsage, match="cannot be combined with -f"):
-        await order("up --cluster dev -f sub/cluster.toml")
+        await run_command("up --cluster dev -f sub/cluster.toml")
 
 
-async def test_an_invalid_file_gives_one_error_and_creates_nothing(order, empty, tmp_path):
+async def test_an_invalid_file_gives_one_error_and_creates_nothing(run_command, empty, tmp_path):
     write(tmp_path, "[cluster]\nmanager = 3\n")
     with pytest.raises(
         CommandFailed, match=r"cluster\.toml: line 2: cluster\.manager: unknown key; did you mean managers\?"
     ):
-        await order("up")
+        await run_command("up")
     write(tmp_path).write_bytes(b"\n[cluster]\nname = 'caf\xe9'\n")
     with pytest.raises(CommandFailed, match=r"line 3: cluster.name: contains invalid UTF-8 \(0xe9\)"):
-        await order("up")
+        await run_command("up")
     assert not (tmp_path / ".swarmtui").exists()
 
 
-async def test_variables_come_from_the_env_file_beside_the_project(order, empty, tmp_path, autojump_clock):
+async def test_variables_come_from_the_env_file_beside_the_project(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path, FILE.replace("sleep 100", "sleep ${HOW_LONG} ${NOT_SET}"))
     (tmp_path / ".env").write_text("HOW_LONG=7\n")
-    out = await order("up -d")
+    out = await run_command("up -d")
     assert empty.created[0].services["web"].task_template.container_spec.args == ("sleep", "7")
     assert "variable NOT_SET is not set and defaults to an empty string" in texts(out)
     (tmp_path / ".env").write_text("HOW_LONG=7\nmy notes = here\n")
-    messages = texts(await order("up -d"))
+    messages = texts(await run_command("up -d"))
     assert f"{tmp_path / '.env'}: line 2: 'my notes =' is not a valid variable; expected KEY=value; ignored" in messages
 
 
-async def test_a_timeout_lists_what_is_not_healthy(order, empty, tmp_path, autojump_clock):
+async def test_a_timeout_lists_what_is_not_healthy(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
 
     def break_it(cluster) -> None:
@@ -342,14 +346,14 @@ async def test_a_timeout_lists_what_is_not_healthy(order, empty, tmp_path, autoj
 
     empty.after_connect = break_it
     with pytest.raises(CommandFailed) as failed:
-        await order("up -d --wait-timeout 2s")
+        await run_command("up -d --wait-timeout 2s")
     assert str(failed.value) == (
         "not healthy after 2 s: n4 is paused, not ready; web has 0 of 2 tasks running; n1's disk has 5 bytes free, "
         "67108864 are kept in reserve; free some space. The cluster is still running; check it with: swarmtui status"
     )
 
 
-async def test_a_timeout_also_names_a_lost_node(order, empty, tmp_path, autojump_clock):
+async def test_a_timeout_also_names_a_lost_node(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
 
     def break_it(cluster) -> None:
@@ -358,10 +362,10 @@ async def test_a_timeout_also_names_a_lost_node(order, empty, tmp_path, autojump
 
     empty.after_connect = break_it
     with pytest.raises(CommandFailed, match=r"web has 0 of 2 tasks running; n4: n4 cannot listen on 127\.0\.0\.1:7104"):
-        await order("up -d --wait-timeout 1s")
+        await run_command("up -d --wait-timeout 1s")
 
 
-async def test_a_timeout_without_a_leader_gives_the_manager_count(order, empty, tmp_path, autojump_clock):
+async def test_a_timeout_without_a_leader_gives_the_manager_count(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
 
     def break_it(cluster) -> None:
@@ -369,10 +373,10 @@ async def test_a_timeout_without_a_leader_gives_the_manager_count(order, empty, 
 
     empty.after_connect = break_it
     with pytest.raises(CommandFailed, match="no leader, 1 of 3 managers reachable, 2 needed"):
-        await order("up -d --wait-timeout 1s")
+        await run_command("up -d --wait-timeout 1s")
 
 
-async def test_a_request_to_a_busy_host_is_retried(order, empty, tmp_path, autojump_clock):
+async def test_a_request_to_a_busy_host_is_retried(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
 
     def make_busy(cluster) -> None:
@@ -386,13 +390,13 @@ async def test_a_request_to_a_busy_host_is_retried(order, empty, tmp_path, autoj
         cluster.host.report = sometimes
 
     empty.after_connect = make_busy
-    assert texts(await order("up -d"))[1:] == [
+    assert texts(await run_command("up -d"))[1:] == [
         "created web",
         "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running",
     ]
 
 
-async def test_a_host_that_has_ended_is_not_waited_for(order, empty, tmp_path, autojump_clock):
+async def test_a_host_that_has_ended_is_not_waited_for(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
 
     def end(cluster) -> None:
@@ -404,7 +408,7 @@ async def test_a_host_that_has_ended_is_not_waited_for(order, empty, tmp_path, a
 
     empty.after_connect = end
     with pytest.raises(NoHost):
-        await order("up -d")
+        await run_command("up -d")
 
 
 @pytest.mark.parametrize(
@@ -417,76 +421,76 @@ async def test_a_host_that_has_ended_is_not_waited_for(order, empty, tmp_path, a
     ],
 )
 async def test_a_node_with_a_lasting_fault_is_reported_without_waiting(
-    order, empty, tmp_path, autojump_clock, kind, power, since, expected
+    run_command, empty, tmp_path, autojump_clock, kind, power, since, expected
 ):
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
     host = empty.cluster.host
     host.powers["n3"], host.since = (power, ""), since
     host.faults = (FaultReport(1, kind, f"{kind} n3", 0.0, None, ("n3",)),)
     empty.cluster.states = {"n3": "paused" if kind == "pause" else "unknown"}
     began = trio.current_time()
     with pytest.raises(SomeFailed):
-        await order("up -d")
+        await run_command("up -d")
     assert trio.current_time() - began < 5
-    assert texts(order.out) == [
+    assert texts(run_command.out) == [
         expected,
         "dev is running, but not on all nodes: leader n1, 3 of 4 nodes ready, 2 tasks running",
     ]
     host.faults = (attrs.evolve(host.faults[0], until=99.0),)
     with pytest.raises(CommandFailed, match="not healthy after 30 s"):  # a temporary fault is waited for
-        await order("up -d")
+        await run_command("up -d")
 
 
-async def test_a_paused_majority_is_not_waited_for(order, empty, tmp_path, autojump_clock):
+async def test_a_paused_majority_is_not_waited_for(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
     host = empty.cluster.host
     host.powers = dict.fromkeys(("n2", "n3"), (Power.PAUSED, ""))
     host.faults = (FaultReport(1, "pause", "pause n2 n3", 0.0, None, ("n2", "n3")),)
     empty.cluster.leader, empty.cluster.states = None, {"n2": "paused", "n3": "paused"}
     with pytest.raises(CommandFailed, match="n2 is paused; resume it with: swarmtui resume n2; n3 is paused"):
-        await order("up -d")
+        await run_command("up -d")
 
 
-async def test_a_refused_manager_is_named_and_the_others_come_up(order, empty, tmp_path, autojump_clock):
+async def test_a_refused_manager_is_named_and_the_others_come_up(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
     empty.cluster.host.powers["n3"] = (Power.REFUSED, "its directory is gone: it must be removed and join anew")
     empty.cluster.states = {"n3": "down"}
     with pytest.raises(SomeFailed):
-        await order("up -d")
-    assert texts(order.out) == [
+        await run_command("up -d")
+    assert texts(run_command.out) == [
         "n3: its directory is gone: it must be removed and join anew",
         "dev is running, but not on all nodes: leader n1, 3 of 4 nodes ready, 2 tasks running",
     ]
 
 
-async def test_a_node_that_cannot_start_does_not_block_the_others(order, empty, tmp_path, autojump_clock):
+async def test_a_node_that_cannot_start_does_not_block_the_others(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
     host = empty.cluster.host
     host.powers = dict.fromkeys(("n2", "n3"), (Power.KILLED, ""))
     host.refuses, host.orders = {"n2": "its directory is gone"}, []
-    await order("up -d")
+    await run_command("up -d")
     assert [line for line in host.orders if line.startswith("start")] == ["start n2", "start n3"]
 
 
-async def test_up_fails_if_refused_managers_leave_no_quorum(order, empty, tmp_path, autojump_clock):
+async def test_up_fails_if_refused_managers_leave_no_quorum(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
     for name in ("n2", "n3"):
         empty.cluster.host.powers[name] = (Power.REFUSED, "its directory is gone")
         empty.cluster.states[name] = "down"
     empty.cluster.leader = None
     with pytest.raises(CommandFailed, match="n2: its directory is gone; n3: its directory is gone"):
-        await order("up -d --wait-timeout 10s")
+        await run_command("up -d --wait-timeout 10s")
 
 
-async def test_managers_that_exit_again_are_not_waited_for(order, empty, tmp_path, autojump_clock):
+async def test_managers_that_exit_again_are_not_waited_for(run_command, empty, tmp_path, autojump_clock):
     """This happens on a full disk."""
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
     host = empty.cluster.host
     host.powers["n2"] = host.ends["n2"] = (Power.EXITED, "ended with status 1: no space left on device")
     host.powers["n3"] = (Power.REFUSED, "its directory is gone")
@@ -497,18 +501,18 @@ async def test_managers_that_exit_again_are_not_waited_for(order, empty, tmp_pat
         CommandFailed,
         match="n2: ended with status 1: no space left on device; try again with: swarmtui start n2; n3: its",
     ):
-        await order("up -d --wait-timeout 10s")
+        await run_command("up -d --wait-timeout 10s")
 
 
-async def test_up_starts_killed_and_stopped_nodes(order, empty, tmp_path, autojump_clock):
+async def test_up_starts_killed_and_stopped_nodes(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
     empty.cluster.host.powers |= {"n2": (Power.KILLED, ""), "n4": (Power.STOPPED, ""), "n3": (Power.PAUSED, "")}
-    await order("up -d")
+    await run_command("up -d")
     assert empty.cluster.host.orders == ["start n2", "start n4"]
 
 
-async def test_an_unplaceable_service_is_named_and_not_waited_for(order, empty, tmp_path, autojump_clock):
+async def test_an_unplaceable_service_is_named_and_not_waited_for(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
 
     def unplaceable(cluster) -> None:
@@ -532,45 +536,45 @@ async def test_an_unplaceable_service_is_named_and_not_waited_for(order, empty, 
 
     empty.after_connect = lambda cluster: setattr(cluster, "play", unplaceable)
     with pytest.raises(SomeFailed):
-        await order("up -d")
-    assert texts(order.out)[-2:] == [
+        await run_command("up -d")
+    assert texts(run_command.out)[-2:] == [
         "web: no suitable node (there are no nodes); see: swarmtui service ps web",
         "dev is running, but there are problems with web: leader n1, 4 of 4 nodes ready, 0 tasks running",
     ]
 
 
-async def test_a_service_that_ran_once_is_not_waited_for(order, empty, tmp_path, autojump_clock):
+async def test_a_service_that_ran_once_is_not_waited_for(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
     empty.after_connect = lambda cluster: setattr(
         cluster, "play", lambda cluster: cluster.run_services_once(TaskState.COMPLETE)
     )
-    assert texts(await order("up -d"))[-1].startswith("dev is up")
+    assert texts(await run_command("up -d"))[-1].startswith("dev is up")
 
 
-async def test_a_service_that_failed_for_good_is_not_up(order, empty, tmp_path, autojump_clock):
+async def test_a_service_that_failed_for_good_is_not_up(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
     empty.after_connect = lambda cluster: setattr(
         cluster, "play", lambda cluster: cluster.run_services_once(TaskState.FAILED, "task: non-zero exit (3)")
     )
     with pytest.raises(SomeFailed):
-        await order("up -d")
+        await run_command("up -d")
     messages = "web: 2 of 2 tasks failed and will not be restarted: task: non-zero exit (3); see: swarmtui logs web"
-    assert messages in texts(order.out)
-    assert not any("is up" in text for text in texts(order.out))
+    assert messages in texts(run_command.out)
+    assert not any("is up" in text for text in texts(run_command.out))
 
 
-async def test_down_stops_and_is_idempotent(order, cluster, machine):
-    out = await order("down")
+async def test_down_stops_and_is_idempotent(run_command, cluster, machine):
+    out = await run_command("down")
     assert out.items[-1] == Line("dev is down")
     assert not cluster.running
-    out = await order("down")
+    out = await run_command("down")
     assert out.items == [Note("dev is not running")]
-    out = await order("down --volumes")
+    out = await run_command("down --volumes")
     assert machine.removed == [cluster.directory]
 
 
-async def test_ls_lists_clusters(order, cluster):
-    (listing,) = (await order("ls")).items
+async def test_ls_lists_clusters(run_command, cluster):
+    (listing,) = (await run_command("ls")).items
     assert listing.rows[0].values == {
         "Name": "dev",
         "Status": "running",
@@ -580,16 +584,16 @@ async def test_ls_lists_clusters(order, cluster):
     }
 
 
-async def test_detach_and_foreground_exclude_each_other(order, empty, tmp_path):
+async def test_detach_and_foreground_exclude_each_other(run_command, empty, tmp_path):
     write(tmp_path)
     with pytest.raises(WrongUsage, match="--detach cannot be combined with --foreground"):
-        await order("up -d --foreground")
+        await run_command("up -d --foreground")
 
 
-async def test_a_service_that_fails_while_others_are_created_is_reported(order, empty, tmp_path, autojump_clock):
+async def test_a_service_that_fails_while_others_are_created_is_reported(run_command, empty, tmp_path, autojump_clock):
     """An early failure must not count as one from before `up`."""
     write(tmp_path, "".join(f'[services.{name}]\ncommand = "x"\nrestart = "no"\n' for name in ("early", "late")))
-    order.wall = lambda: NOW + (len(empty.cluster.store.all(Service)) if empty.cluster else 0)
+    run_command.wall = lambda: NOW + (len(empty.cluster.store.all(Service)) if empty.cluster else 0)
 
     def play(cluster) -> None:
         cluster.run_services()
@@ -601,38 +605,38 @@ async def test_a_service_that_fails_while_others_are_created_is_reported(order, 
 
     empty.after_connect = lambda cluster: setattr(cluster, "play", play)
     with pytest.raises(SomeFailed):
-        await order("up -d")
-    failed = [item.text for item in order.out.items if isinstance(item, Failure)]
+        await run_command("up -d")
+    failed = [item.text for item in run_command.out.items if isinstance(item, Failure)]
     assert [text.partition(":")[0] for text in failed] == ["early", "late"]
 
 
-async def test_a_bare_cluster_in_the_current_directory_is_resumed(order, empty, tmp_path, autojump_clock):
-    await order("up --managers 1")
+async def test_a_bare_cluster_in_the_current_directory_is_resumed(run_command, empty, tmp_path, autojump_clock):
+    await run_command("up --managers 1")
     (tmp_path / ".swarmtui").chmod(0o700)
     (tmp_path / ".swarmtui" / "cluster.json").write_text("{}")
-    out = await order("up -d")
+    out = await run_command("up -d")
     assert texts(out) == [f"{empty.cluster.manifest.name} is up: 1 of 1 nodes ready, 0 tasks running"]
-    (status,) = (await order("status")).items
+    (status,) = (await run_command("status")).items
     assert not re.search(r"(?i)leader|term|commit|needed", status.text), "one manager has no Raft to tell of"
     assert (status.value["leader"], status.value["quorum"]["needed"]) == ("n1", 1)
     (tmp_path / ".swarmtui").chmod(0o777)  # a directory that others can write to is not trusted
     with pytest.raises(UntrustedCluster, match="is writable by other users"):
-        await order("up -d")
+        await run_command("up -d")
 
 
-async def test_connections_waiting_at_a_port_are_reported(order, empty, tmp_path, autojump_clock):
+async def test_connections_waiting_at_a_port_are_reported(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
     ports = (PublishedPort(8081, "web", 2, listening=True, trouble="others wait"),)
     empty.after_connect = lambda cluster: setattr(cluster.host, "published", ports)
-    assert texts(await order("up -d"))[-2:] == [
+    assert texts(await run_command("up -d"))[-2:] == [
         "port 8081 of web: others wait",
         "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running",
     ]
 
 
-async def test_a_node_that_exits_again_is_reported_without_waiting(order, empty, tmp_path, autojump_clock):
+async def test_a_node_that_exits_again_is_reported_without_waiting(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
-    await order("up -d")
+    await run_command("up -d")
 
     def break_it(cluster) -> None:
         node = next(node for node in cluster.store.all(Node) if node.name == "n4")
@@ -648,27 +652,27 @@ async def test_a_node_that_exits_again_is_reported_without_waiting(order, empty,
     empty.after_connect = break_it
     began = trio.current_time()
     with pytest.raises(SomeFailed):
-        await order("up -d --wait-timeout 30s")
+        await run_command("up -d --wait-timeout 30s")
     assert trio.current_time() - began < 2
-    gone, summary = texts(order.out)
+    gone, summary = texts(run_command.out)
     assert gone == "n4: ended with status 1: port 7104 is taken; try again with: swarmtui start n4"
     assert summary.startswith("dev is running, but not on all nodes: leader n1, 3 of 4 nodes ready")
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
-async def test_a_signal_in_the_foreground_stops_the_cluster(order, empty, tmp_path, number):
+async def test_a_signal_in_the_foreground_stops_the_cluster(run_command, empty, tmp_path, number):
     write(tmp_path)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(order, "up --foreground")
+        nursery.start_soon(run_command, "up --foreground")
         with trio.fail_after(10):
-            while not any("dev is up" in line for line in texts(getattr(order, "out", Recorder()))):
+            while not any("dev is up" in line for line in texts(getattr(run_command, "out", Recorder()))):
                 await trio.sleep(0.01)
         signal.raise_signal(number)
-    assert texts(order.out)[-2:] == ["stopping dev …", "dev is down"]
+    assert texts(run_command.out)[-2:] == ["stopping dev …", "dev is down"]
     assert not empty.cluster.running
 
 
-async def test_an_output_error_in_the_foreground_stops_the_cluster(order, empty, tmp_path, monkeypatch):
+async def test_an_output_error_in_the_foreground_stops_the_cluster(run_command, empty, tmp_path, monkeypatch):
     """Writes to a closed terminal fail with EIO."""
     write(tmp_path)
 
@@ -678,33 +682,33 @@ async def test_an_output_error_in_the_foreground_stops_the_cluster(order, empty,
 
     monkeypatch.setattr(Recorder, "show", show)
     with trio.fail_after(10):
-        await order("up --foreground")
+        await run_command("up --foreground")
     assert not empty.cluster.running
 
 
-async def test_the_packaged_default_can_be_deleted_once_it_is_stopped(order, empty, tmp_path, autojump_clock):
-    await order("up -d")
-    await order("down")
-    out = await order("down --volumes")
+async def test_the_packaged_default_can_be_deleted_once_it_is_stopped(run_command, empty, tmp_path, autojump_clock):
+    await run_command("up -d")
+    await run_command("down")
+    out = await run_command("down --volumes")
     assert texts(out)[0] == "demo is not running"
     assert empty.removed == [tmp_path / "state" / ".swarmtui"]
     with pytest.raises(FakeNoQuorum):
-        await order("down --cluster other")
+        await run_command("down --cluster other")
 
 
-async def test_down_cleans_up_after_a_dead_or_unresponsive_host(order, cluster, machine, monkeypatch):
+async def test_down_cleans_up_after_a_dead_or_unresponsive_host(run_command, cluster, machine, monkeypatch):
     machine.left_over = ["n1"]
 
     async def say_nothing() -> str:
         raise FakeNoQuorum("the host does not answer")
 
     monkeypatch.setattr(cluster.host, "shut_down", say_nothing)
-    assert texts(await order("down")) == ["dev is down"]
-    assert texts(await order("down")) == ["dev is down; its host had already exited"]
-    assert texts(await order("down")) == ["dev is not running"]
+    assert texts(await run_command("down")) == ["dev is down"]
+    assert texts(await run_command("down")) == ["dev is down; its host had already exited"]
+    assert texts(await run_command("down")) == ["dev is not running"]
 
 
-async def test_down_in_a_copy_never_touches_the_original(order, machine, cluster, tmp_path):
+async def test_down_in_a_copy_never_touches_the_original(run_command, machine, cluster, tmp_path):
     copy, original = tmp_path / "copy" / ".swarmtui", tmp_path / "original dir" / ".swarmtui"
 
     def find(selector: str | None, start: Path, **meant: bool) -> Path:
@@ -712,33 +716,35 @@ async def test_down_in_a_copy_never_touches_the_original(order, machine, cluster
 
     machine.find = find
     with pytest.raises(CopiedCluster) as refused:
-        await order("down")
+        await run_command("down")
     assert str(refused.value) == (
         f"{copy.parent} holds a copy of the cluster in {original.parent}; make it a separate cluster with swarmtui up, "
         f"or select the original with --cluster '{original.parent}'"
     )
     assert not machine.removed
-    out = await order("down --volumes")
+    out = await run_command("down --volumes")
     assert texts(out) == [f"deleted the copy {copy}; the cluster in {original.parent} is unchanged"]
     assert machine.removed == [copy]
     assert cluster.running
 
 
-async def test_a_changed_path_restarts_only_the_affected_services(order, empty, tmp_path, autojump_clock):
+async def test_a_changed_path_restarts_only_the_affected_services(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text('[services.web]\ncommand = "app"\n[services.other]\ncommand = "tool"\n')
     for directory, names in (("system", ("app", "tool")), ("venv", ("app",))):
         (tmp_path / directory).mkdir()
         for name in names:
             (tmp_path / directory / name).write_text("")
             (tmp_path / directory / name).chmod(0o755)
-    order.environment = {"PATH": f"{tmp_path}/system"}
-    await order("up -d")
-    order.environment = {"PATH": f"{tmp_path}/venv:{tmp_path}/system"}
-    assert f"restarted web: its command now resolves to {tmp_path}/venv/app" in texts(await order("up -d"))
-    assert not any("restarted" in text for text in texts(await order("up -d")))
+    run_command.environment = {"PATH": f"{tmp_path}/system"}
+    await run_command("up -d")
+    run_command.environment = {"PATH": f"{tmp_path}/venv:{tmp_path}/system"}
+    assert f"restarted web: its command now resolves to {tmp_path}/venv/app" in texts(await run_command("up -d"))
+    assert not any("restarted" in text for text in texts(await run_command("up -d")))
 
 
-async def test_services_are_created_once_every_node_has_registered(order, empty, tmp_path, autojump_clock, monkeypatch):
+async def test_services_are_created_once_every_node_has_registered(
+    run_command, empty, tmp_path, autojump_clock, monkeypatch
+):
     """A node that registers a moment after the election would get no task, and its killed tasks would seem to run."""
     write(tmp_path)
     registers_at = trio.current_time() + 0.5
@@ -753,5 +759,5 @@ async def test_services_are_created_once_every_node_has_registered(order, empty,
 
     monkeypatch.setattr(FakeCluster, "report", with_a_late_node)
     monkeypatch.setattr(FakeCluster, "transact", timed)
-    await order("up -d")
+    await run_command("up -d")
     assert registers_at <= written_at[0] < registers_at + 0.5

@@ -112,53 +112,53 @@ async def tasks(machine, nursery) -> Tasks:
     return played
 
 
-async def timed(order, line: str) -> tuple[int, float, str]:
+async def timed(run_command, line: str) -> tuple[int, float, str]:
     """Run the command line and return its exit code, duration and output."""
     began, code, error = trio.current_time(), 0, ""
     with trio.fail_after(200):
         try:
-            await order(line)
+            await run_command(line)
         except CommandFailed as failed:
             code, error = failed.exit_code, str(failed)
-    texts = [item.text for item in order.out.items if isinstance(item, Line | Failure)]
+    texts = [item.text for item in run_command.out.items if isinstance(item, Line | Failure)]
     return code, trio.current_time() - began, "\n".join([*texts, error])
 
 
-def states(order, name: str) -> list[str]:
-    shown = (item for item in order.out.items if isinstance(item, ProjectProgress))
+def states(run_command, name: str) -> list[str]:
+    shown = (item for item in run_command.out.items if isinstance(item, ProjectProgress))
     return list(dict.fromkeys(line.state for item in shown for line in item.lines if line.name == name))
 
 
-async def test_up_waits_as_long_as_a_health_check_allows(order, tasks, autojump_clock, tmp_path):
+async def test_up_waits_as_long_as_a_health_check_allows(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE + APP + AFTER_DATABASE)
     tasks.plans = {"db": Plan(healthy_after_s=70)}
-    code, took_s, _ = await timed(order, "up -d")
+    code, took_s, _ = await timed(run_command, "up -d")
     assert code == 0
     assert 70 <= took_s < 75
-    assert states(order, "db") == ["starting", "healthy"]
-    assert states(order, "app") == ["waiting", "running"]
+    assert states(run_command, "db") == ["starting", "healthy"]
+    assert states(run_command, "app") == ["waiting", "running"]
 
 
-async def test_up_waits_for_the_health_check_of_an_image(order, tasks, autojump_clock, tmp_path):
+async def test_up_waits_for_the_health_check_of_an_image(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "compose.yaml").write_text("services: {db: {image: postgres}}")
     tasks.plans = {"db": Plan(healthy_after_s=45)}
-    code, _, text = await timed(order, "up -d")
+    code, _, text = await timed(run_command, "up -d")
     assert code == 0, text
 
 
-async def test_up_fails_when_the_health_check_gives_up(order, tasks, autojump_clock, tmp_path):
+async def test_up_fails_when_the_health_check_gives_up(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE + APP + AFTER_DATABASE)
     tasks.plans = {"db": Plan(healthy_after_s=math.inf, unhealthy_after_s=40)}
-    code, took_s, text = await timed(order, "up -d")
+    code, took_s, text = await timed(run_command, "up -d")
     assert (code, "db is unhealthy: no answer" in text) == (1, True)
     assert 40 <= took_s < 45
-    assert states(order, "db") == ["starting", "unhealthy"]
+    assert states(run_command, "db") == ["starting", "unhealthy"]
 
 
-async def test_up_times_out_if_a_health_check_never_reports(order, tasks, autojump_clock, tmp_path):
+async def test_up_times_out_if_a_health_check_never_reports(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE.replace("retries = 30", 'retries = 2, timeout = "1s"'))
     tasks.plans = {"db": Plan(healthy_after_s=math.inf)}
-    code, took_s, text = await timed(order, "up -d")
+    code, took_s, text = await timed(run_command, "up -d")
     assert (code, "not healthy after 30 s" in text) == (1, True)
     assert took_s < 45
 
@@ -166,21 +166,21 @@ async def test_up_times_out_if_a_health_check_never_reports(order, tasks, autoju
 @pytest.mark.parametrize(
     "file", [DATABASE.replace("retries = 30", 'start_period = "10m"'), MIGRATION + APP + AFTER_MIGRATION]
 )
-async def test_an_explicit_timeout_is_not_extended(order, tasks, autojump_clock, tmp_path, file):
+async def test_an_explicit_timeout_is_not_extended(run_command, tasks, autojump_clock, tmp_path, file):
     (tmp_path / "cluster.toml").write_text(file)
     tasks.plans = {"db": Plan(healthy_after_s=math.inf)}
-    code, took_s, text = await timed(order, "up -d --wait-timeout 6s")
+    code, took_s, text = await timed(run_command, "up -d --wait-timeout 6s")
     assert (code, "not healthy after 6 s" in text) == (1, True)
     assert took_s < 8
 
 
-async def test_a_timeout_of_zero_is_no_limit(order, tasks, autojump_clock, tmp_path):
+async def test_a_timeout_of_zero_is_no_limit(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE)
     tasks.plans = {"db": Plan(healthy_after_s=40)}
-    assert (await timed(order, "up -d --wait-timeout 0"))[0] == 0
+    assert (await timed(run_command, "up -d --wait-timeout 0"))[0] == 0
 
 
-async def test_the_host_gets_the_timeout_to_start(order, tasks, autojump_clock, machine, tmp_path, monkeypatch):
+async def test_the_host_gets_the_timeout_to_start(run_command, tasks, autojump_clock, machine, tmp_path, monkeypatch):
     (tmp_path / "cluster.toml").write_text(APP)
     ensure_host, timeouts = machine.ensure_host, []
 
@@ -189,62 +189,66 @@ async def test_the_host_gets_the_timeout_to_start(order, tasks, autojump_clock, 
         await ensure_host(directory)
 
     monkeypatch.setattr(machine, "ensure_host", recording)
-    await order("up -d --wait-timeout 2m")
+    await run_command("up -d --wait-timeout 2m")
     assert timeouts == [120]
 
 
-async def test_up_waits_for_a_chain_of_slow_dependencies(order, tasks, autojump_clock, tmp_path):
+async def test_up_waits_for_a_chain_of_slow_dependencies(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE + MIGRATION + AFTER_DATABASE + APP + AFTER_MIGRATION)
     tasks.plans = {"db": Plan(healthy_after_s=35), "migrate": Plan(exits_after_s=35)}
-    code, took_s, _ = await timed(order, "up -d")
+    code, took_s, _ = await timed(run_command, "up -d")
     assert (code, took_s >= 70) == (0, True)
-    assert states(order, "migrate") == ["waiting", "running", "completed"]
+    assert states(run_command, "migrate") == ["waiting", "running", "completed"]
 
 
 @pytest.mark.parametrize("command", ["up -d", "stack deploy --detach=false"])
 @pytest.mark.parametrize("exit_code", [0, 2])
-async def test_a_migration_that_runs_again_is_waited_for(order, tasks, autojump_clock, tmp_path, command, exit_code):
+async def test_a_migration_that_runs_again_is_waited_for(
+    run_command, tasks, autojump_clock, tmp_path, command, exit_code
+):
     (tmp_path / "cluster.toml").write_text(MIGRATION + APP + AFTER_MIGRATION)
     tasks.plans = {"migrate": Plan(exits_after_s=1)}
-    await order("up -d")
+    await run_command("up -d")
     tasks.plans = {"migrate": Plan(exits_after_s=65, exit_code=exit_code)}
-    code, took_s, text = await timed(order, command)
+    code, took_s, text = await timed(run_command, command)
     assert (code, took_s >= 65) == (1 if exit_code else 0, True)
     assert ("non-zero exit (2)" in text) == bool(exit_code)
     assert not (exit_code and "is up" in text)
 
 
 @pytest.mark.parametrize(("flag", "shown"), [("", ["pulling", "running"]), ("--quiet-pull", ["starting", "running"])])
-async def test_a_pull_is_shown_unless_it_is_quiet(order, tasks, autojump_clock, tmp_path, flag, shown):
+async def test_a_pull_is_shown_unless_it_is_quiet(run_command, tasks, autojump_clock, tmp_path, flag, shown):
     (tmp_path / "compose.yaml").write_text("services: {db: {image: postgres}}")
     tasks.plans = {"db": Plan(pulls_for_s=3)}
-    await order(f"up -d {flag}")
-    assert states(order, "db") == shown
+    await run_command(f"up -d {flag}")
+    assert states(run_command, "db") == shown
 
 
-async def test_a_one_shot_that_nothing_depends_on_is_not_waited_for(order, tasks, autojump_clock, tmp_path):
+async def test_a_one_shot_that_nothing_depends_on_is_not_waited_for(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(MIGRATION + APP)
-    code, took_s, _ = await timed(order, "up -d")
+    code, took_s, _ = await timed(run_command, "up -d")
     assert (code, took_s < 5) == (0, True)
 
 
 @pytest.mark.parametrize("exit_code", [0, 2])
-async def test_start_waits_for_a_slow_migration_and_fails_with_it(order, tasks, autojump_clock, tmp_path, exit_code):
+async def test_start_waits_for_a_slow_migration_and_fails_with_it(
+    run_command, tasks, autojump_clock, tmp_path, exit_code
+):
     (tmp_path / "cluster.toml").write_text(MIGRATION + APP + AFTER_MIGRATION)
     tasks.plans = {"migrate": Plan(exits_after_s=1)}
-    await order("up -d")
-    await order("stop")
+    await run_command("up -d")
+    await run_command("stop")
     tasks.plans = {"migrate": Plan(exits_after_s=65, exit_code=exit_code)}
-    code, took_s, text = await timed(order, "start")
+    code, took_s, text = await timed(run_command, "start")
     assert code == (1 if exit_code else 0)
     assert 65 <= took_s < 70
     assert ("non-zero exit (2)" in text) == bool(exit_code)
 
 
-async def test_up_does_not_say_is_up_when_a_change_was_refused(order, tasks, autojump_clock, tmp_path):
+async def test_up_does_not_say_is_up_when_a_change_was_refused(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(APP)
-    await order("up -d")
+    await run_command("up -d")
     (tmp_path / "cluster.toml").write_text(APP + 'deploy = { mode = "global" }\n')
-    code, _, text = await timed(order, "up -d")
+    code, _, text = await timed(run_command, "up -d")
     assert code == 1
     assert "is running, but some changes were not applied" in text

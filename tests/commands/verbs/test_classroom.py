@@ -13,16 +13,16 @@ WEB = "[services.web]\ncommand = ['serve']\nports = ['8080:auto']\n"
 
 
 @pytest.mark.usefixtures("empty", "autojump_clock")
-async def test_a_timing_is_remembered_and_cannot_change(order, machine):
-    await order("up -d --timing classroom")
+async def test_a_timing_is_remembered_and_cannot_change(run_command, machine):
+    await run_command("up -d --timing classroom")
     assert machine.created[0].raft.election_timeout_s == 3
-    assert "is up" in texts(await order("up -d"))[-1]
+    assert "is up" in texts(await run_command("up -d"))[-1]
     with pytest.raises(CommandFailed, match="uses the timing profile classroom"):
-        await order("up -d --timing fast")
+        await run_command("up -d --timing fast")
 
 
 @pytest.mark.usefixtures("empty", "autojump_clock")
-async def test_the_packaged_cluster_moves_on_from_a_port_that_another_was_quicker_to_take(order, machine):
+async def test_the_packaged_cluster_moves_on_from_a_port_that_another_was_quicker_to_take(run_command, machine):
     def publish(cluster):
         report = cluster.host.report
 
@@ -42,8 +42,8 @@ async def test_the_packaged_cluster_moves_on_from_a_port_that_another_was_quicke
 
     machine.text, machine.silent_ports, machine.after_connect = WEB, {8081, 8083}, publish
     moved = "port 8080 was taken: web is at http://127.0.0.1:8083"
-    assert moved in texts(await order("up -d"))
+    assert moved in texts(await run_command("up -d"))
     machine.silent_ports = {8080}
-    again = texts(await order("up -d"))
+    again = texts(await run_command("up -d"))
     assert moved in again
     assert "updated web" not in again

@@ -55,12 +55,12 @@ async def test_a_terminal_gets_the_console_though_a_service_does_not_come_up(mac
     assert context.out.items[-1] == Note("not healthy yet: web has 0 of 2 tasks running")
 
 
-async def test_console_needs_a_terminal_and_a_running_cluster(order, machine):
+async def test_console_needs_a_terminal_and_a_running_cluster(run_command, machine):
     with pytest.raises(CommandFailed, match="the console needs a terminal"):
-        await order("console")
+        await run_command("console")
     machine.cluster.running = False
     with pytest.raises(TryLater, match="start it with: swarmtui up"):
-        await order("console", is_terminal=True)
+        await run_command("console", is_terminal=True)
 
 
 async def test_a_terminal_that_cannot_draw_gets_no_console(machine, tmp_path, autojump_clock):

@@ -20,12 +20,12 @@ async def never(*arguments, **options) -> None:
 
 
 @pytest.fixture
-async def web(order, cluster, machine, monkeypatch) -> list[tuple[object, ...]]:
+async def web(run_command, cluster, machine, monkeypatch) -> list[tuple[object, ...]]:
     """Two tasks of `web`; what is started, or connected to."""
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 2 -- sleep 1")
+    await run_command("service create -d --name web --replicas 2 -- sleep 1")
     cluster.answers[EnterTask] = TaskSurroundings((b"PORT=8001", b"A=1=2"), b"/srv", "/run/attach", True, True)
-    order.environment = {"TERM": "xterm", "HERE": "yes"}
+    run_command.environment = {"TERM": "xterm", "HERE": "yes"}
     started: list[tuple[object, ...]] = []
 
     async def run_program(argv, environment, grace_s, left_s=None, directory=""):
@@ -42,58 +42,58 @@ async def web(order, cluster, machine, monkeypatch) -> list[tuple[object, ...]]:
     return started
 
 
-async def test_exec_ends_with_its_task(order, machine, web):
+async def test_exec_ends_with_its_task(run_command, machine, web):
     machine.run_program = never
     machine.process_ended = AsyncMock()
     with pytest.raises(FailedWith, match=r"web\.1 exited") as failed:
-        await order("exec web sh")
+        await run_command("exec web sh")
     assert failed.value.exit_code == 137
 
 
-async def test_exec_has_what_the_task_has(order, cluster, web):
-    out = await order("exec -it -e HERE -e B=2 -w app web python -c 1 --help")
+async def test_exec_has_what_the_task_has(run_command, cluster, web):
+    out = await run_command("exec -it -e HERE -e B=2 -w app web python -c 1 --help")
     assert out.items == []
     environment = {"PORT": "8001", "A": "1=2", "TERM": "xterm", "HERE": "yes", "B": "2"}
     assert web == [(("python", "-c", "1", "--help"), environment, "/srv/app")]
     first = next(task for task in cluster.store.all(Task) if task.slot == 1)
     assert cluster.asked == [("n1", EnterTask(first.id, False))]
     with pytest.raises(FailedWith) as failed:
-        await order("exec web.2 -- fail")
+        await run_command("exec web.2 -- fail")
     assert failed.value.exit_code == 3
 
 
-async def test_exec_in_a_container_is_the_docker_command_s(order, cluster, web):
+async def test_exec_in_a_container_is_the_docker_command_s(run_command, cluster, web):
     cluster.answers[EnterTask] = TaskSurroundings(engine="http://127.0.0.1:2375", container="c1")
-    await order("exec -e B=2 -w /srv web ls -l")
+    await run_command("exec -e B=2 -w /srv web ls -l")
     docker = ("docker", "--host", "tcp://127.0.0.1:2375", "exec", "--interactive")
-    assert web == [((*docker, "--env", "B=2", "--workdir", "/srv", "c1", "ls", "-l"), order.environment, "")]
+    assert web == [((*docker, "--env", "B=2", "--workdir", "/srv", "c1", "ls", "-l"), run_command.environment, "")]
 
 
-async def test_what_does_not_run_is_said(order, cluster, web):
+async def test_what_does_not_run_is_said(run_command, cluster, web):
     cluster.answers[EnterTask] = TaskSurroundings(refused="web.1 does not run")
     with pytest.raises(CommandFailed, match=r"^web\.1 does not run$"):
-        await order("exec web ls")
-    await order("stop web")
+        await run_command("exec web ls")
+    await run_command("stop web")
     with pytest.raises(CommandFailed, match=r"web has no running task; .*: swarmtui run web"):
-        await order("exec web ls")
+        await run_command("exec web ls")
     with pytest.raises(CommandFailed, match="missing command"):
-        await order("exec web")
+        await run_command("exec web")
 
 
-async def test_attach_ends_as_the_task_does(order, web):
+async def test_attach_ends_as_the_task_does(run_command, web):
     for words, keys in (("", b"\x10\x11"), ("--detach-keys ctrl-x,a", b"\x18a"), ("--no-stdin", None)):
         with pytest.raises(FailedWith) as failed:
-            await order(f"attach {words} web")
+            await run_command(f"attach {words} web")
         assert failed.value.exit_code == 7
         assert web.pop() == ("/run/attach", True, keys)
 
 
-async def test_who_would_write_to_a_task_that_reads_nothing_is_told(order, cluster, web):
+async def test_who_would_write_to_a_task_that_reads_nothing_is_told(run_command, cluster, web):
     cluster.answers[EnterTask] = TaskSurroundings(socket="/run/attach")
     for words, notes in (("attach web", 1), ("attach --no-stdin web", 0)):
         with pytest.raises(FailedWith):
-            await order(words)
-        assert len(order.out.items) == notes
+            await run_command(words)
+        assert len(run_command.out.items) == notes
 
 
 def test_keys_that_leave_are_those_of_docker() -> None:

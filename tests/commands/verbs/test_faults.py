@@ -22,21 +22,21 @@ from tests.commands.fakes import FakeCluster
 
 
 @pytest.fixture
-async def web(order, cluster) -> Service:
+async def web(run_command, cluster) -> Service:
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 3 -- sleep 1")
+    await run_command("service create -d --name web --replicas 3 -- sleep 1")
     service = cluster.store.by_name(Service, "web")
     assert service is not None
     return service
 
 
 @pytest.mark.parametrize("action", ["kill", "stop", "start", "restart", "pause", "resume"])
-async def test_nodes_are_switched_by_the_host(order, cluster, action):
-    assert (await order(f"{action} leader n4")).items == [Line("n1"), Line("n4")]
+async def test_nodes_are_switched_by_the_host(run_command, cluster, action):
+    assert (await run_command(f"{action} leader n4")).items == [Line("n1"), Line("n4")]
     assert cluster.host.orders == [f"{action} n1", f"{action} n4"]
 
 
-async def test_a_node_by_name_is_switched_even_if_nothing_else_answers(order, cluster, autojump_clock):
+async def test_a_node_by_name_is_switched_even_if_nothing_else_answers(run_command, cluster, autojump_clock):
     async def silent(*_, **__):
         await trio.sleep_forever()
 
@@ -45,53 +45,53 @@ async def test_a_node_by_name_is_switched_even_if_nothing_else_answers(order, cl
 
     for answer in (silent, refused):
         cluster.status = cluster.records = answer
-        await order("kill n1")
+        await run_command("kill n1")
     assert cluster.host.orders == ["kill n1", "kill n1"]
 
 
-async def test_a_node_is_not_killed_by_a_name_that_a_service_has_too(order, cluster):
-    await order("service create -d --name n1 -- sleep 1")
+async def test_a_node_is_not_killed_by_a_name_that_a_service_has_too(run_command, cluster):
+    await run_command("service create -d --name n1 -- sleep 1")
     with pytest.raises(CommandFailed, match="use node/n1 or service/n1"):
-        await order("kill n1")
+        await run_command("kill n1")
     assert cluster.host.orders == []
-    await order("kill node/n1")
+    await run_command("kill node/n1")
     assert cluster.host.orders == ["kill n1"]
 
 
-async def test_for_is_passed_on(order, cluster):
-    await order("pause n2 --for 30s")
+async def test_for_is_passed_on(run_command, cluster):
+    await run_command("pause n2 --for 30s")
     assert cluster.host.orders == ["pause n2 for 30"]
 
 
-async def test_several_go_on_after_a_failure(order, cluster):
+async def test_several_go_on_after_a_failure(run_command, cluster):
     cluster.host.refuses = {"n2": "n2 is refused"}
     with pytest.raises(SomeFailed) as failed:
-        await order("start n2 n3")
+        await run_command("start n2 n3")
     assert failed.value.exit_code == 1
     assert cluster.host.orders == ["start n2", "start n3"]
     with pytest.raises(CommandFailed, match="n2 is refused"):
-        await order("start n2")
+        await run_command("start n2")
 
 
 @pytest.mark.parametrize("action", ["start", "restart"])
-async def test_a_node_that_ends_in_its_first_moments_was_not_started(order, cluster, action):
+async def test_a_node_that_ends_in_its_first_moments_was_not_started(run_command, cluster, action):
     """Its name was printed as that of any other, and why it ended stood in the host's log."""
     cluster.host.ends = {"n2": (Power.REFUSED, "its log is damaged; join anew")}
     with pytest.raises(CommandFailed, match=r"^n2 is refused: its log is damaged; join anew$"):
-        await order(f"{action} n2")
+        await run_command(f"{action} n2")
 
 
-async def test_a_node_that_reads_a_long_log_is_not_waited_for_to_its_end(order, cluster, autojump_clock):
+async def test_a_node_that_reads_a_long_log_is_not_waited_for_to_its_end(run_command, cluster, autojump_clock):
     cluster.host.ends = {"n2": (Power.PAUSED, "")}  # as silent as one that reads
-    assert (await order("start n2")).items == [Line("n2")]
+    assert (await run_command("start n2")).items == [Line("n2")]
 
 
-async def test_tasks_and_services_are_signalled_where_they_run(order, cluster, web):
+async def test_tasks_and_services_are_signalled_where_they_run(run_command, cluster, web):
     task = next(task for task in cluster.store.all(Task) if task.slot == 2)
-    await order("kill web.2")
+    await run_command("kill web.2")
     assert cluster.asked == [("n2", SignalTask(task.id, "kill"))]
     cluster.asked.clear()
-    await order("pause web")
+    await run_command("pause web")
     assert sorted((node, call.action) for node, call in cluster.asked) == [
         ("n1", "pause"),
         ("n2", "pause"),
@@ -100,27 +100,27 @@ async def test_tasks_and_services_are_signalled_where_they_run(order, cluster, w
 
 
 @pytest.mark.parametrize("target", ["web", "web.1"])
-async def test_a_task_that_is_stopping_can_be_killed(order, cluster, web, target):
+async def test_a_task_that_is_stopping_can_be_killed(run_command, cluster, web, target):
     stopping = next(task for task in cluster.store.all(Task) if task.slot == 1)
     cluster.play = lambda _: None
     waiting = attrs.evolve(stopping.status, state=TaskState.READY)
     cluster.add_task(attrs.evolve(stopping, id="next".ljust(25, "0"), status=waiting, spec_version=99))
     cluster.write(Advance(stopping.id, desired_state=TaskState.SHUTDOWN))
-    await order(f"kill {target}")
+    await run_command(f"kill {target}")
     assert [call for node, call in cluster.asked if node == "n1"] == [SignalTask(stopping.id, "kill")]
 
 
-async def test_restart_stops_a_task_and_forces_a_service(order, cluster, web, autojump_clock):
+async def test_restart_stops_a_task_and_forces_a_service(run_command, cluster, web, autojump_clock):
     with pytest.raises(CommandFailed, match=r"timed out waiting for web\.1 to stop"):  # the fake's tasks ignore signals
-        await order("restart web.1")
+        await run_command("restart web.1")
     assert cluster.asked[0][1].action == "stop"
-    await order("restart web")
+    await run_command("restart web")
     service = cluster.store.by_name(Service, "web")
     assert service.spec.task_template.force_update == 1
 
 
-async def test_start_of_tasks_is_the_managers_business(order, cluster, web):
-    await order("start web.1")
+async def test_start_of_tasks_is_the_managers_business(run_command, cluster, web):
+    await run_command("start web.1")
     assert cluster.asked == []
     task = cluster.store.all(Task)[0]
     cluster.write_status = None
@@ -129,55 +129,55 @@ async def test_start_of_tasks_is_the_managers_business(order, cluster, web):
     )
     cluster.add_task(dead)
     with pytest.raises(CommandFailed, match="exited replicas with: swarmtui start web"):
-        await order("start web.9")
-    await order("kill web.9")  # what is over is over: done
+        await run_command("start web.9")
+    await run_command("kill web.9")  # what is over is over: done
     with pytest.raises(CommandFailed, match="is not running"):
-        await order("pause web.9")
+        await run_command("pause web.9")
 
 
-async def test_a_stopped_service_stays_so_until_it_is_started(order, cluster, web):
+async def test_a_stopped_service_stays_so_until_it_is_started(run_command, cluster, web):
     """Its tasks were signalled, and the managers brought them back."""
-    await order("stop web")
+    await run_command("stop web")
     assert cluster.asked == []
     assert cluster.host.orders == []
     stopped = cluster.store.by_name(Service, "web")
     assert stopped.stopped
     assert stopped.spec == web.spec
     assert stopped.spec_version == web.spec_version
-    (row,) = (await order("service ls")).items[0].rows
+    (row,) = (await run_command("service ls")).items[0].rows
     assert row.cell("Replicas") == "0/3 (stopped)"
-    assert "services: web stopped" in (await order("status")).items[0].text
-    scaled = await order("service scale web=4")
+    assert "services: web stopped" in (await run_command("status")).items[0].text
+    scaled = await run_command("service scale web=4")
     assert scaled.items[-1].text == "Service web is stopped; start it with: swarmtui start web"
-    await order("start web")
+    await run_command("start web")
     started = cluster.store.by_name(Service, "web")
     assert not started.stopped
     assert started.mode.replicas == 4
     assert len(cluster.store.tasks(service_id=web.id)) == 4
     before = cluster.store.index
-    await order("start web")  # it runs: done
+    await run_command("start web")  # it runs: done
     assert cluster.store.index == before
 
 
-async def test_restart_ends_a_stop(order, cluster, web):
-    await order("stop web")
-    await order("restart web")
+async def test_restart_ends_a_stop(run_command, cluster, web):
+    await run_command("stop web")
+    await run_command("restart web")
     assert not cluster.store.by_name(Service, "web").stopped
 
 
-async def test_a_refusing_node_is_heard(order, cluster, web):
+async def test_a_refusing_node_is_heard(run_command, cluster, web):
     cluster.answers[SignalTask] = Done(refused="no such task here")
     with pytest.raises(CommandFailed, match="no such task here"):
-        await order("stop web.1")
+        await run_command("stop web.1")
 
 
-async def test_for_is_for_nodes(order, web):
+async def test_for_is_for_nodes(run_command, web):
     with pytest.raises(CommandFailed, match="--for applies only to nodes; web is a service"):
-        await order("kill web --for 3s")
+        await run_command("kill web --for 3s")
 
 
-async def test_partitions(order, cluster):
-    await order("partition leader n2 / n3 --for 10s")
+async def test_partitions(run_command, cluster):
+    await run_command("partition leader n2 / n3 --for 10s")
     assert cluster.host.orders == ["partition n1 n2 / n3 for 10"]
     for words, sentence in (
         ("n1 /", "a group is empty"),
@@ -185,90 +185,90 @@ async def test_partitions(order, cluster):
         ("n1 n2 n3 n4", "all nodes are in the same group"),
     ):
         with pytest.raises(WrongUsage, match=sentence):
-            await order(f"partition {words}")
+            await run_command(f"partition {words}")
 
 
-async def test_links(order, cluster):
-    out = await order("cut n1 n2 --one-way")
+async def test_links(run_command, cluster):
+    out = await run_command("cut n1 n2 --one-way")
     assert out.items == [Line("n1 -> n2", "Text")]
-    await order("link n1 n2 delay=200ms loss=10% --for 1m")
+    await run_command("link n1 n2 delay=200ms loss=10% --for 1m")
     assert cluster.host.orders == ["link n1 n2 one_way=True cut=True", "link n1 n2 delay_ms=200.0 loss=0.1 for 60"]
     with pytest.raises(WrongUsage, match="a link needs two different nodes; both are n1"):
-        await order("cut n1 leader")
+        await run_command("cut n1 leader")
 
 
-async def test_services_and_tasks_are_ends_of_faults(order, cluster, web):
-    assert (await order("cut web.1 web")).items == [Line("web.1 <-> web", "Text")]
-    await order("partition web.1 / web.2")
-    await order("heal n1 web")
+async def test_services_and_tasks_are_ends_of_faults(run_command, cluster, web):
+    assert (await run_command("cut web.1 web")).items == [Line("web.1 <-> web", "Text")]
+    await run_command("partition web.1 / web.2")
+    await run_command("heal n1 web")
     assert cluster.host.orders == [
         "link task/web.1 service/web cut=True",
         "partition task/web.1 / task/web.2",
         "heal n1 service/web",
     ]
     with pytest.raises(CommandFailed, match="n1 means a node, and one fault names either nodes, or services and tasks"):
-        await order("cut n1 web")
+        await run_command("cut n1 web")
     with pytest.raises(WrongUsage, match="two different services; both are web"):
-        await order("cut web service/web")
+        await run_command("cut web service/web")
 
 
-async def test_a_word_that_meant_a_node_still_does(order, cluster, web):
+async def test_a_word_that_meant_a_node_still_does(run_command, cluster, web):
     node = cluster.manifest.nodes[1]
     for name in ("worker", node.name, node.id[:-1]):
-        await order(f"service create -d --name {name} -- sleep 1")
-        await order(f"cut {name} n1")
-        await order(f"cut service/{name} web")
+        await run_command(f"service create -d --name {name} -- sleep 1")
+        await run_command(f"cut {name} n1")
+        await run_command(f"cut service/{name} web")
         between_nodes, between_services = cluster.host.orders[-2:]
         assert between_nodes == f"link {'n4' if name == 'worker' else node.name} n1 cut=True"
         assert between_services == f"link service/{name} service/web cut=True"
 
 
-async def test_a_short_service_name_is_not_taken_for_the_start_of_a_node_id(order, cluster, web):
+async def test_a_short_service_name_is_not_taken_for_the_start_of_a_node_id(run_command, cluster, web):
     name = cluster.manifest.nodes[0].id[:3]
-    await order(f"service create -d --name {name} -- sleep 1")
-    await order(f"partition {name}")
+    await run_command(f"service create -d --name {name} -- sleep 1")
+    await run_command(f"partition {name}")
     assert cluster.host.orders == [f"partition service/{name}"]
 
 
-async def test_faults_between_nodes_need_no_manager(order, cluster, monkeypatch):
+async def test_faults_between_nodes_need_no_manager(run_command, cluster, monkeypatch):
     monkeypatch.setattr(cluster, "records", Mock(side_effect=AssertionError("a manager was asked")))
-    await order("partition n1 / worker")
+    await run_command("partition n1 / worker")
     assert cluster.host.orders == ["partition n1 / n4"]
 
 
-async def test_a_fault_says_what_it_holds_and_misses(order, cluster):
+async def test_a_fault_says_what_it_holds_and_misses(run_command, cluster):
     bypass = Bypass("web.1", "db.1", 5433, 5432)
     found = FaultReport(
         1, "cut", "", NOW, None, (), traffic=TrafficRule(()), held=2, bypasses=(bypass,), gaps=("a gap",)
     )
     cluster.host.faults = (found,)
     notes = [Note("2 connections held"), Note(f"warning: {bypass.text}"), Note("warning: a gap")]
-    assert (await order("cut n1 n2")).items == [Line("n1 <-> n2", "Text"), *notes]
+    assert (await run_command("cut n1 n2")).items == [Line("n1 <-> n2", "Text"), *notes]
 
     cluster.host.faults = (FaultReport(1, "cut", "", NOW, None, ()),)  # as 0.6.0 reports it
-    assert "whose faults do not affect tasks" in (await order("cut n1 n2")).items[-1].text
+    assert "whose faults do not affect tasks" in (await run_command("cut n1 n2")).items[-1].text
 
 
-async def test_heal_and_undo(order, cluster):
-    assert (await order("heal")).items == [Line("healed", "Text")]
-    await order("heal n2 leader")
-    await order("undo")
+async def test_heal_and_undo(run_command, cluster):
+    assert (await run_command("heal")).items == [Line("healed", "Text")]
+    await run_command("heal n2 leader")
+    await run_command("undo")
     assert cluster.host.orders == ["heal", "heal n2 n1", "undo"]
 
 
-async def test_transfer_of_leadership(order, cluster):
-    assert (await order("raft transfer n1")).items == [Line("n1")]  # it leads already
-    await order("raft transfer n3")
+async def test_transfer_of_leadership(run_command, cluster):
+    assert (await run_command("raft transfer n1")).items == [Line("n1")]  # it leads already
+    await run_command("raft transfer n3")
     assert cluster.asked == [("n1", TransferLeadership(cluster.manifest.nodes[2].id))]
     cluster.answers[TransferLeadership] = Done(refused="n2 is too far behind")
     with pytest.raises(CommandFailed, match="too far behind"):
-        await order("raft transfer n2")
+        await run_command("raft transfer n2")
     cluster.leader = None
     with pytest.raises(TryLater, match="there is no leader"):
-        await order("raft transfer n2")
+        await run_command("raft transfer n2")
 
 
-async def test_a_transfer_to_whoever_is_best_says_who_leads_now(order, cluster, autojump_clock, monkeypatch):
+async def test_a_transfer_to_whoever_is_best_says_who_leads_now(run_command, cluster, autojump_clock, monkeypatch):
     ask = cluster.ask
 
     async def hand_over(node, call):
@@ -276,15 +276,15 @@ async def test_a_transfer_to_whoever_is_best_says_who_leads_now(order, cluster, 
         return await ask(node, call)
 
     monkeypatch.setattr(cluster, "ask", hand_over)
-    assert (await order("raft transfer")).items == [Line("n3", "Text")]
+    assert (await run_command("raft transfer")).items == [Line("n3", "Text")]
 
 
-async def test_a_task_that_is_not_healthy_yet_can_be_killed(order, cluster, web):
+async def test_a_task_that_is_not_healthy_yet_can_be_killed(run_command, cluster, web):
     """It has a process, which may be what is wrong."""
     for task in cluster.store.tasks(service_id=web.id):
         starting = attrs.evolve(
             task, id=task.id.replace("x", "y"), status=attrs.evolve(task.status, state=TaskState.STARTING)
         )
         cluster.write(Remove("task", task.id), Create(starting))
-    await order("kill web")
+    await run_command("kill web")
     assert len([call for _, call in cluster.asked if isinstance(call, SignalTask)]) == 3

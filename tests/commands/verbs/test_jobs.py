@@ -14,23 +14,23 @@ from swarmtui.objects.states import TaskState
 from tests.commands.fakes import FakeCluster
 
 
-async def test_a_service_that_ended_well_is_complete(order, cluster):
+async def test_a_service_that_ended_well_is_complete(run_command, cluster):
     cluster.play = partial(FakeCluster.run_services_once, state=TaskState.COMPLETE)
-    await order("service create -d --name migrate --replicas 2 --restart-condition none -- true")
-    (row,) = (await order("service ls")).items[0].rows
+    await run_command("service create -d --name migrate --replicas 2 --restart-condition none -- true")
+    (row,) = (await run_command("service ls")).items[0].rows
     assert row.cell("Replicas") == "0/2 (2/2 completed)"
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web -- sleep 1")
-    web = (await order("service ls")).items[0].rows[1]
+    await run_command("service create -d --name web -- sleep 1")
+    web = (await run_command("service ls")).items[0].rows[1]
     assert web.cell("Replicas") == "1/1"
 
 
-async def test_a_jobs_settings_outlast_a_scale_and_are_shown_as_docker_does(order, cluster):
-    await order("service create -d --name batch --mode replicated-job --replicas 5 --max-concurrent 2 -- work")
-    await order("service scale -d batch=7")
-    (row,) = (await order("service ls -f mode=replicated-job")).items[0].rows
+async def test_a_jobs_settings_outlast_a_scale_and_are_shown_as_docker_does(run_command, cluster):
+    await run_command("service create -d --name batch --mode replicated-job --replicas 5 --max-concurrent 2 -- work")
+    await run_command("service scale -d batch=7")
+    (row,) = (await run_command("service ls -f mode=replicated-job")).items[0].rows
     assert row.cell("Replicas") == "0/2 (0/7 completed)"
-    (shown,) = (await order("service inspect batch")).items[0].objects
+    (shown,) = (await run_command("service inspect batch")).items[0].objects
     assert shown["Spec"]["Mode"] == {"ReplicatedJob": {"MaxConcurrent": 2, "TotalCompletions": 7}}
 
 
@@ -44,17 +44,17 @@ async def test_a_jobs_settings_outlast_a_scale_and_are_shown_as_docker_does(orde
         ("--schedule @daily --update-delay 1s", "cannot have an update or rollback config"),
     ],
 )
-async def test_options_that_do_not_go_together(order, cluster, words, sentence):
+async def test_options_that_do_not_go_together(run_command, cluster, words, sentence):
     with pytest.raises(WrongUsage, match=sentence):
-        await order(f"service create -d {words} -- work")
+        await run_command(f"service create -d {words} -- work")
 
 
-async def test_to_resume_a_schedule_is_no_failure_whatever_its_last_run_was(order, cluster):
-    await order("service create -d --name backup --schedule @daily -- work")
+async def test_to_resume_a_schedule_is_no_failure_whatever_its_last_run_was(run_command, cluster):
+    await run_command("service create -d --name backup --schedule @daily -- work")
     job = cluster.store.by_name(Service, "backup")
     version = job.spec_version
     status = JobStatus(iteration=1, ordered_by=version, spec_version=version, ended_at=1, total=1, failed=1, next_at=2)
     cluster.write(Update(attrs.evolve(job, job_status=status, stopped=True), version=job.version))
-    await order("start backup")
+    await run_command("start backup")
     after = cluster.store.get(Service, job.id)
     assert (after.stopped, after.spec) == (False, job.spec)

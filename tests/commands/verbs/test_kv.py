@@ -12,74 +12,74 @@ from swarmtui.objects.records import KeyValue
 from tests.commands.fake_answers import FakeNoQuorum, FakeRefused, FakeUnknown
 
 
-async def test_put_prints_the_version_and_get_the_bytes(order, cluster):
-    (put,) = (await order("kv put color green")).items
+async def test_put_prints_the_version_and_get_the_bytes(run_command, cluster):
+    (put,) = (await run_command("kv put color green")).items
     version = cluster.store.index
     assert put == Document({"key": "color", "version": version}, str(version))
-    (got,) = (await order("kv get color")).items
+    (got,) = (await run_command("kv get color")).items
     assert got.data == b"green"
     assert got.value == {"key": "color", "value": "green", "value_base64": "Z3JlZW4=", "version": version}
 
 
-async def test_values_are_bytes_read_from_standard_input(order):
-    await order("kv put blob -", read_input=b"\xff\x00")
-    (got,) = (await order("kv get blob")).items
+async def test_values_are_bytes_read_from_standard_input(run_command):
+    await run_command("kv put blob -", read_input=b"\xff\x00")
+    (got,) = (await run_command("kv get blob")).items
     assert got.data == b"\xff\x00"
     assert got.value["value"] is None
     assert got.value["value_base64"] == "/wA="
 
 
-async def test_cas_swaps_only_at_the_expected_version(order, cluster):
-    (first,) = (await order("kv cas lock 0 mine")).items
+async def test_cas_swaps_only_at_the_expected_version(run_command, cluster):
+    (first,) = (await run_command("kv cas lock 0 mine")).items
     assert first.text == str(cluster.store.index)
     with pytest.raises(FakeRefused, match="out of sequence"):
-        await order("kv cas lock 0 yours")
-    (second,) = (await order(f"kv cas lock {first.text} yours")).items
+        await run_command("kv cas lock 0 yours")
+    (second,) = (await run_command(f"kv cas lock {first.text} yours")).items
     assert int(second.text) > int(first.text)
 
 
-async def test_a_missing_key_is_refused(order):
+async def test_a_missing_key_is_refused(run_command):
     with pytest.raises(CommandFailed, match="no such key: nope"):
-        await order("kv get nope")
+        await run_command("kv get nope")
     with pytest.raises(CommandFailed):
-        await order("kv delete nope")
+        await run_command("kv delete nope")
 
 
-async def test_delete_several(order):
-    await order("kv put a 1")
-    assert (await order("kv delete a")).items == [Line("a", "key")]
-    await order("kv put b 1")
+async def test_delete_several(run_command):
+    await run_command("kv put a 1")
+    assert (await run_command("kv delete a")).items == [Line("a", "key")]
+    await run_command("kv put b 1")
     with pytest.raises(SomeFailed):
-        await order("kv delete a b")
-    assert (await order("kv ls")).items[0].rows == []
+        await run_command("kv delete a b")
+    assert (await run_command("kv ls")).items[0].rows == []
 
 
-async def test_ls_by_prefix_with_short_values(order):
-    await order("kv put cart:1 one")
-    await order("kv put cart:2 -", read_input=b"\xff" * 3)
-    await order("kv put cart:3 -", read_input=b"\0" * 100)
-    await order("kv put cart:4 -", read_input=b"a\nb")
-    await order("kv put other x")
-    (listing,) = (await order("kv ls cart:")).items
+async def test_ls_by_prefix_with_short_values(run_command):
+    await run_command("kv put cart:1 one")
+    await run_command("kv put cart:2 -", read_input=b"\xff" * 3)
+    await run_command("kv put cart:3 -", read_input=b"\0" * 100)
+    await run_command("kv put cart:4 -", read_input=b"a\nb")
+    await run_command("kv put other x")
+    (listing,) = (await run_command("kv ls cart:")).items
     assert [row.values["key"] for row in listing.rows] == ["cart:1", "cart:2", "cart:3", "cart:4"]
     assert [row.cell("value") for row in listing.rows] == ["one", "(3 bytes)", "(100 bytes)", "a\\nb"]
     assert listing.quiet == "key"
 
 
-async def test_limits_are_refused_before_anything_is_sent(order, cluster):
+async def test_limits_are_refused_before_anything_is_sent(run_command, cluster):
     with pytest.raises(WrongUsage, match="too large: at most 1048576 bytes"):
-        await order("kv put k -", read_input=b"x" * (1024 * 1024 + 9))
+        await run_command("kv put k -", read_input=b"x" * (1024 * 1024 + 9))
     assert cluster.transactions == []
 
 
-async def test_watch_shows_each_change(order, cluster):
+async def test_watch_shows_each_change(run_command, cluster):
     record = KeyValue("a", 9, 0.0, 0.0, b"1")
     cluster.kv.changes = [
         SimpleNamespace(key="a", record=record, version=9, missed=False),
         SimpleNamespace(key="a", record=None, version=12, missed=True),
         SimpleNamespace(key="b", record=None, version=12, missed=True),
     ]
-    first, note, *others = (await order("kv watch")).items
+    first, note, *others = (await run_command("kv watch")).items
     assert [item.text for item in (first, *others)] == [
         "a = 1 (version 9)",
         "a deleted (version 12)",
@@ -92,21 +92,21 @@ async def test_watch_shows_each_change(order, cluster):
         (12, True),
     ]
     assert "skipped" in note.text
-    (_, *after) = (await order("kv watch --after 9")).items
+    (_, *after) = (await run_command("kv watch --after 9")).items
     assert after == others
 
 
 @pytest.mark.parametrize("error", [FakeRefused("x"), FakeUnknown("x"), FakeNoQuorum("x")])
-async def test_the_clients_errors_pass_through_with_their_codes(order, cluster, error):
+async def test_the_clients_errors_pass_through_with_their_codes(run_command, cluster, error):
     cluster.fails = error
     with pytest.raises(type(error)):
-        await order("kv put a b")
+        await run_command("kv put a b")
 
 
-async def test_stale_reads_are_asked_for(order, cluster):
-    await order("kv put a b")
+async def test_stale_reads_are_asked_for(run_command, cluster):
+    await run_command("kv put a b")
     cluster.fails = FakeNoQuorum("no quorum")
     with pytest.raises(FakeNoQuorum):
-        await order("kv get a")
-    (got,) = (await order("kv get --stale a")).items
+        await run_command("kv get a")
+    (got,) = (await run_command("kv get --stale a")).items
     assert got.data == b"b"

@@ -34,8 +34,8 @@ def locks(cluster, machine, monkeypatch):
     return seen
 
 
-async def test_the_command_runs_while_the_lock_is_held(order, locks):
-    await order("lock deploy -- ./deploy.sh --fast web")
+async def test_the_command_runs_while_the_lock_is_held(run_command, locks):
+    await run_command("lock deploy -- ./deploy.sh --fast web")
     assert locks.order == [
         ("take", "deploy", None),
         ("run", ("./deploy.sh", "--fast", "web"), "deploy", "412"),
@@ -47,43 +47,43 @@ async def test_the_command_runs_while_the_lock_is_held(order, locks):
     ("options", "timeout_s"),
     [("--wait", None), ("--no-wait", 0.0), ("--timeout 1m", 60.0), ("--wait --timeout 5s", 5.0)],
 )
-async def test_how_long_it_is_waited_for(order, locks, options: str, timeout_s: float | None):
-    await order(f"lock {options} deploy -- true")
+async def test_how_long_it_is_waited_for(run_command, locks, options: str, timeout_s: float | None):
+    await run_command(f"lock {options} deploy -- true")
     assert locks.order[0] == ("take", "deploy", timeout_s)
 
 
-async def test_how_long_it_outlives_a_holder_that_was_killed(order, locks):
-    await order("lock --ttl 30s deploy -- true")
+async def test_how_long_it_outlives_a_holder_that_was_killed(run_command, locks):
+    await run_command("lock --ttl 30s deploy -- true")
     assert locks.ttl_s == 30.0
-    await order("lock deploy -- true")
+    await run_command("lock deploy -- true")
     assert locks.ttl_s is None
     with pytest.raises(WrongUsage, match="--ttl must be at least 5s"):
-        await order("lock --ttl 4s deploy -- true")
+        await run_command("lock --ttl 4s deploy -- true")
 
 
-async def test_the_exit_code_is_the_commands(order, locks):
+async def test_the_exit_code_is_the_commands(run_command, locks):
     locks.code = 7
     with pytest.raises(FailedWith) as caught:
-        await order("lock deploy -- false")
+        await run_command("lock deploy -- false")
     assert (caught.value.exit_code, str(caught.value)) == (7, "")
     assert locks.order[-1] == ("release", "deploy")
 
 
-async def test_not_waiting_for_a_while_is_no_order(order, locks):
+async def test_not_waiting_for_a_while_is_no_order(run_command, locks):
     with pytest.raises(WrongUsage):
-        await order("lock --no-wait --timeout 5s deploy -- true")
+        await run_command("lock --no-wait --timeout 5s deploy -- true")
 
 
 @pytest.mark.parametrize("line", ["lock deploy", "lock deploy --"])
-async def test_a_lock_without_a_command_takes_no_lock(order, locks, line: str):
+async def test_a_lock_without_a_command_takes_no_lock(run_command, locks, line: str):
     with pytest.raises(WrongUsage, match="missing command; put it after --, for example: lock deploy -- "):
-        await order(line)
+        await run_command(line)
     assert locks.order == []
 
 
-async def test_what_cannot_be_a_locks_name_is_wrong_usage(order, locks):
+async def test_what_cannot_be_a_locks_name_is_wrong_usage(run_command, locks):
     with pytest.raises(UsageProblem, match="invalid lock name"):
-        await order("lock a/b -- true")
+        await run_command("lock a/b -- true")
 
 
 def test_it_takes_over_the_terminal_and_is_not_offered_in_the_console():

@@ -30,61 +30,63 @@ def lines(out) -> list[str]:
     return [item.text for item in out.items if isinstance(item, Line | Failure)]
 
 
-async def test_promote_and_demote_say_what_docker_says(order, kept):
-    assert lines(await order("node promote n4")) == ["Node n4 promoted to a manager in the swarm."]
+async def test_promote_and_demote_say_what_docker_says(run_command, kept):
+    assert lines(await run_command("node promote n4")) == ["Node n4 promoted to a manager in the swarm."]
     assert node(kept, "n4").role is NodeRole.MANAGER
-    assert lines(await order("node promote n4")) == ["Node n4 is already a manager."]
-    assert lines(await order("node demote n4 n3")) == [
+    assert lines(await run_command("node promote n4")) == ["Node n4 is already a manager."]
+    assert lines(await run_command("node demote n4 n3")) == [
         "Manager n4 demoted in the swarm.",
         "Manager n3 demoted in the swarm.",
     ]
-    assert lines(await order("node demote n4")) == ["Node n4 is already a worker."]
+    assert lines(await run_command("node demote n4")) == ["Node n4 is already a worker."]
 
 
-async def test_update_role_is_promote_and_demote(order, kept):
-    await order("node update --role manager --label-add disk=ssd n4")
+async def test_update_role_is_promote_and_demote(run_command, kept):
+    await run_command("node update --role manager --label-add disk=ssd n4")
     found = node(kept, "n4")
     assert (found.role, found.spec.labels["disk"]) == (NodeRole.MANAGER, "ssd")
-    await order("node update --role worker n4")
+    await run_command("node update --role worker n4")
     assert node(kept, "n4").role is NodeRole.WORKER
 
 
-async def test_a_demotion_that_would_cost_the_quorum_is_refused_with_the_arithmetic_and_changes_nothing(order, kept):
+async def test_a_demotion_that_would_cost_the_quorum_is_refused_with_the_arithmetic_and_changes_nothing(
+    run_command, kept
+):
     kept.may_not_leave = ARITHMETIC
     with pytest.raises(
         FailedWith, match="n2 cannot be demoted: after this change 2 voters decide, 2 of them"
     ) as refused:
-        await order("node demote n2")
+        await run_command("node demote n2")
     assert refused.value.exit_code == 1
     assert node(kept, "n2").spec.role is NodeRole.MANAGER
     assert not kept.transactions
 
 
-async def test_without_a_leader_nobody_judges_a_demotion(order, kept, autojump_clock):
+async def test_without_a_leader_nobody_judges_a_demotion(run_command, kept, autojump_clock):
     kept.leader = None
     with pytest.raises(FailedWith, match="no leader is available") as refused:
-        await order("node demote n2")
+        await run_command("node demote n2")
     assert refused.value.exit_code == NoLeader.exit_code
 
 
-async def test_what_takes_too_long_is_unknown_and_said_how_to_look(order, cluster, autojump_clock):
+async def test_what_takes_too_long_is_unknown_and_said_how_to_look(run_command, cluster, autojump_clock):
     with pytest.raises(
         FailedWith,
         match="timed out after 5 s waiting for n2 to become a worker; the change continues in the background",
     ) as late:
-        await order("node demote --timeout 5s n2")
+        await run_command("node demote --timeout 5s n2")
     assert late.value.exit_code == Unknown.exit_code
-    assert lines(await order("node demote -d n3")) == ["Manager n3 demoted in the swarm."]
+    assert lines(await run_command("node demote -d n3")) == ["Manager n3 demoted in the swarm."]
 
 
-async def test_what_is_waited_for_is_said_soon(order, cluster, autojump_clock):
+async def test_what_is_waited_for_is_said_soon(run_command, cluster, autojump_clock):
     cluster.states["n4"] = "unknown"
     with pytest.raises(
         FailedWith,
         match="timed out after 5 s waiting for n4 to become a voter: it is unreachable; the change continues in the background",
     ):
-        await order("node promote --timeout 5s n4")
-    assert [item.text for item in order.out.items if isinstance(item, Note)] == [
+        await run_command("node promote --timeout 5s n4")
+    assert [item.text for item in run_command.out.items if isinstance(item, Note)] == [
         "waiting for n4 to become a voter: it is unreachable"
     ]
     cluster.states.clear()
@@ -92,149 +94,149 @@ async def test_what_is_waited_for_is_said_soon(order, cluster, autojump_clock):
     with pytest.raises(
         FailedWith, match="for n4 to become a voter: active faults: partition n4; clear them with swarmtui heal;"
     ):
-        await order("node promote --timeout 5s n4")
+        await run_command("node promote --timeout 5s n4")
     cluster.play = lambda cluster: setattr(cluster, "may_not_leave", ARITHMETIC)
     with pytest.raises(FailedWith, match="timed out after 5 s waiting for n2 to become a worker"):
-        await order("node demote --timeout 5s n2")
+        await run_command("node demote --timeout 5s n2")
     assert f"waiting for n2 to become a worker: {ARITHMETIC}" in [
-        item.text for item in order.out.items if isinstance(item, Note)
+        item.text for item in run_command.out.items if isinstance(item, Note)
     ]
 
 
 @pytest.mark.parametrize(("state", "verb"), [("stopped", "start"), ("down", "start"), ("paused", "resume")])
-async def test_a_node_that_does_not_run_is_not_waited_for(order, cluster, state, verb):
+async def test_a_node_that_does_not_run_is_not_waited_for(run_command, cluster, state, verb):
     cluster.states["n4"] = state
     with pytest.raises(
         FailedWith,
         match=f"n4 is {state}; it must be running to become a manager: swarmtui {verb} n4; or .* promote -d n4",
     ):
-        await order("node promote n4")
+        await run_command("node promote n4")
     assert not cluster.transactions
-    assert lines(await order("node promote -d n4")) == ["Node n4 promoted to a manager in the swarm."]
+    assert lines(await run_command("node promote -d n4")) == ["Node n4 promoted to a manager in the swarm."]
     with pytest.raises(
         FailedWith, match=f"n4 is {state}; its promotion is pending until it is running: swarmtui {verb} n4$"
     ):
-        await order("node promote n4")
+        await run_command("node promote n4")
 
 
-async def test_too_few_managers_are_said_sooner_than_that_there_is_no_leader(order, kept, autojump_clock):
+async def test_too_few_managers_are_said_sooner_than_that_there_is_no_leader(run_command, kept, autojump_clock):
     kept.leader, kept.states = None, {"n1": "down", "n3": "down"}
     with pytest.raises(FailedWith, match="no quorum: 1 of 3 managers reachable, 2 needed") as refused:
-        await order("node demote n3")
+        await run_command("node demote n3")
     assert refused.value.exit_code == NoLeader.exit_code
     assert autojump_clock.current_time() < 1.5
 
 
-async def test_a_node_that_is_being_demoted_is_promoted_when_that_is_over(order, cluster):
-    await order("node demote -d n2")
+async def test_a_node_that_is_being_demoted_is_promoted_when_that_is_over(run_command, cluster):
+    await run_command("node demote -d n2")
     with pytest.raises(FailedWith, match="n2 is being demoted; try again"):
-        await order("node promote n2")
+        await run_command("node promote n2")
 
 
-async def test_rm_of_a_manager_names_the_demotion_and_of_a_ready_node_the_stop(order, kept):
+async def test_rm_of_a_manager_names_the_demotion_and_of_a_ready_node_the_stop(run_command, kept):
     with pytest.raises(FailedWith, match="must be demoted to worker before removal: swarmtui node demote n2"):
-        await order("node rm n2")
+        await run_command("node rm n2")
     with pytest.raises(FailedWith, match="must be demoted to worker before removal: swarmtui node demote n2"):
-        await order("node rm --force n2")
+        await run_command("node rm --force n2")
     with pytest.raises(FailedWith, match="node n4 is not down and can't be removed; stop it first: swarmtui stop n4"):
-        await order("node rm n4")
+        await run_command("node rm n4")
     assert node(kept, "n2") is not None
     assert node(kept, "n4") is not None
 
 
-async def test_rm_takes_a_worker_that_is_down_or_by_force(order, kept):
-    assert lines(await order("node rm --force n4")) == ["n4"]
+async def test_rm_takes_a_worker_that_is_down_or_by_force(run_command, kept):
+    assert lines(await run_command("node rm --force n4")) == ["n4"]
     assert node(kept, "n4") is None
     assert kept.host.orders == ["forget n4"]
 
 
-async def test_rm_force_of_a_manager_that_is_down_demotes_it_first_if_the_quorum_permits(order, kept):
+async def test_rm_force_of_a_manager_that_is_down_demotes_it_first_if_the_quorum_permits(run_command, kept):
     kept.turn_off("n3")
     with pytest.raises(FailedWith, match="swarmtui node rm --force n3"):
-        await order("node rm n3")
+        await run_command("node rm n3")
     kept.may_not_leave = ARITHMETIC
     with pytest.raises(FailedWith, match="n3 cannot be demoted"):
-        await order("node rm --force n3")
+        await run_command("node rm --force n3")
     assert node(kept, "n3").spec.role is NodeRole.MANAGER
     kept.may_not_leave = ""
-    assert lines(await order("node rm --force n3")) == ["n3"]
+    assert lines(await run_command("node rm --force n3")) == ["n3"]
     assert node(kept, "n3") is None
     assert kept.manifest.node("n3") is None
 
 
-async def test_a_removal_that_was_broken_off_is_ended_by_the_same_command(order, kept):
+async def test_a_removal_that_was_broken_off_is_ended_by_the_same_command(run_command, kept):
     kept.write(*(_remove(kept, "n4"),))
-    assert lines(await order("node rm n4")) == ["n4"]
+    assert lines(await run_command("node rm n4")) == ["n4"]
     assert kept.manifest.node("n4") is None
 
 
-async def test_several_go_on_after_one_that_is_refused(order, kept):
+async def test_several_go_on_after_one_that_is_refused(run_command, kept):
     kept.turn_off("n4")
     with pytest.raises(SomeFailed):
-        await order("node rm n1 n4")
-    said = lines(order.out)
+        await run_command("node rm n1 n4")
+    said = lines(run_command.out)
     assert said[0] == "n4"
     assert "node n1 is a cluster manager" in said[1]
 
 
-async def test_join_makes_the_next_name_and_a_replacement_takes_the_old_one(order, kept):
-    assert lines(await order("swarm join")) == ["n5 joined the swarm as a worker."]
+async def test_join_makes_the_next_name_and_a_replacement_takes_the_old_one(run_command, kept):
+    assert lines(await run_command("swarm join")) == ["n5 joined the swarm as a worker."]
     command = "swarm join --role manager --name n8 --availability drain --label zone=b --label disk=ssd"
-    assert lines(await order(command)) == ["n8 joined the swarm as a manager."]
+    assert lines(await run_command(command)) == ["n8 joined the swarm as a manager."]
     found = node(kept, "n8")
     assert (found.role, found.spec.availability) == (NodeRole.MANAGER, Availability.DRAIN)
     assert dict(found.spec.labels) == {"zone": "b", "disk": "ssd"}
     kept.turn_off("n2")
     before = node(kept, "n2").id
-    await order("node rm --force n2")
-    await order("swarm join --role manager --name n2")
+    await run_command("node rm --force n2")
+    await run_command("swarm join --role manager --name n2")
     assert node(kept, "n2").id != before
 
 
-async def test_join_refuses_a_name_that_is_taken_and_leaves_nothing_behind_when_the_host_refuses(order, kept):
+async def test_join_refuses_a_name_that_is_taken_and_leaves_nothing_behind_when_the_host_refuses(run_command, kept):
     with pytest.raises(Refused, match="node n1 already exists"):
-        await order("swarm join --name n1")
+        await run_command("swarm join --name n1")
     kept.host.refuses["n9"] = "no free port"
     with pytest.raises(Refused, match="no free port"):
-        await order("swarm join --name n9")
+        await run_command("swarm join --name n9")
     assert node(kept, "n9") is None
 
 
-async def test_leave_stops_in_good_order_and_wants_force_for_a_manager(order, kept):
-    assert lines(await order("swarm leave n4")) == ["n4 left the swarm."]
+async def test_leave_stops_in_good_order_and_wants_force_for_a_manager(run_command, kept):
+    assert lines(await run_command("swarm leave n4")) == ["n4 left the swarm."]
     assert kept.host.orders == ["stop n4", "forget n4"]
     with pytest.raises(
         FailedWith, match="swarmtui node demote n2, or demote and remove it with: swarmtui swarm leave --force n2"
     ):
-        await order("swarm leave n2")
-    assert lines(await order("swarm leave --force n2")) == ["n2 left the swarm."]
+        await run_command("swarm leave n2")
+    assert lines(await run_command("swarm leave --force n2")) == ["n2 left the swarm."]
     assert node(kept, "n2") is None
 
 
-async def test_an_address_changes_while_the_node_is_stopped(order, kept):
+async def test_an_address_changes_while_the_node_is_stopped(run_command, kept):
     kept.host.refuses["n1"] = "n1 runs and cannot change its address so; stop it first: swarmtui stop n1"
     with pytest.raises(Refused, match="stop it first"):
-        await order("node update --address 127.0.0.1:7555 n1")
-    await order("node update --address 127.0.0.1:7555 n2")
+        await run_command("node update --address 127.0.0.1:7555 n1")
+    await run_command("node update --address 127.0.0.1:7555 n2")
     assert kept.manifest.node("n2").address == "127.0.0.1:7555"
-    await order("node update --address auto n2")
+    await run_command("node update --address auto n2")
     assert kept.manifest.node("n2").address == "127.0.0.1:7198"
 
 
-async def test_an_address_changes_though_no_manager_answers(order, kept, monkeypatch):
+async def test_an_address_changes_though_no_manager_answers(run_command, kept, monkeypatch):
     async def nobody(*tables, **how):
         raise FakeNoQuorum("no quorum: 0 of 3 managers reachable, 2 needed")
 
     monkeypatch.setattr(kept, "records", nobody)
-    assert lines(await order("node update --address auto n2")) == ["n2"]
+    assert lines(await run_command("node update --address auto n2")) == ["n2"]
     assert kept.manifest.node("n2").address == "127.0.0.1:7198"
 
 
 @pytest.mark.parametrize("word", ["7555", "host:", "127.0.0.1:99999", "0.0.0.0:7555", "10.0.0.1:7555"])
 @pytest.mark.parametrize("line", ["node update --address {} n2", "swarm join --address {}"])
-async def test_what_is_no_loopback_address_is_wrong_usage(order, cluster, line, word):
+async def test_what_is_no_loopback_address_is_wrong_usage(run_command, cluster, line, word):
     with pytest.raises(Exception, match="expected a loopback address") as wrong:
-        await order(line.format(word))
+        await run_command(line.format(word))
     assert not isinstance(wrong.value, CommandFailed | FakeRefused) or wrong.value.exit_code == 2
 
 
@@ -244,14 +246,14 @@ def _remove(cluster: FakeCluster, name: str):
     return Remove("node", node(cluster, name).id)
 
 
-async def test_two_that_join_at_the_same_moment_get_a_name_each(order, kept):
+async def test_two_that_join_at_the_same_moment_get_a_name_each(run_command, kept):
     write = kept.transact
 
     async def late(transaction):
         kept.transact = write
-        await order("swarm join -d")
+        await run_command("swarm join -d")
         return await write(transaction)
 
     kept.transact = late
-    assert lines(await order("swarm join -d")) == ["n6 joined the swarm as a worker."]
+    assert lines(await run_command("swarm join -d")) == ["n6 joined the swarm as a worker."]
     assert {"n5", "n6"} <= {found.name for found in kept.store.all(Node)}

@@ -14,9 +14,9 @@ FAILED = TaskStatus(TaskState.FAILED, exit_code=3)
 
 
 @pytest.fixture
-async def rows(order, cluster):
+async def rows(run_command, cluster):
     """web.1 has replaced a task and is not healthy yet, web.2 has failed for good, and web.3 waits to restart."""
-    await order("service create -d --name web --replicas 3 -- sleep 1")
+    await run_command("service create -d --name web --replicas 3 -- sleep 1")
     service = cluster.store.by_name(Service, "web")
     task = Task(id="", service_id=service.id, service_name="web", slot=1, spec=service.spec.task_template)
     starting = TaskStatus(TaskState.STARTING, container_id="c" * 64, health="starting")
@@ -29,7 +29,7 @@ async def rows(order, cluster):
         cluster.add_task(one)
 
     async def rows(options: str):
-        (listing,) = (item for item in (await order(f"ps {options}")).items if isinstance(item, Listing))
+        (listing,) = (item for item in (await run_command(f"ps {options}")).items if isinstance(item, Listing))
         return {row.values["ID"]: row.values for row in listing.rows}
 
     return rows

@@ -27,27 +27,29 @@ def _three_tasks_on_n1(cluster) -> None:
         )
 
 
-async def test_a_dry_run_writes_nothing_and_a_second_order_is_refused(order, cluster):
+async def test_a_dry_run_writes_nothing_and_a_second_order_is_refused(run_command, cluster):
     index = cluster.store.index
-    (listing,) = (await order("service rebalance --dry-run web")).items
+    (listing,) = (await run_command("service rebalance --dry-run web")).items
     assert ([row.values["Name"] for row in listing.rows], cluster.store.index) == (["web.3", "web.2"], index)
-    await order("service rebalance -d --max-moves 1 web")
+    await run_command("service rebalance -d --max-moves 1 web")
     assert [move.task_id for move in cluster.store.get(Service, "web").moves] == ["t3"]
     with pytest.raises(CommandFailed, match="already being rebalanced"):
-        await order("service rebalance web")
+        await run_command("service rebalance web")
 
 
-async def test_a_global_service_is_not_rebalanced(order, cluster):
+async def test_a_global_service_is_not_rebalanced(run_command, cluster):
     cluster.add_service(Service(id="agent", spec=make_spec("agent", None)))
     with pytest.raises(CommandFailed, match="not a replicated service"):
-        await order("service rebalance agent")
+        await run_command("service rebalance agent")
 
 
 @pytest.mark.parametrize("plain", ["drain n1", "node update --availability drain n1"])
-async def test_a_drain_that_stands_still_says_where_and_a_plain_one_overrides_it(order, cluster, autojump_clock, plain):
+async def test_a_drain_that_stands_still_says_where_and_a_plain_one_overrides_it(
+    run_command, cluster, autojump_clock, plain
+):
     with pytest.raises(CommandFailed, match=r"no progress for 2 s: web\.1 still on n1") as raised:
-        await order("drain --order start-first --timeout 2s n1")
+        await run_command("drain --order start-first --timeout 2s n1")
     assert raised.value.exit_code == 3
     assert cluster.store.by_name(Node, "n1").spec.drain_order is UpdateOrder.START_FIRST
-    await order(plain)
+    await run_command(plain)
     assert cluster.store.by_name(Node, "n1").spec.drain_order is UpdateOrder.STOP_FIRST

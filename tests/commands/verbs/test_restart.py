@@ -28,8 +28,10 @@ def managers_rest(cluster: FakeCluster) -> None:
 
 
 @pytest.mark.parametrize("words", ["restart web", "restart", "restart web.1"])
-async def test_restart_waits_for_the_new_task_even_through_a_long_grace_period(order, cluster, autojump_clock, words):
-    await order("service create -d --name web --stop-grace-period 2m -- x")
+async def test_restart_waits_for_the_new_task_even_through_a_long_grace_period(
+    run_command, cluster, autojump_clock, words
+):
+    await run_command("service create -d --name web --stop-grace-period 2m -- x")
     (old,) = cluster.store.all(Task)
     managers_rest(cluster)
 
@@ -40,7 +42,7 @@ async def test_restart_waits_for_the_new_task_even_through_a_long_grace_period(o
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(replace)
-        await order(words)
+        await run_command(words)
         assert 100 < trio.current_time() < 102
     assert web(cluster).update_status is None
 
@@ -48,18 +50,18 @@ async def test_restart_waits_for_the_new_task_even_through_a_long_grace_period(o
 @pytest.mark.parametrize(
     "orders", [("restart web",), ("restart",), ("stop web", "start web"), ("service scale web=2",)]
 )
-async def test_a_service_that_does_not_come_back_fails_the_command(order, cluster, autojump_clock, orders):
-    await order("service create -d --name web --restart-condition none -- x")
+async def test_a_service_that_does_not_come_back_fails_the_command(run_command, cluster, autojump_clock, orders):
+    await run_command("service create -d --name web --restart-condition none -- x")
     *before, last = orders
     for words in before:
-        await order(words)
+        await run_command(words)
     cluster.play = partial(FakeCluster.run_services_once, state=TaskState.FAILED, error="task: non-zero exit (1)")
     with pytest.raises(CommandFailed, match=r"failed and will not be restarted: task: non-zero exit \(1\)"):
-        await order(last)
+        await run_command(last)
 
 
-async def test_restart_fails_as_soon_as_a_task_that_stays_is_unhealthy(order, cluster, autojump_clock):
-    await order("service create -d --name web -- x")
+async def test_restart_fails_as_soon_as_a_task_that_stays_is_unhealthy(run_command, cluster, autojump_clock):
+    await run_command("service create -d --name web -- x")
 
     def fall_ill(cluster: FakeCluster) -> None:
         cluster.run_services()
@@ -71,28 +73,32 @@ async def test_restart_fails_as_soon_as_a_task_that_stays_is_unhealthy(order, cl
 
     cluster.play = fall_ill
     with pytest.raises(CommandFailed, match=r"web is unhealthy.*no answer"):
-        await order("restart web")
+        await run_command("restart web")
 
 
-async def test_restart_does_not_give_a_paused_version_to_the_tasks_that_still_work(order, cluster, autojump_clock):
-    await order("service create -d --name web -- v1")
+async def test_restart_does_not_give_a_paused_version_to_the_tasks_that_still_work(
+    run_command, cluster, autojump_clock
+):
+    await run_command("service create -d --name web -- v1")
     managers_rest(cluster)
-    await order("service update -d --args v2 web")
+    await run_command("service update -d --args v2 web")
     set_state(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
     before = web(cluster)
     with pytest.raises(CommandFailed, match=r"cannot restart web: its update is paused.*service rollback web"):
-        await order("restart web")
+        await run_command("restart web")
     assert web(cluster) == before
 
 
 @pytest.mark.parametrize("idle", ["stop web", "service scale web=0"])
 @pytest.mark.parametrize("state", [UpdateState.UPDATING, UpdateState.PAUSED])
-async def test_nobody_waits_for_the_verdict_on_a_service_without_tasks(order, cluster, autojump_clock, idle, state):
-    await order("service create -d --name web -- x")
+async def test_nobody_waits_for_the_verdict_on_a_service_without_tasks(
+    run_command, cluster, autojump_clock, idle, state
+):
+    await run_command("service create -d --name web -- x")
     set_state(cluster, state, "")
-    await order(idle)
+    await run_command(idle)
     assert web(cluster).update_status.state is state
-    await order("service update --env-add A=1 web")
+    await run_command("service update --env-add A=1 web")
     assert web(cluster).update_status.state is UpdateState.UPDATING
 
 
@@ -104,11 +110,13 @@ async def test_nobody_waits_for_the_verdict_on_a_service_without_tasks(order, cl
         ("service scale web=0", "service update --args v2 web", "service scale web=1"),
     ],
 )
-async def test_a_rollback_that_is_over_before_the_first_poll_fails_the_command(order, cluster, autojump_clock, orders):
-    await order("service create -d --name web -- v1")
+async def test_a_rollback_that_is_over_before_the_first_poll_fails_the_command(
+    run_command, cluster, autojump_clock, orders
+):
+    await run_command("service create -d --name web -- v1")
     *before, last = orders
     for words in before:
-        await order(words)
+        await run_command(words)
 
     def go_back(cluster: FakeCluster) -> None:
         back = rolled_back(web(cluster), 1.0, f"update rolled back {FAILED}")
@@ -118,12 +126,12 @@ async def test_a_rollback_that_is_over_before_the_first_poll_fails_the_command(o
 
     cluster.play = go_back
     with pytest.raises(CommandFailed, match="web: update rolled back"):
-        await order(last)
+        await run_command(last)
 
 
-async def test_a_rollback_by_hand_is_no_failure(order, cluster, autojump_clock):
-    await order("service create -d --name web -- v1")
-    await order("service update -d --args v2 web")
+async def test_a_rollback_by_hand_is_no_failure(run_command, cluster, autojump_clock):
+    await run_command("service create -d --name web -- v1")
+    await run_command("service update -d --args v2 web")
 
     def complete(cluster: FakeCluster) -> None:
         service = web(cluster)
@@ -132,5 +140,5 @@ async def test_a_rollback_by_hand_is_no_failure(order, cluster, autojump_clock):
         cluster.run_services()
 
     cluster.play = complete
-    await order("service rollback web")
+    await run_command("service rollback web")
     assert web(cluster).spec.task_template.container_spec.args == ("v1",)

@@ -28,12 +28,12 @@ profiles = ["debug"]
 
 
 @pytest.fixture
-def said(order, machine: FakeMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def said(run_command, machine: FakeMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Where the programs of a project without a cluster write; they are started for real."""
     real = ThisMachine()
     monkeypatch.setattr(machine, "one_off", real.one_off, raising=False)
     monkeypatch.setattr(machine, "run_program", real.run_program, raising=False)
-    order.environment = {"PATH": os.environ["PATH"], "SHELL_SAYS": "hello"}
+    run_command.environment = {"PATH": os.environ["PATH"], "SHELL_SAYS": "hello"}
     machine.cluster = None
     (tmp_path / "app").mkdir()
     return tmp_path / "app" / "said"
@@ -43,54 +43,54 @@ def describe(base: Path, port: int, color: str = "green") -> None:
     (base / "cluster.toml").write_text(FILE.format(port=port, color=color))
 
 
-async def test_the_project_alone_is_enough(order, said, tmp_path):
+async def test_the_project_alone_is_enough(run_command, said, tmp_path):
     port = free_port()
     describe(tmp_path, port)
     (tmp_path / ".env").write_text("BESIDE=file\n")
-    out = await order("run web")
+    out = await run_command("run web")
     assert out.items == []  # nothing of its own
     assert said.read_text() == f"green {port} {said.parent}\n"
-    await order("""run web -- sh -c 'echo $SHELL_SAYS $BESIDE $COLOR "{{.Task.Slot}}" > said'""")
+    await run_command("""run web -- sh -c 'echo $SHELL_SAYS $BESIDE $COLOR "{{.Task.Slot}}" > said'""")
     assert said.read_text() == "hello file green {{.Task.Slot}}\n"
     assert not (tmp_path / ".swarmtui").exists()
 
 
-async def test_the_exit_code_is_the_commands_and_nothing_is_left(order, said, tmp_path):
+async def test_the_exit_code_is_the_commands_and_nothing_is_left(run_command, said, tmp_path):
     describe(tmp_path, free_port())
     with pytest.raises(FailedWith) as failed:
-        await order("run web -- sh -c 'test -d $SWARMTUI_TASK_DIR && echo $SWARMTUI_TASK_DIR > said; exit 7'")
+        await run_command("run web -- sh -c 'test -d $SWARMTUI_TASK_DIR && echo $SWARMTUI_TASK_DIR > said; exit 7'")
     assert failed.value.exit_code == 7
     private = Path(said.read_text().strip())
     assert private.is_relative_to(tempfile.gettempdir())
     assert private.name not in os.listdir(tempfile.gettempdir())
     with pytest.raises(FailedWith, match="no-such-program") as failed:
-        await order("run web -- no-such-program")
+        await run_command("run web -- no-such-program")
     assert failed.value.exit_code == 127
 
 
-async def test_a_service_of_a_profile_is_there_when_it_is_named(order, said, tmp_path):
+async def test_a_service_of_a_profile_is_there_when_it_is_named(run_command, said, tmp_path):
     describe(tmp_path, free_port())
-    await order("run debug")
+    await run_command("run debug")
     with pytest.raises(CommandFailed, match="no such service: wep; did you mean web"):
-        await order("run wep")
+        await run_command("run wep")
 
 
 async def test_a_running_service_is_taken_as_it_was_changed_by_hand_unless_the_file_is_newer(
-    order, said, tmp_path, autojump_clock
+    run_command, said, tmp_path, autojump_clock
 ):
     port = free_port()
     describe(tmp_path, port)
-    await order("up -d")
-    await order("service update -d --env-add COLOR=red web")
-    await order("service create -d --name other --env COLOR=blue -- true")
+    await run_command("up -d")
+    await run_command("service update -d --env-add COLOR=red web")
+    await run_command("service create -d --name other --env COLOR=blue -- true")
     command = "-- sh -c 'echo $COLOR > said'"
-    await order(f"run web {command}")
+    await run_command(f"run web {command}")
     assert said.read_text() == "red\n"
     describe(tmp_path, free_port())
-    await order(f"run web {command}")
+    await run_command(f"run web {command}")
     assert said.read_text() == "red\n"
     describe(tmp_path, port, "yellow")
-    await order(f"run web {command}")
+    await run_command(f"run web {command}")
     assert said.read_text() == "yellow\n"
-    await order(f"run other {command}")
+    await run_command(f"run other {command}")
     assert (tmp_path / "said").read_text() == "blue\n"

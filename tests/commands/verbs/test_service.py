@@ -24,8 +24,8 @@ def the_service(cluster: FakeCluster, name: str = "web") -> Service:
     return service
 
 
-async def test_create_builds_the_spec_that_its_options_name(order, cluster):
-    out = await order(
+async def test_create_builds_the_spec_that_its_options_name(run_command, cluster):
+    out = await run_command(
         "service create -d --name web --replicas 3 -e A=1 -e A=2 -l tier=front --container-label x=y "
         "--constraint 'node.labels.zone != c' --placement-pref spread=node.labels.zone -p 8080:auto "
         "--restart-condition on-failure --restart-delay 2s --restart-max-attempts 4 --restart-window 1m "
@@ -56,120 +56,122 @@ async def test_create_builds_the_spec_that_its_options_name(order, cluster):
     assert spec.endpoint_spec.ports == (PortConfig(8080, 0),)
 
 
-async def test_a_command_whose_first_word_is_empty_is_refused(order, cluster):
-    await order("service create -d --name web -- sleep 100")
+async def test_a_command_whose_first_word_is_empty_is_refused(run_command, cluster):
+    await run_command("service create -d --name web -- sleep 100")
     for words in ("create -d --name other -- ''", "create -d --name other -- '' x", "update -d web -- ''"):
         with pytest.raises(WrongUsage, match=r"^the command must name a program; its first argument is empty$"):
-            await order(f"service {words}")
+            await run_command(f"service {words}")
     assert the_service(cluster).spec.task_template.container_spec.args == ("sleep", "100")
 
 
-async def test_create_waits_with_progress_until_the_service_has_held(order, cluster, autojump_clock):
+async def test_create_waits_with_progress_until_the_service_has_held(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
-    out = await order("service create --name web --replicas 2 -- sleep 100")
+    out = await run_command("service create --name web --replicas 2 -- sleep 100")
     progress = [item for item in out.items if isinstance(item, Progress)]
     assert progress[-1].done
     assert (progress[-1].running, progress[-1].wanted) == (2, 2)
     assert [slot.name for slot in progress[-1].slots] == ["1", "2"]
 
 
-async def test_create_quietly_shows_the_id_alone(order, cluster, autojump_clock):
+async def test_create_quietly_shows_the_id_alone(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
-    out = await order("service create -q --name web -- sleep 100")
+    out = await run_command("service create -q --name web -- sleep 100")
     assert [type(item) for item in out.items] == [Line]
 
 
-async def test_create_says_that_its_published_port_is_taken(order, cluster, autojump_clock):
+async def test_create_says_that_its_published_port_is_taken(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
     taken = "Address already in use; tried again every second"
     cluster.host.published = (PublishedPort(8080, "web", trouble=taken), PublishedPort(8081, "other", trouble=taken))
-    out = await order("service create -q --name web -p 8080:auto -- sleep 100")
+    out = await run_command("service create -q --name web -p 8080:auto -- sleep 100")
     assert [item.text for item in out.items if isinstance(item, Note)] == [
         "port 8080 of web is not listening: Address already in use; tried again every second"
     ]
 
 
-async def test_create_of_what_fails_for_good_waits_no_longer_and_says_why(order, cluster, autojump_clock):
+async def test_create_of_what_fails_for_good_waits_no_longer_and_says_why(run_command, cluster, autojump_clock):
     cluster.play = lambda cluster: cluster.run_services_once(TaskState.FAILED, "task: non-zero exit (3): no such table")
     with trio.fail_after(20), pytest.raises(CommandFailed) as failed:
-        await order("service create --name once --restart-condition none -- migrate")
+        await run_command("service create --name once --restart-condition none -- migrate")
     assert str(failed.value) == (
         "once: 1 of 1 tasks failed and will not be restarted: task: non-zero exit (3): no such table; "
         "see: swarmtui service ps once"
     )
 
 
-async def test_create_of_what_has_done_its_work_is_done(order, cluster, autojump_clock):
+async def test_create_of_what_has_done_its_work_is_done(run_command, cluster, autojump_clock):
     cluster.play = lambda cluster: cluster.run_services_once(TaskState.COMPLETE)
     with trio.fail_after(20):
-        out = await order("service create --name once --restart-condition on-failure -- migrate")
+        out = await run_command("service create --name once --restart-condition on-failure -- migrate")
     progress = [item for item in out.items if isinstance(item, Progress)]
     assert progress[-1].done
     assert (progress[-1].running, progress[-1].wanted, progress[-1].word, progress[-1].text) == (1, 1, "completed", "")
 
 
-async def test_variables_come_from_files_and_from_whoever_orders_as_in_docker(order, cluster, tmp_path):
+async def test_variables_come_from_files_and_from_whoever_orders_as_in_docker(run_command, cluster, tmp_path):
     (tmp_path / "some.env").write_text("# theirs\nCOLOR=green\nexport SIZE='2 m'\n")
-    order.environment["FOO"] = "from the shell"
-    await order("service create -d --name web --env-file some.env -e FOO -e ABSENT -e COLOR=blue -- sleep 100")
+    run_command.environment["FOO"] = "from the shell"
+    await run_command("service create -d --name web --env-file some.env -e FOO -e ABSENT -e COLOR=blue -- sleep 100")
     env = the_service(cluster).spec.task_template.container_spec.env
     assert env == ("COLOR=blue", "SIZE=2 m", "FOO=from the shell")
-    order.environment["FOO"] = "later"
-    await order("service update -d --env-add FOO --env-add ABSENT web")
+    run_command.environment["FOO"] = "later"
+    await run_command("service update -d --env-add FOO --env-add ABSENT web")
     assert the_service(cluster).spec.task_template.container_spec.env[-1] == "FOO=later"
     (tmp_path / "half.env").write_text("PASS=pa$word\n")
-    out = await order("service create -d --name half --env-file half.env -- sleep 100")
+    out = await run_command("service create -d --name half --env-file half.env -- sleep 100")
     assert "--env-file half.env: line 1: PASS refers to a variable that is not set" in out.items[0].text
     with pytest.raises(CommandFailed, match=r"^cannot read --env-file none.env: No such file or directory$"):
-        await order("service create -d --name b --env-file none.env -- sleep 100")
+        await run_command("service create -d --name b --env-file none.env -- sleep 100")
     (tmp_path / "some.env").write_text("A={{name}}")  # of a program that has templates of its own
-    await order("service create -d --name b --env-file some.env -- sleep 100")
+    await run_command("service create -d --name b --env-file some.env -- sleep 100")
     assert the_service(cluster, "b").spec.task_template.container_spec.env == ('A={{"{{"}}name}}',)
 
 
-async def test_a_program_that_listens_on_its_published_port_itself_is_not_scaled(order):
+async def test_a_program_that_listens_on_its_published_port_itself_is_not_scaled(run_command):
     """The new tasks could never start, and `scale` waited for them for ever."""
-    await order("service create -d --name own -p 8000:8000 -- serve")
+    await run_command("service create -d --name own -p 8000:8000 -- serve")
     for line in ("service scale own=2", "service update --replicas 2 own"):
         with pytest.raises(
             CommandFailed, match=r"^own: its program listens on port 8000 itself, so only one task can run"
         ):
-            await order(line)
-    await order("service update -d --replicas 2 --publish-rm 8000 own")
+            await run_command(line)
+    await run_command("service update -d --replicas 2 --publish-rm 8000 own")
 
 
-async def test_create_without_a_command_says_where_it_goes(order):
+async def test_create_without_a_command_says_where_it_goes(run_command):
     with pytest.raises(WrongUsage, match="put it after --"):
-        await order("service create --name web")
+        await run_command("service create --name web")
 
 
-async def test_create_refuses_an_unknown_template(order):
+async def test_create_refuses_an_unknown_template(run_command):
     with pytest.raises(WrongUsage, match=r"did you mean \{\{.Task.Slot\}\}"):
-        await order("service create --name web -- echo {{.Task.Slto}}")
+        await run_command("service create --name web -- echo {{.Task.Slto}}")
 
 
-async def test_create_of_a_name_that_exists_is_refused(order):
-    await order("service create -d --name web -- sleep 1")
+async def test_create_of_a_name_that_exists_is_refused(run_command):
+    await run_command("service create -d --name web -- sleep 1")
     with pytest.raises(FakeRefused, match="WEB already exists"):
-        await order("service create -d --name WEB -- sleep 1")
+        await run_command("service create -d --name WEB -- sleep 1")
 
 
-async def test_create_of_a_global_service(order, cluster):
-    await order("service create -d --name agent --mode global -- sleep 1")
+async def test_create_of_a_global_service(run_command, cluster):
+    await run_command("service create -d --name agent --mode global -- sleep 1")
     assert the_service(cluster, "agent").spec.mode == GlobalMode()
     with pytest.raises(WrongUsage, match="--replicas requires replicated mode"):
-        await order("service create -d --name b --mode global --replicas 2 -- sleep 1")
+        await run_command("service create -d --name b --mode global --replicas 2 -- sleep 1")
 
 
-async def test_create_of_a_nameless_service_gives_it_a_name(order, cluster):
-    await order("service create -d -- sleep 1")
+async def test_create_of_a_nameless_service_gives_it_a_name(run_command, cluster):
+    await run_command("service create -d -- sleep 1")
     assert cluster.store.all(Service)[0].name.startswith("service-")
 
 
-async def test_ls_shows_dockers_columns(order, cluster):
+async def test_ls_shows_dockers_columns(run_command, cluster):
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 3 -p 8080:auto --replicas-max-per-node 2 -- python app.py")
-    (listing,) = (await order("service ls")).items
+    await run_command(
+        "service create -d --name web --replicas 3 -p 8080:auto --replicas-max-per-node 2 -- python app.py"
+    )
+    (listing,) = (await run_command("service ls")).items
     assert isinstance(listing, Listing)
     service = the_service(cluster)
     assert [column.heading for column in listing.columns] == ["ID", "NAME", "MODE", "REPLICAS", "IMAGE", "PORTS"]
@@ -183,9 +185,9 @@ async def test_ls_shows_dockers_columns(order, cluster):
     }
 
 
-async def test_ls_filters_and_refuses_unknown_ones(order):
-    await order("service create -d --name web -l tier=front -- sleep 1")
-    await order("service create -d --name api --mode global -- sleep 1")
+async def test_ls_filters_and_refuses_unknown_ones(run_command):
+    await run_command("service create -d --name web -l tier=front -- sleep 1")
+    await run_command("service create -d --name api --mode global -- sleep 1")
     for words, names in (
         ("name=we", ["web"]),
         ("label=tier", ["web"]),
@@ -193,35 +195,35 @@ async def test_ls_filters_and_refuses_unknown_ones(order):
         ("mode=global", ["api"]),
         ("name=web --filter name=api", ["api", "web"]),
     ):
-        (listing,) = (await order(f"service ls --filter {words}")).items
+        (listing,) = (await run_command(f"service ls --filter {words}")).items
         assert [row.values["Name"] for row in listing.rows] == names, words
     with pytest.raises(WrongUsage, match="invalid filter 'nme'; did you mean name"):
-        await order("service ls --filter nme=x")
+        await run_command("service ls --filter nme=x")
 
 
-async def test_views_without_a_quorum_say_so_once_and_mark_each_object(order, cluster):
-    await order("service create -d --name web -- sleep 1")
+async def test_views_without_a_quorum_say_so_once_and_mark_each_object(run_command, cluster):
+    await run_command("service create -d --name web -- sleep 1")
     cluster.stale, cluster.leader = True, None
     cluster.states = {"n1": "down", "n2": "down"}
-    out = await order("service ls")
+    out = await run_command("service ls")
     note, listing = out.items
     assert note == Note(
         f"stale: no quorum, 1 of 3 managers reachable, 2 needed; state as of index {cluster.store.index}"
     )
     assert listing.rows[0].values["Stale"] is True
     with pytest.raises(FakeNoQuorum):
-        await order("service ls --consistent")
+        await run_command("service ls --consistent")
 
 
-async def test_ps_indents_older_tasks_of_a_slot(order, cluster):
+async def test_ps_indents_older_tasks_of_a_slot(run_command, cluster):
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 2 -- sleep 1")
+    await run_command("service create -d --name web --replicas 2 -- sleep 1")
     first = cluster.store.tasks(slot=1, service_id=the_service(cluster).id)[0]
     failed = attrs.evolve(first.status, state=first.status.state.FAILED, pid=0, error="task: non-zero exit (1): boom")
     cluster.add_task(
         attrs.evolve(first, id="old".ljust(25, "z"), status=failed, desired_state=first.desired_state.SHUTDOWN)
     )
-    (listing,) = (await order("service ps web")).items
+    (listing,) = (await run_command("service ps web")).items
     assert [row.cell("Name") for row in listing.rows] == ["web.1", " \\_ web.1", "web.2"]
     values = {row.values["ID"]: row.values for row in listing.rows}
     assert values[first.id[:12]]["PID"] == first.status.pid
@@ -231,53 +233,53 @@ async def test_ps_indents_older_tasks_of_a_slot(order, cluster):
     assert (old["PID"], old["Error"], old["DesiredState"]) == (None, '"task: non-zero exit (1): boom"', "Shutdown")
 
 
-async def test_ps_of_a_missing_service_shows_the_others_and_fails(order):
-    await order("service create -d --name web -- sleep 1")
+async def test_ps_of_a_missing_service_shows_the_others_and_fails(run_command):
+    await run_command("service create -d --name web -- sleep 1")
     with pytest.raises(SomeFailed):
-        await order("service ps web wbe")
+        await run_command("service ps web wbe")
 
 
-async def test_ps_filters_by_node_and_desired_state(order, cluster):
+async def test_ps_filters_by_node_and_desired_state(run_command, cluster):
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 4 -- sleep 1")
-    (listing,) = (await order("service ps --filter node=n2 web")).items
+    await run_command("service create -d --name web --replicas 4 -- sleep 1")
+    (listing,) = (await run_command("service ps --filter node=n2 web")).items
     assert [row.values["Name"] for row in listing.rows] == ["web.2"]
-    (listing,) = (await order("service ps --filter desired-state=shutdown web")).items
+    (listing,) = (await run_command("service ps --filter desired-state=shutdown web")).items
     assert listing.rows == []
     with pytest.raises(WrongUsage, match="did you mean running"):
-        await order("service ps --filter desired-state=runnin web")
+        await run_command("service ps --filter desired-state=runnin web")
 
 
-async def test_inspect_prints_the_engines_shape(order, cluster):
-    await order("service create -d --name web -- sleep 1")
-    (inspection,) = (await order("service inspect web")).items
+async def test_inspect_prints_the_engines_shape(run_command, cluster):
+    await run_command("service create -d --name web -- sleep 1")
+    (inspection,) = (await run_command("service inspect web")).items
     assert isinstance(inspection, Inspection)
     assert inspection.objects[0]["Spec"]["Name"] == "web"
     assert inspection.objects[0]["Version"]["Index"] == the_service(cluster).version
-    (pretty,) = (await order("service inspect --pretty web")).items
+    (pretty,) = (await run_command("service inspect --pretty web")).items
     assert "Service Mode:" in pretty.pretty
 
 
-async def test_inspect_shows_the_clusters_restart_delay_where_a_service_sets_none(order, cluster):
+async def test_inspect_shows_the_clusters_restart_delay_where_a_service_sets_none(run_command, cluster):
     """As docker, which asks for insertDefaults=true."""
     settings = cluster.store.all(Cluster)[0]
     cluster.write(Update(attrs.evolve(settings, restart_delay_s=5.0), version=settings.version))
-    await order("service create -d --name web -- sleep 1")
-    await order("service create -d --name own --restart-delay 2s -- sleep 1")
-    await order("service update -d --replicas 2 web")
-    (inspection,) = (await order("service inspect web own")).items
+    await run_command("service create -d --name web -- sleep 1")
+    await run_command("service create -d --name own --restart-delay 2s -- sleep 1")
+    await run_command("service update -d --replicas 2 web")
+    (inspection,) = (await run_command("service inspect web own")).items
     delays = [shown["Spec"]["TaskTemplate"]["RestartPolicy"]["Delay"] for shown in inspection.objects]
     assert delays == [5_000_000_000, 2_000_000_000]
     assert inspection.objects[0]["PreviousSpec"]["TaskTemplate"]["RestartPolicy"]["Delay"] == 5_000_000_000
     assert the_service(cluster).spec.task_template.restart_policy.delay_ns is None
-    (pretty,) = (await order("service inspect --pretty web")).items
+    (pretty,) = (await run_command("service inspect --pretty web")).items
     assert " Delay: 5s" in " ".join(pretty.pretty.split())
 
 
-async def test_update_changes_only_what_was_written(order, cluster):
-    await order("service create -d --name web -e A=1 -e B=2 -l x=1 --constraint node.role==worker -- sleep 1")
+async def test_update_changes_only_what_was_written(run_command, cluster):
+    await run_command("service create -d --name web -e A=1 -e B=2 -l x=1 --constraint node.role==worker -- sleep 1")
     before = the_service(cluster)
-    out = await order("service update -d --env-add C=3 --env-rm A --replicas 4 web")
+    out = await run_command("service update -d --env-add C=3 --env-rm A --replicas 4 web")
     after = the_service(cluster)
     assert out.items == [Line("web")]
     assert after.spec.task_template.container_spec.env == ("B=2", "C=3")
@@ -288,53 +290,53 @@ async def test_update_changes_only_what_was_written(order, cluster):
     assert after.spec.task_template.container_spec.image != before.spec.task_template.container_spec.image
 
 
-async def test_update_of_the_command_in_both_ways(order, cluster):
-    await order("service create -d --name web -- sleep 1")
-    await order("service update -d --args 'sleep 2' web")
+async def test_update_of_the_command_in_both_ways(run_command, cluster):
+    await run_command("service create -d --name web -- sleep 1")
+    await run_command("service update -d --args 'sleep 2' web")
     assert the_service(cluster).spec.task_template.container_spec.args == ("sleep", "2")
-    await order("service update -d web -- sleep 3")
+    await run_command("service update -d web -- sleep 3")
     assert the_service(cluster).spec.task_template.container_spec.args == ("sleep", "3")
 
 
-async def test_an_image_that_was_named_stays_when_the_command_changes(order, cluster):
-    await order("service create -d --name web app:2 -- sleep 1")
-    await order("service update -d --args 'sleep 2' web")
+async def test_an_image_that_was_named_stays_when_the_command_changes(run_command, cluster):
+    await run_command("service create -d --name web app:2 -- sleep 1")
+    await run_command("service update -d --args 'sleep 2' web")
     assert the_service(cluster).spec.task_template.container_spec.image == "app:2"
 
 
-async def test_update_that_changes_nothing_writes_nothing(order, cluster):
-    await order("service create -d --name web -- sleep 1")
+async def test_update_that_changes_nothing_writes_nothing(run_command, cluster):
+    await run_command("service create -d --name web -- sleep 1")
     written = len(cluster.transactions)
-    await order("service update -d --args 'sleep 1' web")
+    await run_command("service update -d --args 'sleep 1' web")
     assert len(cluster.transactions) == written
 
 
-async def test_force_raises_the_counter(order, cluster):
-    await order("service create -d --name web -- sleep 1")
+async def test_force_raises_the_counter(run_command, cluster):
+    await run_command("service create -d --name web -- sleep 1")
     image = the_service(cluster).spec.task_template.container_spec.image
-    await order("service update -d --force web")
+    await run_command("service update -d --force web")
     assert the_service(cluster).spec.task_template.force_update == 1
     assert the_service(cluster).spec.task_template.container_spec.image == image
 
 
-async def test_removing_what_is_not_there_is_refused(order):
-    await order("service create -d --name web -- sleep 1")
+async def test_removing_what_is_not_there_is_refused(run_command):
+    await run_command("service create -d --name web -- sleep 1")
     for words in ("--constraint-rm node.role==worker", "--label-rm x", "--placement-pref-rm spread=node.labels.z"):
         with pytest.raises(CommandFailed, match="to remove"):
-            await order(f"service update -d {words} web")
+            await run_command(f"service update -d {words} web")
 
 
-async def test_ports_are_added_replaced_and_removed(order, cluster):
-    await order("service create -d --name web -p 8080:auto -- sleep 1")
-    await order("service update -d --publish-add 8081:80 web")
+async def test_ports_are_added_replaced_and_removed(run_command, cluster):
+    await run_command("service create -d --name web -p 8080:auto -- sleep 1")
+    await run_command("service update -d --publish-add 8081:80 web")
     assert the_service(cluster).spec.endpoint_spec.ports == (PortConfig(8080, 0), PortConfig(8081, 80))
-    await order("service update -d --publish-rm 80 --publish-rm 8080 web")
+    await run_command("service update -d --publish-rm 80 --publish-rm 8080 web")
     assert the_service(cluster).spec.endpoint_spec.ports == ()
     with pytest.raises(Exception, match="invalid port 'web': expected a number from 1 to 65535"):
-        await order("service update -d --publish-rm web web")
+        await run_command("service update -d --publish-rm web web")
 
 
-def meanwhile(cluster, order, line: str) -> None:
+def meanwhile(cluster, run_command, line: str) -> None:
     """Somebody orders this once the next order has read what there is."""
     plain = cluster.records
 
@@ -345,23 +347,23 @@ def meanwhile(cluster, order, line: str) -> None:
 
     async def order_behind():
         cluster.records = plain
-        await order(line)
+        await run_command(line)
 
     cluster.records = late
 
 
-async def test_the_same_thing_set_to_something_else_meanwhile_is_a_conflict(order, cluster):
-    await order("service create -d --name web -- sleep 1")
-    meanwhile(cluster, order, "service scale -d web=9")
+async def test_the_same_thing_set_to_something_else_meanwhile_is_a_conflict(run_command, cluster):
+    await run_command("service create -d --name web -- sleep 1")
+    meanwhile(cluster, run_command, "service scale -d web=9")
     with pytest.raises(CommandFailed, match="out of sequence"):
-        await order("service scale -d web=3")
+        await run_command("service scale -d web=3")
     assert the_service(cluster).spec.mode == ReplicatedMode(9)
 
 
-async def test_what_somebody_else_changed_meanwhile_is_kept(order, cluster):
-    await order("service create -d --name web -e A=1 -- sleep 1")
-    meanwhile(cluster, order, "service update -d --env-add B=2 --label-add x=1 web")
-    await order("service update -d --env-add C=3 --env-rm A --replicas 2 web")
+async def test_what_somebody_else_changed_meanwhile_is_kept(run_command, cluster):
+    await run_command("service create -d --name web -e A=1 -- sleep 1")
+    meanwhile(cluster, run_command, "service update -d --env-add B=2 --label-add x=1 web")
+    await run_command("service update -d --env-add C=3 --env-rm A --replicas 2 web")
     spec = the_service(cluster).spec
     assert (spec.task_template.container_spec.env, spec.labels, spec.mode) == (
         ("B=2", "C=3"),
@@ -371,44 +373,44 @@ async def test_what_somebody_else_changed_meanwhile_is_kept(order, cluster):
     assert spec.task_template.container_spec.image == image_label(spec.task_template)
 
 
-async def test_scale_several_goes_on_after_a_failure(order, cluster):
-    await order("service create -d --name web -- sleep 1")
-    await order("service create -d --name agent --mode global -- sleep 1")
+async def test_scale_several_goes_on_after_a_failure(run_command, cluster):
+    await run_command("service create -d --name web -- sleep 1")
+    await run_command("service create -d --name agent --mode global -- sleep 1")
     with pytest.raises(SomeFailed) as failed:
-        await order("service scale -d agent=2 web=5 nope=1")
+        await run_command("service scale -d agent=2 web=5 nope=1")
     assert failed.value.exit_code == 1
     assert the_service(cluster).spec.mode == ReplicatedMode(5)
 
 
-async def test_scale_without_a_quorum_has_the_clients_exit_code(order, cluster):
-    await order("service create -d --name web -- sleep 1")
+async def test_scale_without_a_quorum_has_the_clients_exit_code(run_command, cluster):
+    await run_command("service create -d --name web -- sleep 1")
     cluster.fails = FakeNoQuorum("no quorum: 2 of 5 managers answer, 3 needed")
     with pytest.raises(CommandFailed, match="2 of 5 managers answer, 3 needed") as failed:
-        await order("service scale web=5")
+        await run_command("service scale web=5")
     assert failed.value.exit_code == 4
 
 
-async def test_scale_waits_for_tasks_that_are_too_many(order, cluster, autojump_clock):
+async def test_scale_waits_for_tasks_that_are_too_many(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 3 -- sleep 1")
-    out = await order("service scale web=1")
+    await run_command("service create -d --name web --replicas 3 -- sleep 1")
+    out = await run_command("service scale web=1")
     assert out.items[0] == Line("web scaled to 1")
     assert out.items[-1].done
 
 
-async def test_rm_removes_and_names_what_is_missing(order, cluster):
-    await order("service create -d --name web -- sleep 1")
-    assert (await order("service rm web")).items == [Line("web")]
+async def test_rm_removes_and_names_what_is_missing(run_command, cluster):
+    await run_command("service create -d --name web -- sleep 1")
+    assert (await run_command("service rm web")).items == [Line("web")]
     assert cluster.store.count(Service) == 0
     with pytest.raises(CommandFailed, match="no such service: web"):
-        await order("service rm web")
+        await run_command("service rm web")
 
 
-async def test_one_failure_of_several_is_shown_and_counted(order):
-    await order("service create -d --name web -- sleep 1")
+async def test_one_failure_of_several_is_shown_and_counted(run_command):
+    await run_command("service create -d --name web -- sleep 1")
     recorder = None
     try:
-        await order("service rm nope web")
+        await run_command("service rm nope web")
     except SomeFailed as error:
         recorder = error
     assert recorder is not None
@@ -419,42 +421,42 @@ def test_failures_are_items_of_their_own():
     assert Failure("x") != Note("x")
 
 
-async def test_a_change_that_changes_nothing_is_refused_without_a_quorum_too(order, cluster):
+async def test_a_change_that_changes_nothing_is_refused_without_a_quorum_too(run_command, cluster):
     """It waited for ever: there was nothing to write, and nothing old counts as converged."""
-    await order("service create -d --name web --replicas 2 -- sleep 1")
+    await run_command("service create -d --name web --replicas 2 -- sleep 1")
     cluster.stale = True
     for line in ("service scale web=2", "service update --replicas 2 web", "activate n1"):
         with pytest.raises((FakeNoQuorum, TryLater, FailedWith)) as refused:
-            await order(line)
+            await run_command(line)
         assert refused.value.exit_code == 4
 
 
-async def test_who_waits_is_told_that_the_quorum_is_lost(order, cluster):
+async def test_who_waits_is_told_that_the_quorum_is_lost(run_command, cluster):
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 2 -- sleep 1")
+    await run_command("service create -d --name web --replicas 2 -- sleep 1")
     cluster.stale = True
     with trio.move_on_after(0.5):
-        await order("service create --name other --replicas 1 -- sleep 1")
-    assert any("no quorum" in item.text for item in order.out.items if isinstance(item, Progress))
+        await run_command("service create --name other --replicas 1 -- sleep 1")
+    assert any("no quorum" in item.text for item in run_command.out.items if isinstance(item, Progress))
 
 
-async def test_dockers_options_of_health_checks(order, cluster):
+async def test_dockers_options_of_health_checks(run_command, cluster):
     def health():
         return the_service(cluster).spec.task_template.container_spec.healthcheck
 
-    await order("service create -d --name web --health-cmd 'curl -f localhost' --health-retries 5 -- ./app")
+    await run_command("service create -d --name web --health-cmd 'curl -f localhost' --health-retries 5 -- ./app")
     assert health() == HealthConfig(("CMD-SHELL", "curl -f localhost"), retries=5)
-    await order("service update -d --health-interval 5s web")
+    await run_command("service update -d --health-interval 5s web")
     assert health() == HealthConfig(("CMD-SHELL", "curl -f localhost"), 5_000_000_000, retries=5)
     with pytest.raises(WrongUsage, match="cannot be used with --health-"):
-        await order("service update -d --no-healthcheck --health-retries 1 web")
-    await order("service update -d --no-healthcheck web")
+        await run_command("service update -d --no-healthcheck --health-retries 1 web")
+    await run_command("service update -d --no-healthcheck web")
     assert health() is None
     with pytest.raises(WrongUsage, match="set one with --health-cmd"):
-        await order("service update -d --health-retries 1 web")
+        await run_command("service update -d --health-retries 1 web")
 
 
-async def test_a_variable_that_is_removed_and_added_has_the_new_value(order, cluster):
-    await order("service create -d --name web -e A=1 -- sleep 1")
-    await order("service update -d --env-rm A --env-add A=2 web")
+async def test_a_variable_that_is_removed_and_added_has_the_new_value(run_command, cluster):
+    await run_command("service create -d --name web -e A=1 -- sleep 1")
+    await run_command("service update -d --env-rm A --env-add A=2 web")
     assert the_service(cluster).spec.task_template.container_spec.env == ("A=2",)

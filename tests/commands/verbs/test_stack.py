@@ -17,7 +17,7 @@ BOTH = DB + "  web: {command: serve, depends_on: [db], ports: ['8000:auto']}\n"
 
 
 @pytest.fixture
-def deploy(order, cluster, tmp_path):
+def deploy(run_command, cluster, tmp_path):
     cluster.play = FakeCluster.run_services
     cluster.connections = cluster  # where `Values` finds the key for secrets
     cluster.secrets, cluster.configs = Values(cluster, Secret), Values(cluster, Config)
@@ -25,16 +25,16 @@ def deploy(order, cluster, tmp_path):
 
     async def give(text: str, words: str = "shop"):
         (tmp_path / "app" / "stack.yaml").write_text(text)
-        return (await order(f"stack deploy -c app/stack.yaml {words}")).items
+        return (await run_command(f"stack deploy -c app/stack.yaml {words}")).items
 
     return give
 
 
-async def column(order, line: str, field: str = "Name") -> list[str]:
-    return [row.cell(field) for row in (await order(line)).items[0].rows]
+async def column(run_command, line: str, field: str = "Name") -> list[str]:
+    return [row.cell(field) for row in (await run_command(line)).items[0].rows]
 
 
-async def test_all_of_a_stack_has_its_name_and_its_files_directory(deploy, order, cluster, tmp_path):
+async def test_all_of_a_stack_has_its_name_and_its_files_directory(deploy, run_command, cluster, tmp_path):
     assert await deploy(BOTH) == [Line("created shop_db"), Line("created shop_web")]
     assert await deploy(BOTH) == []
     await deploy(DB, "blog")
@@ -42,42 +42,44 @@ async def test_all_of_a_stack_has_its_name_and_its_files_directory(deploy, order
     assert [mount.source for mount in db.task_template.container_spec.mounts] == ["shop_data", "./app/seed"]
     assert (web.depends_on[0].service, web.task_template.container_spec.dir) == ("shop_db", "./app")
     assert web.task_template.restart_policy.condition is RestartCondition.ANY
-    assert (await column(order, "stack ls"), await column(order, "stack ls", "Services")) == (
+    assert (await column(run_command, "stack ls"), await column(run_command, "stack ls", "Services")) == (
         ["blog", "shop"],
         ["1", "2"],
     )
-    assert await column(order, "stack services shop") == ["shop_db", "shop_web"]
-    assert await column(order, "stack ps blog") == ["blog_db.1"]
+    assert await column(run_command, "stack services shop") == ["shop_db", "shop_web"]
+    assert await column(run_command, "stack ps blog") == ["blog_db.1"]
 
 
-async def test_the_file_wins_and_only_what_was_done_by_hand_is_named(deploy, order):
+async def test_the_file_wins_and_only_what_was_done_by_hand_is_named(deploy, run_command):
     await deploy(DB)
-    await order("service scale -d shop_db=3")
+    await run_command("service scale -d shop_db=3")
     assert await deploy(DB.replace("postgres", "postgres:17")) == [
         Line("updated shop_db"),
         Note("shop_db: the file overrides manual changes to: replicas"),
     ]
 
 
-async def test_prune_frees_ports_first_and_like_rm_touches_nothing_else(deploy, order):
+async def test_prune_frees_ports_first_and_like_rm_touches_nothing_else(deploy, run_command):
     await deploy(BOTH)
     await deploy(DB, "shop_two")
-    await order("service create -d --name shop_mine -- sleep 1")
+    await run_command("service create -d --name shop_mine -- sleep 1")
     assert await deploy(DB, "--prune") == [Line("created db")]
     assert "shop_web is no longer in the file" in (await deploy(DB))[0].text
     assert await deploy(BOTH.replace("web", "api"), "--prune shop") == [
         Line("removed shop_web"),
         Line("created shop_api"),
     ]
-    await order("stack rm -d shop")
-    assert await column(order, "service ls") == ["db", "shop_mine", "shop_two_db"]
+    await run_command("stack rm -d shop")
+    assert await column(run_command, "service ls") == ["db", "shop_mine", "shop_two_db"]
 
 
-async def test_a_service_of_the_same_name_is_not_taken_over(deploy, order):
-    await order("service create -d --name shop_db -- sleep 1")
+async def test_a_service_of_the_same_name_is_not_taken_over(deploy, run_command):
+    await run_command("service create -d --name shop_db -- sleep 1")
     with pytest.raises(SomeFailed):
         await deploy(DB)
-    assert order.out.items == [Failure("shop_db: a service with that name already exists and belongs to no stack")]
+    assert run_command.out.items == [
+        Failure("shop_db: a service with that name already exists and belongs to no stack")
+    ]
 
 
 @pytest.mark.parametrize(
@@ -88,21 +90,21 @@ async def test_a_service_of_the_same_name_is_not_taken_over(deploy, order):
         (DB, "s" * 62, "shorter name"),
     ],
 )
-async def test_a_refused_file_prunes_nothing(deploy, order, text, words, sentence):
+async def test_a_refused_file_prunes_nothing(deploy, run_command, text, words, sentence):
     await deploy(DB)
     with pytest.raises(CommandFailed, match=sentence):
         await deploy(text, f"--prune {words}")
-    assert await column(order, "service ls") == ["shop_db"]
+    assert await column(run_command, "service ls") == ["shop_db"]
 
 
 @pytest.mark.parametrize("verb", ["ps", "services", "rm"])
-async def test_a_stack_that_is_not_there(deploy, order, verb):
+async def test_a_stack_that_is_not_there(deploy, run_command, verb):
     with pytest.raises(CommandFailed, match="nothing found in stack: shop"):
-        await order(f"stack {verb} shop")
+        await run_command(f"stack {verb} shop")
 
 
-async def test_it_reads_standard_input_and_waits_when_told_to(deploy, order, autojump_clock):
-    last = (await order("stack deploy -c - --detach=false shop", read_input=DB.encode())).items[-1]
+async def test_it_reads_standard_input_and_waits_when_told_to(deploy, run_command, autojump_clock):
+    last = (await run_command("stack deploy -c - --detach=false shop", read_input=DB.encode())).items[-1]
     assert isinstance(last, Progress)
     assert last.text == "Service shop_db converged"
 

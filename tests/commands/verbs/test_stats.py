@@ -15,11 +15,11 @@ MIB = 1024 * 1024
 
 
 @pytest.fixture
-async def used(order, cluster, machine, monkeypatch):
+async def used(run_command, cluster, machine, monkeypatch):
     """Two tasks of `web` and one of `api`, each of which uses a quarter of a processor."""
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 2 --limit-memory 64m -- sleep 1")
-    await order("service create -d --name api -- sleep 1")
+    await run_command("service create -d --name web --replicas 2 --limit-memory 64m -- sleep 1")
+    await run_command("service create -d --name api -- sleep 1")
 
     async def usage(pids):
         now = trio.current_time()
@@ -29,8 +29,8 @@ async def used(order, cluster, machine, monkeypatch):
     monkeypatch.setattr(machine, "memory_bytes", lambda: 1024 * MIB, raising=False)
 
 
-async def test_the_figures_are_docker_s(order, used, autojump_clock):
-    (listing,) = (await order("stats --no-stream")).items
+async def test_the_figures_are_docker_s(run_command, used, autojump_clock):
+    (listing,) = (await run_command("stats --no-stream")).items
     assert [row.values["Name"] for row in listing.rows] == ["api.1", "web.1", "web.2"]
     api, web, _ = (row.values for row in listing.rows)
     assert api["CPUPerc"] == "25.00%"
@@ -39,15 +39,15 @@ async def test_the_figures_are_docker_s(order, used, autojump_clock):
     assert (web["BlockIO"], web["PIDs"], web["Restarts"]) == ("2.5MB / 0B", "3", 0)
 
 
-async def test_of_some_targets_again_and_again(order, used, autojump_clock):
+async def test_of_some_targets_again_and_again(run_command, used, autojump_clock):
     with trio.move_on_after(3.5):
-        await order("stats web.2 api")
-    listings = [item for item in order.out.items if isinstance(item, Listing)]
+        await run_command("stats web.2 api")
+    listings = [item for item in run_command.out.items if isinstance(item, Listing)]
     assert len(listings) == 3
     assert all(listing.live for listing in listings)
     assert [row.values["Name"] for row in listings[-1].rows] == ["api.1", "web.2"]
     with pytest.raises(CommandFailed, match="no such"):
-        await order("stats nothing")
+        await run_command("stats nothing")
 
 
 @pytest.mark.parametrize(

@@ -27,9 +27,9 @@ from tests.commands.fakes import FakeCluster
 
 
 @pytest.fixture
-async def talking(order, cluster) -> FakeCluster:
+async def talking(run_command, cluster) -> FakeCluster:
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web --replicas 2 -- sleep 1")
+    await run_command("service create -d --name web --replicas 2 -- sleep 1")
     for task in cluster.store.all(Task):
         cluster.outputs[task.id] = tuple(
             OutputLine(
@@ -40,15 +40,15 @@ async def talking(order, cluster) -> FakeCluster:
     return cluster
 
 
-async def test_logs_are_merged_by_time_with_the_task_in_front(order, talking):
-    out = await order("logs web")
+async def test_logs_are_merged_by_time_with_the_task_in_front(run_command, talking):
+    out = await run_command("logs web")
     assert [item.text for item in out.items][:3] == [
         "web.1@n1    | line 0 of 1",
         "web.2@n2    | line 0 of 2",
         "web.1@n1    | line 1 of 1",
     ]
     assert not any(item.to_error for item in out.items)
-    as_docker = await order("service logs web")
+    as_docker = await run_command("service logs web")
     assert [item.to_error for item in as_docker.items] == [False, False, True, True, True, True]
     first = out.items[0]
     assert isinstance(first, Document)
@@ -56,57 +56,57 @@ async def test_logs_are_merged_by_time_with_the_task_in_front(order, talking):
     assert first.value["stream"] == "stdout"
 
 
-async def test_each_service_has_a_colour(order, talking):
-    await order("service create -d --name api -- sleep 1")
+async def test_each_service_has_a_colour(run_command, talking):
+    await run_command("service create -d --name api -- sleep 1")
     task = next(task for task in talking.store.all(Task) if task.service_name == "api")
     talking.outputs[task.id] = (OutputLine(NOW, "stdout", "hello"),)
-    shades = {(item.value["task"], item.shade) for item in (await order("logs")).items}
+    shades = {(item.value["task"], item.shade) for item in (await run_command("logs")).items}
     assert shades == {("web.1", 0), ("web.2", 0), ("api.1", 1)}
 
 
-async def test_service_logs_are_of_services_and_tasks_alone(order, talking):
-    await order("service logs web")
-    await order("service logs web.1")
+async def test_service_logs_are_of_services_and_tasks_alone(run_command, talking):
+    await run_command("service logs web")
+    await run_command("service logs web.1")
     with pytest.raises(CommandFailed, match=r"^no such task or service: n1"):
-        await order("service logs n1")
+        await run_command("service logs n1")
 
 
-async def test_logs_of_a_task_a_node_and_everything(order, talking):
-    assert len((await order("logs web.2")).items) == 3
-    assert len((await order("logs n1")).items) == 3
-    assert len((await order("logs")).items) == 6
-    assert len((await order("service logs web")).items) == 6
+async def test_logs_of_a_task_a_node_and_everything(run_command, talking):
+    assert len((await run_command("logs web.2")).items) == 3
+    assert len((await run_command("logs n1")).items) == 3
+    assert len((await run_command("logs")).items) == 6
+    assert len((await run_command("service logs web")).items) == 6
 
 
-async def test_logs_of_a_stack_are_those_of_its_services(order, talking):
+async def test_logs_of_a_stack_are_those_of_its_services(run_command, talking):
     for name in ("shop_api", "shop_db", "web_api"):
-        await order(f"service create -d --name {name} --label {STACK_LABEL}={name.partition('_')[0]} -- sleep 1")
+        await run_command(f"service create -d --name {name} --label {STACK_LABEL}={name.partition('_')[0]} -- sleep 1")
         task = next(task for task in talking.store.all(Task) if task.service_name == name)
         talking.outputs[task.id] = (OutputLine(NOW, "stdout", name),)
-    assert sorted(item.text for item in (await order("logs --raw shop")).items) == ["shop_api", "shop_db"]
-    assert len((await order("logs web")).items) == 6  # the service of that name
-    assert [item.text for item in (await order("logs --raw stack/web")).items] == ["web_api"]
+    assert sorted(item.text for item in (await run_command("logs --raw shop")).items) == ["shop_api", "shop_db"]
+    assert len((await run_command("logs web")).items) == 6  # the service of that name
+    assert [item.text for item in (await run_command("logs --raw stack/web")).items] == ["web_api"]
     with pytest.raises(CommandFailed, match="no such stack: shops"):
-        await order("logs stack/shops")
+        await run_command("logs stack/shops")
 
 
-async def test_tail_since_raw_and_timestamps(order, talking):
-    assert [item.text for item in (await order("logs -n 1 --raw web.1")).items] == ["line 2 of 1"]
-    assert len((await order("logs --since 45s web.1")).items) == 1
-    (line,) = (await order("logs -n 1 -t web.1")).items
+async def test_tail_since_raw_and_timestamps(run_command, talking):
+    assert [item.text for item in (await run_command("logs -n 1 --raw web.1")).items] == ["line 2 of 1"]
+    assert len((await run_command("logs --since 45s web.1")).items) == 1
+    (line,) = (await run_command("logs -n 1 -t web.1")).items
     assert line.text.startswith("2023-11-14T22:12:")
 
 
-async def test_a_line_is_given_as_it_was_written_where_that_is_no_text(order, talking):
+async def test_a_line_is_given_as_it_was_written_where_that_is_no_text(run_command, talking):
     task = next(task for task in talking.store.all(Task) if task.slot == 1)
     begun = OutputLine(NOW, "stderr", "é", partial=True)
     talking.outputs[task.id] = (begun, OutputLine(NOW, "stderr", "\ufffd", raw=b"\xff"))
-    (_, raw) = (await order("service logs --raw web.1")).items
+    (_, raw) = (await run_command("service logs --raw web.1")).items
     assert (raw.text, raw.data, raw.to_error) == ("é\ufffd", "é".encode() + b"\xff\n", True)
-    assert (await order("logs web.1")).items[1].data == "web.1@n1    | é".encode() + b"\xff\n"
+    assert (await run_command("logs web.1")).items[1].data == "web.1@n1    | é".encode() + b"\xff\n"
 
 
-async def test_lines_end_where_asked(order, talking):
+async def test_lines_end_where_asked(run_command, talking):
     """As docker's logs; the last lines are then the last before that end."""
     for words, told in (
         ("--until 55s", ["line 0 of 1"]),
@@ -116,12 +116,12 @@ async def test_lines_end_where_asked(order, talking):
         ("--until 40s -n 0", []),
         ("--until 10m", []),
     ):
-        assert [item.text for item in (await order(f"logs --raw {words} web.1")).items] == told, words
+        assert [item.text for item in (await run_command(f"logs --raw {words} web.1")).items] == told, words
     with pytest.raises(WrongUsage, match=r"^--until is 30 s before --since; .*later"):
-        await order("logs --since 30s --until 1m web")
+        await run_command("logs --since 30s --until 1m web")
 
 
-async def test_what_is_in_front_of_a_line_is_as_long_as_asked(order, talking):
+async def test_what_is_in_front_of_a_line_is_as_long_as_asked(run_command, talking):
     task = next(task for task in talking.store.all(Task) if task.slot == 1)
     for words, prefix in (
         ("", "web.1@n1"),
@@ -130,57 +130,57 @@ async def test_what_is_in_front_of_a_line_is_as_long_as_asked(order, talking):
         ("--no-trunc --no-task-ids", "web.1@n1"),
         ("--no-resolve", f"web.1@{task.node_id}"),
     ):
-        (line,) = (await order(f"service logs -n 1 {words} web.1")).items
+        (line,) = (await run_command(f"service logs -n 1 {words} web.1")).items
         assert line.text == f"{prefix}    | line 2 of 1", words
         assert (line.value["task"], line.value["task_id"], line.value["node"]) == ("web.1", task.id, "n1")
 
 
-async def test_logs_begin_with_the_last_start_of_the_cluster(order, talking):
+async def test_logs_begin_with_the_last_start_of_the_cluster(run_command, talking):
     """`up --foreground` and `logs --tail 2` showed the lines of former runs first."""
     first = next(task for task in talking.store.all(Task) if task.slot == 1)
     talking.write(Update(attrs.evolve(first, status=ended(first, at=NOW - 39.5)), version=first.version))
     talking.host.started_at = NOW - 38.5  # the last line of web.2 was written since
-    assert [item.text for item in (await order("logs --raw")).items] == ["line 2 of 2"]
-    assert [item.text for item in (await order("logs --raw web")).items] == ["line 2 of 2"]
-    assert len((await order("logs --all")).items) == 6
-    assert len((await order("logs --since 10m")).items) == 6
-    assert len((await order("service logs web")).items) == 6
-    assert len((await order("logs web.1")).items) == 3  # it is named itself
+    assert [item.text for item in (await run_command("logs --raw")).items] == ["line 2 of 2"]
+    assert [item.text for item in (await run_command("logs --raw web")).items] == ["line 2 of 2"]
+    assert len((await run_command("logs --all")).items) == 6
+    assert len((await run_command("logs --since 10m")).items) == 6
+    assert len((await run_command("service logs web")).items) == 6
+    assert len((await run_command("logs web.1")).items) == 3  # it is named itself
     talking.host.started_at = NOW - 5
-    (note,) = (await order("logs")).items
+    (note,) = (await run_command("logs")).items
     assert note == Note("no output since the cluster started; for earlier output, use: logs --all")
     talking.host.started_at = NOW + 60  # the clock was put back
-    assert len((await order("logs")).items) == 6
+    assert len((await run_command("logs")).items) == 6
 
 
-async def test_logs_of_a_slot_include_its_crashed_tasks(order, talking):
+async def test_logs_of_a_slot_include_its_crashed_tasks(run_command, talking):
     crashed = next(task for task in talking.store.all(Task) if task.slot == 1)
     talking.write(Update(attrs.evolve(crashed, status=ended(crashed, at=NOW - 30)), version=crashed.version))
     talking.host.started_at = NOW - 100
     successor = talking.add_task(attrs.evolve(crashed, id="next".ljust(25, "0"), status=TaskStatus(TaskState.READY)))
     lines = [f"line {number} of 1" for number in range(3)]
-    assert [item.text for item in (await order("logs --raw web.1")).items] == lines
+    assert [item.text for item in (await run_command("logs --raw web.1")).items] == lines
     talking.write(Update(attrs.evolve(successor, status=crashed.status), version=successor.version))
     talking.outputs[successor.id] = (OutputLine(NOW, "stdout", "again"),)
-    assert [item.text for item in (await order("logs --raw web.1")).items] == [*lines, "again"]
-    assert [item.text for item in (await order(f"logs --raw {successor.id}")).items] == ["again"]
+    assert [item.text for item in (await run_command("logs --raw web.1")).items] == [*lines, "again"]
+    assert [item.text for item in (await run_command(f"logs --raw {successor.id}")).items] == ["again"]
 
 
 def ended(task: Task, at: float) -> TaskStatus:
     return attrs.evolve(task.status, state=TaskState.FAILED, timestamp=at)
 
 
-async def test_a_task_that_wrote_nothing_is_no_word_worth_beside_others_of_its_service(order, talking):
+async def test_a_task_that_wrote_nothing_is_no_word_worth_beside_others_of_its_service(run_command, talking):
     task = talking.store.all(Task)[0]
     del talking.outputs[task.id]
-    assert len((await order("logs web")).items) == 3
-    await order("service create -d --name mute -- sleep 1")
-    assert (await order("logs")).items[-1] == Note("mute.1@n1: nothing was written")
+    assert len((await run_command("logs web")).items) == 3
+    await run_command("service create -d --name mute -- sleep 1")
+    assert (await run_command("logs")).items[-1] == Note("mute.1@n1: nothing was written")
 
 
-async def test_what_has_no_output_is_a_note(order, talking):
+async def test_what_has_no_output_is_a_note(run_command, talking):
     talking.outputs.clear()
-    out = await order("logs web.1")
+    out = await run_command("logs web.1")
     assert out.items == [Note("web.1@n1: nothing was written")]
 
 
@@ -201,32 +201,32 @@ async def test_following_picks_up_tasks_that_appear(talking, machine, autojump_c
     assert "web.7@n1    | hello" in [item.text for item in out.items]
 
 
-async def test_events_are_filtered_and_begin_where_asked(order, cluster):
+async def test_events_are_filtered_and_begin_where_asked(run_command, cluster):
     cluster.recent = [
         Event(NOW - 100, "n1", 1, "election", "won term 7", term=7),
         Event(NOW - 10, "n2", 1, "task", "web.1 running", object="web.1"),
     ]
-    assert len((await order("events --no-follow")).items) == 2
-    (event,) = (await order("events --no-follow --since 30s")).items
+    assert len((await run_command("events --no-follow")).items) == 2
+    (event,) = (await run_command("events --no-follow --since 30s")).items
     assert event.value["kind"] == "task"
     assert set(event.value) == {"time", "node", "seq", "kind", "text", "term", "index", "object", "data"}
     assert event.text.endswith("n2    task     web.1 running")
     for words, count in (("kind=election", 1), ("node=n2", 1), ("object=web", 1), ("text=TERM", 1), ("kind=node", 0)):
-        assert len((await order(f"events --no-follow --filter {words}")).items) == count, words
+        assert len((await run_command(f"events --no-follow --filter {words}")).items) == count, words
     with pytest.raises(WrongUsage, match="did you mean election"):
-        await order("events --filter kind=elections")
+        await run_command("events --filter kind=elections")
     with pytest.raises(WrongUsage, match="invalid filter 'knd'"):
-        await order("events --filter knd=x")
+        await run_command("events --filter knd=x")
 
 
-async def test_an_event_is_one_line_whatever_the_task_of_which_it_tells_wrote(order, cluster):
+async def test_an_event_is_one_line_whatever_the_task_of_which_it_tells_wrote(run_command, cluster):
     cluster.recent = [Event(NOW - 1, "n1", 1, "task", "web.1 failed: \x1b[31ma\rb\nc")]
-    (event,) = (await order("events --no-follow")).items
+    (event,) = (await run_command("events --no-follow")).items
     assert event.text.endswith("web.1 failed: a b c")
     assert event.value["text"] == "web.1 failed: \x1b[31ma\rb\nc"
 
 
-async def test_events_end_where_asked(order, cluster):
+async def test_events_end_where_asked(run_command, cluster):
     """As docker's: with --until alone they begin with what is still known."""
     cluster.recent = [Event(NOW - age, "n1", age, "raft", f"{age} s ago") for age in (100, 50, 10)]
     for words, told in (
@@ -235,17 +235,17 @@ async def test_events_end_where_asked(order, cluster):
         (f"--since 60s --until {NOW - 50:.0f}", ["50 s ago"]),
         ("--no-follow --since 60s --until 2099-01-31T13:23:37Z", ["50 s ago", "10 s ago"]),
     ):
-        assert [item.value["text"] for item in (await order(f"events {words}")).items] == told, words
+        assert [item.value["text"] for item in (await run_command(f"events {words}")).items] == told, words
 
 
-async def test_events_that_end_before_they_begin_are_refused(order, cluster):
+async def test_events_that_end_before_they_begin_are_refused(run_command, cluster):
     with pytest.raises(WrongUsage, match=r"^--until is 30 s before --since; .*later"):
-        await order("events --since 30s --until 1m")
+        await run_command("events --since 30s --until 1m")
 
 
-async def test_raft_log_pages_through_a_nodes_own_log(order, cluster):
+async def test_raft_log_pages_through_a_nodes_own_log(run_command, cluster):
     cluster.log = [LogLine(index, 7, "transactions", f"put k{index}", 40, index < 1200) for index in range(101, 1300)]
-    (listing,) = (await order("raft log -n 3")).items
+    (listing,) = (await run_command("raft log -n 3")).items
     assert [row.values["index"] for row in listing.rows] == [1297, 1298, 1299]
     assert listing.rows[0].values == {
         "index": 1297,
@@ -256,34 +256,34 @@ async def test_raft_log_pages_through_a_nodes_own_log(order, cluster):
         "committed": False,
     }
     assert {node for node, _ in cluster.asked} == {"n1"}
-    note, listing = (await order("raft log -a n2")).items
+    note, listing = (await run_command("raft log -a n2")).items
     assert len(listing.rows) == 1199
     assert note == Note("entries before 101 are compacted into a snapshot on n2")
     cluster.leader = None
     with pytest.raises(TryLater, match="there is no leader; specify a node"):
-        await order("raft log")
+        await run_command("raft log")
 
 
-async def test_raft_state_has_a_row_for_who_does_not_answer(order, cluster):
+async def test_raft_state_has_a_row_for_who_does_not_answer(run_command, cluster):
     cluster.states = {"n3": "down"}
-    (listing,) = (await order("raft state")).items
+    (listing,) = (await run_command("raft state")).items
     assert [row.values["role"] for row in listing.rows] == ["leader", "follower", "unknown"]
     assert listing.rows[0].cell("heard") == "n1 n2 n3"
 
 
-async def test_raft_state_shows_how_far_a_learner_is(order, cluster):
+async def test_raft_state_shows_how_far_a_learner_is(run_command, cluster):
     leader = await cluster.ask("n1", GetStatus())
     peers = (PeerReport("idn3", "n3", "replicate", 400, 0.1, True, 12, "round 2 to 412, last 730 ms"),)
     cluster.answers[GetStatus] = attrs.evolve(leader, peers=peers)
-    (listing,) = (await order("raft state")).items
+    (listing,) = (await run_command("raft state")).items
     row = listing.rows[2]
     assert (row.values["lag"], row.values["catch_up"]) == (12, "round 2 to 412, last 730 ms")
     assert row.cell("role").endswith("(round 2 to 412, last 730 ms)")
 
 
-async def test_raft_snapshot(order, cluster):
+async def test_raft_snapshot(run_command, cluster):
     cluster.answers[TakeSnapshot] = Done(text="snapshot at 412")
-    (line,) = (await order("raft snapshot n2")).items
+    (line,) = (await run_command("raft snapshot n2")).items
     assert line.text == "snapshot at 412"
     assert cluster.asked[-1][0] == "n2"
 
@@ -301,23 +301,23 @@ def saved(cluster, monkeypatch) -> list[dict]:
     return asked
 
 
-async def test_a_saved_state_says_its_index(order, saved):
-    (document,) = (await order("raft snapshot save b.swarm")).items
+async def test_a_saved_state_says_its_index(run_command, saved):
+    (document,) = (await run_command("raft snapshot save b.swarm")).items
     assert "at index 412 to " in document.text
     assert "stale" not in document.value
     assert saved == [{"file": "b.swarm", "node": "", "replace": False, "stale": False, "with_secrets": False}]
 
 
-async def test_a_backup_warns_that_it_lacks_container_volumes(order, cluster, saved):
+async def test_a_backup_warns_that_it_lacks_container_volumes(run_command, cluster, saved):
     for name, mounts in {"db": (Mount(MountType.VOLUME, "data", "/data"),), "web": ()}.items():
         template = TaskSpec(ContainerSpec(image="box", mounts=mounts), runtime=Runtime.CONTAINER)
         cluster.add_service(Service(id=name.ljust(25, "0"), spec=ServiceSpec(name=name, task_template=template)))
-    _, note = (await order("raft snapshot save b.swarm")).items
+    _, note = (await run_command("raft snapshot save b.swarm")).items
     assert note == Note("container volumes are not included; back up the data of db separately")
 
 
-async def test_a_stale_state_says_what_it_is_not(order, saved):
-    document, note = (await order("raft snapshot save --stale --node n2 b.swarm")).items
+async def test_a_stale_state_says_what_it_is_not(run_command, saved):
+    document, note = (await run_command("raft snapshot save --stale --node n2 b.swarm")).items
     assert document.value["stale"] is True
     assert note == Note(
         "stale: saved without a quorum; this is what n2 had applied, up to index 412, and writes acknowledged later are "
@@ -328,12 +328,12 @@ async def test_a_stale_state_says_what_it_is_not(order, saved):
 
 @pytest.mark.parametrize(("last", "says"), [(412, False), (415, True)])
 async def test_a_stale_state_says_what_force_new_cluster_would_keep_of_the_same_log(
-    order, cluster, saved, monkeypatch, last, says
+    run_command, cluster, saved, monkeypatch, last, says
 ):
     """A leader that is lost may have acknowledged entries that this manager holds and was never told to apply."""
     plain = cluster._report
     monkeypatch.setattr(cluster, "_report", lambda name: attrs.evolve(plain(name), last=last, applied=412))
-    _, note = (await order("raft snapshot save --stale b.swarm")).items
+    _, note = (await run_command("raft snapshot save --stale b.swarm")).items
     added = (
         "; the log of n2 continues to index 415 and may contain acknowledged writes that are not in this "
         "file; swarm init --force-new-cluster --node n2 keeps them"
@@ -342,7 +342,7 @@ async def test_a_stale_state_says_what_force_new_cluster_would_keep_of_the_same_
     assert "up to index 412" in note.text
 
 
-async def test_a_stale_state_is_told_of_even_if_its_manager_is_gone_by_then(order, cluster, saved):
+async def test_a_stale_state_is_told_of_even_if_its_manager_is_gone_by_then(run_command, cluster, saved):
     cluster.host.powers["n2"] = (Power.KILLED, "")
-    _, note = (await order("raft snapshot save --stale b.swarm")).items
+    _, note = (await run_command("raft snapshot save --stale b.swarm")).items
     assert note.text.endswith("later are missing")

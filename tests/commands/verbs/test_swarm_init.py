@@ -16,7 +16,7 @@ from tests.commands.fake_answers import Quorum, Status
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
 
-Order = Callable[..., Awaitable[Recorder]]
+RunCommand = Callable[..., Awaitable[Recorder]]
 FIVE = tuple(f"id{number}" for number in range(1, 6))
 
 
@@ -145,17 +145,17 @@ def machine(tmp_path) -> Recovering:
     return machine
 
 
-async def test_without_a_word_nothing_is_changed(order: Order, machine: Recovering) -> None:
+async def test_without_a_word_nothing_is_changed(run_command: RunCommand, machine: Recovering) -> None:
     with pytest.raises(CommandFailed, match="nothing was changed; to proceed, run the command again with --yes"):
-        await order("swarm init --force-new-cluster")
+        await run_command("swarm init --force-new-cluster")
     assert machine.begun == ()
-    shown = [item.text for item in order.out.items if isinstance(item, Note)]  # type: ignore[attr-defined]
+    shown = [item.text for item in run_command.out.items if isinstance(item, Note)]  # type: ignore[attr-defined]
     assert shown[0] == "n1 will become the only manager of dev:"
     assert "up to index 412, term 7" in shown[1]
 
 
-async def test_confirmed_it_stops_writes_starts_and_waits(order: Order, machine: Recovering) -> None:
-    out = await order("swarm init --force-new-cluster --yes")
+async def test_confirmed_it_stops_writes_starts_and_waits(run_command: RunCommand, machine: Recovering) -> None:
+    out = await run_command("swarm init --force-new-cluster --yes")
     assert machine.begun == ("n1",)
     assert machine.cluster is not None
     assert machine.cluster.host.orders == ["stop n1", "start n1"]
@@ -164,16 +164,18 @@ async def test_confirmed_it_stops_writes_starts_and_waits(order: Order, machine:
     assert document.text == "n1 is now the only manager, starting at index 1000 and term 70; n1 is the leader"
 
 
-async def test_a_quorum_is_never_overruled(order: Order, machine: Recovering) -> None:
+async def test_a_quorum_is_never_overruled(run_command: RunCommand, machine: Recovering) -> None:
     assert machine.cluster is not None
     machine.cluster.leader = "n1"
     machine.cluster.states = {"n3": "down"}
     with pytest.raises(CommandFailed, match="there is a quorum: n1 is the leader, 2 of 3 managers reachable, 2 needed"):
-        await order("swarm init --force-new-cluster --force")
+        await run_command("swarm init --force-new-cluster --force")
     assert machine.begun == ()
 
 
-async def test_managers_that_were_promoted_again_can_come_back_too(order: Order, machine: Recovering) -> None:
+async def test_managers_that_were_promoted_again_can_come_back_too(
+    run_command: RunCommand, machine: Recovering
+) -> None:
     """Each is another member then; the one that runs speaks of nodes."""
     n1, *lost = machine.surveys
     back = [attrs.evolve(one, id=f"{one.id}.1", condition=Condition.INTACT, text="") for one in lost]
@@ -181,21 +183,23 @@ async def test_managers_that_were_promoted_again_can_come_back_too(order: Order,
     with pytest.raises(
         CommandFailed, match=r"3 of 3 managers are recoverable \(n1 is running, n2 can be started, n3 can be"
     ):
-        await order("swarm init --force-new-cluster --yes")
+        await run_command("swarm init --force-new-cluster --yes")
     assert machine.begun == ()
 
 
-async def test_a_cluster_that_does_not_run_is_begun_anew_on_its_disks(order: Order, machine: Recovering) -> None:
+async def test_a_cluster_that_does_not_run_is_begun_anew_on_its_disks(
+    run_command: RunCommand, machine: Recovering
+) -> None:
     assert machine.cluster is not None
     machine.cluster.running = False
     ids = tuple(node.id for node in machine.cluster.manifest.managers)
     n1 = Survey(name="n1", id=ids[0], condition=Condition.INTACT, last_index=9, last_term=2, voters=ids)
     machine.surveys = (n1, *machine.surveys[1:])
-    out = await order("swarm init --force-new-cluster --yes")
+    out = await run_command("swarm init --force-new-cluster --yes")
     assert out.items[-2].text.endswith("start it with: swarmtui up")  # type: ignore[union-attr]
     assert machine.cluster.host.orders == []
 
 
-async def test_alone_it_says_what_creates_a_cluster(order: Order, machine: Recovering) -> None:
+async def test_alone_it_says_what_creates_a_cluster(run_command: RunCommand, machine: Recovering) -> None:
     with pytest.raises(WrongUsage, match="create a cluster with: swarmtui up"):
-        await order("swarm init")
+        await run_command("swarm init")

@@ -32,11 +32,11 @@ def set_state(cluster: FakeCluster, state: UpdateState, message: str) -> None:
     cluster.write(Update(attrs.evolve(service, update_status=status), version=service.version))
 
 
-async def test_policies_are_set_one_by_one(order, cluster):
-    await order(
+async def test_policies_are_set_one_by_one(run_command, cluster):
+    await run_command(
         "service create -d --name web --update-parallelism 2 --update-delay 1s --rollback-order start-first -- x"
     )
-    await order(
+    await run_command(
         "service update -d --update-failure-action rollback --update-max-failure-ratio 0.25 --update-monitor 9s "
         "--update-order start-first --rollback-failure-action continue web"
     )
@@ -50,39 +50,39 @@ async def test_policies_are_set_one_by_one(order, cluster):
 
 
 @pytest.mark.parametrize("words", ["service rollback -d web", "service update -d --rollback web"])
-async def test_rollback_changes_places_with_the_spec_before(order, cluster, words):
-    await order("service create -d --name web --replicas 2 -- x")
+async def test_rollback_changes_places_with_the_spec_before(run_command, cluster, words):
+    await run_command("service create -d --name web --replicas 2 -- x")
     with pytest.raises(CommandFailed, match="service web has no previous spec to roll back to"):
-        await order(words)
-    await order("service update -d --replicas 4 --env-add A=1 web")
+        await run_command(words)
+    await run_command("service update -d --replicas 4 --env-add A=1 web")
     changed = web(cluster).spec
-    assert (await order(words)).items == [Line("web")]
+    assert (await run_command(words)).items == [Line("web")]
     service = web(cluster)
     assert (service.spec.mode, service.spec.task_template.container_spec.env) == (ReplicatedMode(2), ())
     assert service.previous_spec == changed
     assert (service.update_status.state, service.update_status.message) == (UpdateState.ROLLBACK_STARTED, BY_HAND)
-    await order(words)
+    await run_command(words)
     assert web(cluster).spec == changed
 
 
-async def test_a_restart_is_no_change_to_go_back_from(order, cluster):
-    await order("service create -d --name web -- v1")
-    await order("service update -d --args v2 web")
-    await order("service update -d --force web")
-    await order("service rollback -d web")
+async def test_a_restart_is_no_change_to_go_back_from(run_command, cluster):
+    await run_command("service create -d --name web -- v1")
+    await run_command("service update -d --args v2 web")
+    await run_command("service update -d --force web")
+    await run_command("service rollback -d web")
     assert web(cluster).spec.task_template.container_spec.args == ("v1",)
 
 
-async def test_rollback_goes_with_nothing_that_changes_the_spec(order):
-    await order("service create -d --name web -- x")
+async def test_rollback_goes_with_nothing_that_changes_the_spec(run_command):
+    await run_command("service create -d --name web -- x")
     with pytest.raises(WrongUsage, match="leave out --env-add"):
-        await order("service update --rollback --env-add A=1 web")
+        await run_command("service update --rollback --env-add A=1 web")
 
 
-async def test_a_rollback_is_of_the_spec_that_was_seen(order, cluster):
+async def test_a_rollback_is_of_the_spec_that_was_seen(run_command, cluster):
     """Somebody changes the service between its reading and writing: what would come back is not what was meant."""
-    await order("service create -d --name web -- x")
-    await order("service update -d --env-add A=1 web")
+    await run_command("service create -d --name web -- x")
+    await run_command("service update -d --env-add A=1 web")
     found = web(cluster)
     transact = cluster.transact
 
@@ -94,13 +94,13 @@ async def test_a_rollback_is_of_the_spec_that_was_seen(order, cluster):
 
     cluster.transact = late
     with pytest.raises(Exception, match="update out of sequence"):
-        await order("service rollback -d web")
+        await run_command("service rollback -d web")
     assert web(cluster).spec.labels == {"new": "1"}
 
 
-async def test_a_rollback_is_not_disturbed_by_the_progress_of_the_update(order, cluster):
-    await order("service create -d --name web -- x")
-    await order("service update -d --env-add A=1 web")
+async def test_a_rollback_is_not_disturbed_by_the_progress_of_the_update(run_command, cluster):
+    await run_command("service create -d --name web -- x")
+    await run_command("service update -d --env-add A=1 web")
     transact = cluster.transact
 
     async def late(transaction):
@@ -109,25 +109,25 @@ async def test_a_rollback_is_not_disturbed_by_the_progress_of_the_update(order, 
         return await transact(transaction)
 
     cluster.transact = late
-    await order("service rollback -d web")
+    await run_command("service rollback -d web")
     assert web(cluster).spec.task_template.container_spec.env == ()
 
 
-async def test_any_update_lets_a_paused_one_go_on_and_a_scale_does_not(order, cluster):
-    await order("service create -d --name web -- x")
+async def test_any_update_lets_a_paused_one_go_on_and_a_scale_does_not(run_command, cluster):
+    await run_command("service create -d --name web -- x")
     for words, goes_on in (
         ("service scale -d web=3", False),
         ("service update -d web", True),
         ("service update -d --update-parallelism 3 web", True),
     ):
         set_state(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
-        await order(words)
+        await run_command(words)
         assert web(cluster).update_status.state is (UpdateState.UPDATING if goes_on else UpdateState.PAUSED)
 
 
-async def test_update_waits_until_the_managers_call_it_over(order, cluster, autojump_clock):
+async def test_update_waits_until_the_managers_call_it_over(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web -- x")
+    await run_command("service create -d --name web -- x")
     set_state(cluster, UpdateState.UPDATING, "update in progress")
 
     async def complete() -> None:
@@ -136,7 +136,7 @@ async def test_update_waits_until_the_managers_call_it_over(order, cluster, auto
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(complete)
-        await order("service update --label-add a=b web")
+        await run_command("service update --label-add a=b web")
     assert 7 < trio.current_time() < 8
 
 
@@ -156,9 +156,9 @@ async def test_update_waits_until_the_managers_call_it_over(order, cluster, auto
         ),
     ],
 )
-async def test_who_waits_for_an_update_that_fails_is_told(order, cluster, autojump_clock, change, said):
+async def test_who_waits_for_an_update_that_fails_is_told(run_command, cluster, autojump_clock, change, said):
     cluster.play = FakeCluster.run_services
-    await order("service create -d --name web -- x")
+    await run_command("service create -d --name web -- x")
 
     async def fail() -> None:
         await trio.sleep(0.5)
@@ -172,5 +172,5 @@ async def test_who_waits_for_an_update_that_fails_is_told(order, cluster, autoju
     async with trio.open_nursery() as nursery:
         nursery.start_soon(fail)
         with pytest.raises(CommandFailed) as failed:
-            await order("service update --env-add A=1 web")
+            await run_command("service update --env-add A=1 web")
     assert str(failed.value) == said

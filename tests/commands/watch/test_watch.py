@@ -43,27 +43,29 @@ def force_update_count(cluster: FakeCluster, name: str) -> int:
     return service.spec.task_template.force_update if service is not None else -1
 
 
-async def test_a_stopped_service_is_not_reported_as_restarted(order, cluster, tmp_path, monkeypatch, autojump_clock):
+async def test_a_stopped_service_is_not_reported_as_restarted(
+    run_command, cluster, tmp_path, monkeypatch, autojump_clock
+):
     cluster.play = FakeCluster.run_services
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / "src").mkdir()
     monkeypatch.setattr(
         watching, "follow_changes", lambda paths, on_changes, _: on_changes([tmp_path / "src" / "app.py"])
     )
-    await order("service create -d --name web --replicas 0 -- web")
-    await order("stop web")
-    assert Line("web stays stopped: src/app.py changed") in (await order("watch web")).items
+    await run_command("service create -d --name web --replicas 0 -- web")
+    await run_command("stop web")
+    assert Line("web stays stopped: src/app.py changed") in (await run_command("watch web")).items
 
 
-async def test_a_service_is_restarted_when_its_files_have_changed(order, cluster, tmp_path):
+async def test_a_service_is_restarted_when_its_files_have_changed(run_command, cluster, tmp_path):
     cluster.play = FakeCluster.run_services
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / ".gitignore").write_text("*.log\n")
     (tmp_path / "src" / "jobs").mkdir(parents=True)
     for name in ("web", "worker", "db"):
-        await order(f"service create -d --name {name} -- {name}")
+        await run_command(f"service create -d --name {name} -- {name}")
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(order, "watch")
+        nursery.start_soon(run_command, "watch")
         with trio.fail_after(20):
             while not force_update_count(cluster, "web"):  # the watcher may not have started yet
                 (tmp_path / "src" / "app.py").write_text("1")
@@ -73,11 +75,11 @@ async def test_a_service_is_restarted_when_its_files_have_changed(order, cluster
             while not force_update_count(cluster, "worker"):
                 await trio.sleep(0.05)
         nursery.cancel_scope.cancel()
-    assert Line("restarted worker: src/jobs/mail.py changed") in order.out.items
+    assert Line("restarted worker: src/jobs/mail.py changed") in run_command.out.items
     assert force_update_count(cluster, "db") == 0
 
 
-async def test_a_restart_loop_causes_a_warning(order, cluster, tmp_path):
+async def test_a_restart_loop_causes_a_warning(run_command, cluster, tmp_path):
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / "src").mkdir()
 
@@ -86,11 +88,11 @@ async def test_a_restart_loop_causes_a_warning(order, cluster, tmp_path):
         (tmp_path / "src" / "made.py").write_text(str(force_update_count(cluster, "web")))
 
     cluster.play = play
-    await order("service create -d --name web -- web")
+    await run_command("service create -d --name web -- web")
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(order, "watch web")
+        nursery.start_soon(run_command, "watch web")
         with trio.fail_after(20):
-            while not any("5 times in a row for src/made.py" in item.text for item in order.out.items):
+            while not any("5 times in a row for src/made.py" in item.text for item in run_command.out.items):
                 if not force_update_count(cluster, "web"):  # the watcher may not have started yet
                     (tmp_path / "src" / "made.py").write_text("0")
                 await trio.sleep(0.1)
@@ -103,13 +105,13 @@ def test_changes_with_a_pause_between_them_are_no_loop(tmp_path: Path):
     assert [loops.record("web", [file], 100 + now) for now in range(6)] == [[], [], [], [], [file], []]
 
 
-async def test_watch_fails_without_a_rule_or_with_a_missing_path(order, cluster, tmp_path):
+async def test_watch_fails_without_a_rule_or_with_a_missing_path(run_command, cluster, tmp_path):
     (tmp_path / "cluster.toml").write_text('[services.web]\ncommand = "app"\n')
     with pytest.raises(CommandFailed, match="no service has files to watch"):
-        await order("watch")
+        await run_command("watch")
     (tmp_path / "cluster.toml").write_text(FILE)
     with pytest.raises(CommandFailed, match=r"cannot watch .*src: no such file"):
-        await order("watch web")
+        await run_command("watch web")
 
 
 def test_compose_watch_rules_are_parsed():
