@@ -1,12 +1,16 @@
-"""The same examples of every property at each run (`--hypothesis-profile fresh` looks for others), and every command in
-a process of its own."""
+"""Isolates the tests from the user's environment, and makes property tests repeatable.
+
+`--hypothesis-profile fresh` tries new examples instead.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import fcntl
 import gc
+import importlib
 import os
+import pkgutil
 import shutil
 import signal
 import sys
@@ -16,53 +20,56 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, settings
-from hypothesis.internal.conjecture import providers
+from hypothesis import HealthCheck, is_hypothesis_test, settings
 
+import swarmtui
 from tests.container_engine import OwnEngine, own_engine, why_none
 
 pytest_plugins = ["tests.required", "tests.docker_swarm.fake_engine", "tests.docker_swarm.real_swarm"]
 
 WAITING = ("sequences", "machines", "promises", "host", "console", "agent", "commands", "cli", "cluster", "client")
 COMPUTING = ("sim", "manager", "fuzz", "store", "objects")
-YOUNG_OBJECTS_MAX = 50_000  # with Python's 700 a tenth of a worker's time is the search for garbage
+YOUNG_OBJECTS_MAX = 50_000  # with Python's default of 700, garbage collection takes a tenth of the time
 
 settings.register_profile("fresh", derandomize=False, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("repeated", settings.get_profile("fresh"), derandomize=True, database=None)
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    os.environ["SWARMTUI_WARM"] = "0"  # else the cluster of one test may run the commands of another
-    os.environ["DOCKER_HOST"] = "unix:///nowhere/docker.sock"  # no test speaks to an engine that it has not started
-    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # else each of a thousand processes compiles the package anew
+    os.environ["SWARMTUI_WARM"] = "0"  # or one test's cluster could run another test's commands
+    os.environ["DOCKER_HOST"] = "unix:///nowhere/docker.sock"  # tests use only the engines that they start
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # or every subprocess would compile the package again
     sys.dont_write_bytecode = False
-    if sys.platform == "darwin":  # below its $TMPDIR, the path of a Unix socket would be too long
+    if sys.platform == "darwin":  # a Unix socket's path would be too long under macOS's $TMPDIR
         os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", "/tmp")
     state = os.environ["XDG_STATE_HOME"] = tempfile.mkdtemp(prefix="swarmtui-state-")  # for task output and notes
     config.add_cleanup(lambda: shutil.rmtree(state, ignore_errors=True))
     gc.set_threshold(YOUNG_OBJECTS_MAX)
-    _reserve_stack()
-    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # as in the background of a script; children would inherit it
+    # A script's background job ignores these signals, and the processes under test would inherit that.
+    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
     for number in (signal.SIGQUIT, signal.SIGHUP, signal.SIGTSTP):
         if signal.getsignal(number) is signal.SIG_IGN:
             signal.signal(number, lambda *_: None)
     if not config.getoption("--hypothesis-profile"):
         settings.load_profile("repeated")
-        # Else examples are also drawn from the literals of whichever modules this worker has imported so far.
-        providers.is_local_module_file = lambda path: False
 
 
-def _reserve_stack() -> None:
-    """CPython maps and unmaps 16 KiB of frames whenever calls cross the end of such a block: a quarter of the time of a
-    property. A frame of just over 512 KiB gets a block of 1 MiB, whose rest serves all that it calls."""
-    for outer in (pytest.Session.perform_collect, pytest.Function.runtest):
-        outer.__code__ = outer.__code__.replace(co_stacksize=2**16)
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """Import the whole package before any property test runs.
+
+    Hypothesis draws examples from the literals of the imported modules. Without this, the examples would depend on
+    which tests the same worker has run before.
+    """
+    if any(is_hypothesis_test(getattr(item, "function", None)) for item in session.items):
+        for module in pkgutil.walk_packages(swarmtui.__path__, "swarmtui."):
+            if not module.name.endswith("__main__"):
+                importlib.import_module(module.name)
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, Any, Any]:
-    """One worker compiles a file and what it imports; the others wait, and read what it has stored."""
+    """Let one worker at a time collect a file, so that the others reuse its compiled bytecode."""
     if not isinstance(collector, pytest.Module):
         return (yield)
     with collector.path.open() as file:
@@ -72,8 +79,9 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Files that wait much run beside files that compute, so that no core is idle, and the short rest comes last, so
-    that all workers end together. The tests of a file keep their order.
+    """Interleave the files that mostly wait with those that mostly compute, so that no core is idle.
+
+    The remaining, short files come last, so that all workers end together. The tests of a file keep their order.
     """
     files = dict.fromkeys(item.path for item in items)
     places: dict[Path, float] = {}
@@ -85,7 +93,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 @pytest.fixture(scope="module", autouse=True)
 def _old_objects_frozen() -> None:
-    """Thousands of tests, their modules and what earlier files have cached are no garbage."""
+    """Exclude the collected tests and earlier files' caches from later garbage collections."""
     gc.collect()
     gc.freeze()
 
