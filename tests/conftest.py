@@ -63,7 +63,8 @@ def pytest_collection_finish(session: pytest.Session) -> None:
     """
     if any(is_hypothesis_test(getattr(item, "function", None)) for item in session.items):
         for module in pkgutil.walk_packages(swarmtui.__path__, "swarmtui."):
-            if not module.name.endswith("__main__"):
+            is_script = module.name.endswith("__main__") or module.name.startswith("swarmtui.demo.")
+            if not is_script:
                 importlib.import_module(module.name)
 
 
