@@ -1,4 +1,4 @@
-"""Certificates are renewed while the cluster runs, and who owns its directory always gets in."""
+"""Certificates are renewed while the cluster runs, and the directory's owner is never locked out."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Cluster:
         self.renewals = Renewals(self.layout, self.told.append)
 
     def ends(self) -> set[float]:
-        """When the certificates end, in days since the cluster was made."""
+        """Return when the certificates expire, in days since the cluster's creation."""
         files = [path for path in self.layout.directory.rglob("*.pem") if not path.name.startswith("ca")]
         assert len(files) == 7
         begun = self.manifest.created_at
@@ -61,7 +61,7 @@ def test_files_are_looked_at_every_hour_and_when_the_clock_has_jumped(cluster: C
     assert cluster.told == ["the certificate of observer was renewed"]
     cluster.renewals.renew_if_due(cluster.manifest, begun + 100 * DAY_S)  # the machine slept
     assert cluster.ends() == {190}
-    cluster.renewals.renew_if_due(cluster.manifest, begun - 1000 * DAY_S)  # a board without a battery
+    cluster.renewals.renew_if_due(cluster.manifest, begun - 1000 * DAY_S)  # a machine without a clock battery
     assert cluster.ends() == {-910}
 
 
@@ -79,7 +79,7 @@ def test_what_cannot_be_renewed_ends_nobody_and_is_told_once(cluster: Cluster) -
 
 def test_a_node_whose_directory_takes_nothing_keeps_no_other_from_a_new_certificate(cluster: Cluster) -> None:
     own = cluster.layout.node("n1").certificate
-    own.with_name("node.pem.tmp").mkdir()  # as good as a directory without rights, which root does not mind
+    own.with_name("node.pem.tmp").mkdir()  # makes the write fail even for root, unlike permissions
     late = cluster.manifest.created_at + 60 * DAY_S
     for _ in range(2):
         cluster.renewals.renew(cluster.manifest, late)

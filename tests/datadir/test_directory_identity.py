@@ -1,4 +1,4 @@
-"""A directory that was moved is the cluster itself; one that was copied leads to the original and must not be acted by."""
+"""A moved directory is still the cluster, and a copied one is recognised as a copy."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from tests.host.helpers import small_file
 
 
 class Directories:
-    """Directories a, b, c …, and the note that the last `up` of the one cluster left."""
+    """Project directories by name, and the path that the last `up` noted."""
 
     def __init__(self, base: Path) -> None:
         self.base = base
@@ -48,7 +48,7 @@ class Directories:
         self[source].parent.rename(self[target].parent)
 
     def forget_home(self, name: str) -> None:
-        """As what was released left it."""
+        """Remove the recorded path, as in a directory from an older release."""
         write_manifest(Layout(self[name]), attrs.evolve(read_manifest(self[name]), home=""))
 
     def original(self, name: str) -> str:
@@ -108,7 +108,7 @@ def test_a_released_directory_is_known_by_the_note(places: Directories) -> None:
 
 @pytest.fixture
 def host(places: Directories) -> Iterator[HostInfo]:
-    """A process that serves the directory a, by its command line."""
+    """A process whose command line names directory `a`, as its host's would."""
     code = "import sys; print(flush=True); sys.stdin.read()"
     with subprocess.Popen(
         [sys.executable, "-c", code, str(places["a"])], stdin=subprocess.PIPE, stdout=subprocess.PIPE
@@ -133,7 +133,7 @@ def test_a_copy_made_while_the_cluster_ran_is_known_by_its_host(places: Director
 def test_a_host_whose_root_may_not_be_looked_into_serves_what_it_says(
     host: HostInfo, places: Directories, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """From another user namespace (`unshare -r`, a rootless container), or where a security module forbids it."""
+    """This happens in another user namespace (`unshare -r`, a rootless container) or under a security module."""
     stat = os.stat
 
     def refuse(path: Any, **options: Any) -> os.stat_result:
@@ -146,7 +146,7 @@ def test_a_host_whose_root_may_not_be_looked_into_serves_what_it_says(
 
 
 def test_another_lock_than_the_host_held_makes_no_copy(places: Directories) -> None:
-    """A move to another disk after a power cut, a restored backup, a lock that somebody deleted: nobody has copied anything."""
+    """The lock's inode also changes after a move to another disk, a restore or its deletion."""
     dead = ProcessName(2**22 - 7, 1.0, "boot")
     (places["a"] / "host.lock").touch()
     write_info(Layout(places["a"]), HostInfo.at("127.0.0.1:1", dead, lock_number(places["a"]) + 1))

@@ -1,4 +1,4 @@
-"""The key of the secrets is made once, also for a cluster of the first release, and any copy repairs the others."""
+"""The secrets key is generated once, even for a cluster from the first release, and any copy repairs the others."""
 
 from pathlib import Path
 

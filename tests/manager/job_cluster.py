@@ -25,13 +25,13 @@ OFTEN = ReplicatedJobMode(schedule="*/10 * * * * *", timezone="UTC")
 
 
 class Jobs(MiniCluster):
-    """With one job, a clock that can be set, and a list of every process that was started for the job."""
+    """A cluster with one job and an adjustable wall clock. It records every process started for the job."""
 
     ahead_s = 0.0
 
     def __init__(self, mode: ServiceMode, program: Program | None = None, **wishes: object) -> None:
         super().__init__(3)
-        self.begun: list[tuple[int, int | str]] = []  # run, and slot or node
+        self.begun: list[tuple[int, int | str]] = []  # (run, slot or node)
         self.most = 0
         self.run(0.5)
         self.set_clock(THREE - 5)

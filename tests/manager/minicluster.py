@@ -1,8 +1,7 @@
-"""A whole swarm without network, disk, raft or time: the real store and the real manager, agents that are a table.
+"""An in-memory cluster in virtual time: the real store and manager, with fake agents and no Raft.
 
-`MiniCluster` gives the manager what a node would give it. Proposals are applied in order, each at an index of its own, at
-once or (with `lag`) some rounds later; agents move their tasks along at once; time jumps from deadline to deadline. After
-every applied transaction the invariants are checked.
+Each proposal is applied at its own index, at once or, with `lag`, a few rounds later. Time jumps from deadline to
+deadline. The invariants are checked after every transaction.
 """
 
 from __future__ import annotations
@@ -52,15 +51,17 @@ ROUNDS_MAX = 20_000
 
 @attrs.frozen
 class Program:
-    """What a service's program does on the fake nodes: `ends` after so many seconds (None: never) with this code. With
-    `starts_s` it has a health check, by which it is healthy only then."""
+    """How a service's program behaves on the fake nodes.
+
+    It exits with `code` after `ends` seconds, or never. With `starts_s`, it becomes healthy only after that long.
+    """
 
     ends: float | None = None
     code: int = 0
     rejected: bool = False
     stop_s: float = 0.0
     starts_s: float = 0.0
-    healthy_s: float | None = None  # that it says to have been healthy for; None: as it was
+    healthy_s: float | None = None  # the healthy time to report; None for the real one
 
 
 @attrs.define
@@ -73,14 +74,14 @@ class Process:
 
     @property
     def passes_at(self) -> float | None:
-        """When its monitor period ends, if it is in one."""
+        """When its monitor period ends, if one is running."""
         if self.up_since is None or not self.task.monitor_s or self.status.passed_monitor or self.status.error:
             return None
         return self.up_since + self.task.monitor_s if self.task.desired_state is TaskState.RUNNING else None
 
 
 class FakeAgent:
-    """Obeys like the real one: by (term, index), complete sets and increments; reports every status."""
+    """Follows assignments in (term, index) order like the real agent, and reports every status."""
 
     def __init__(self, cluster: MiniCluster, node_id: str) -> None:
         self.cluster = cluster
@@ -114,7 +115,7 @@ class FakeAgent:
         self.unsaid[process.task.id] = None
 
     def act(self) -> bool:
-        """One round. Returns whether anything happened."""
+        """Run one round and return whether anything happened."""
         if not self.alive or self.paused:
             return False
         now = self.cluster.now
@@ -230,15 +231,15 @@ class MiniCluster:
         self.counter = itertools.count(1)
         self.ports = itertools.count(20_000)
         self.random = random.Random(seed)
-        self.lag = 0.0  # chance that an applied proposal waits another round
+        self.lag = 0.0  # probability that a proposal waits another round
         self.programs: dict[str, Program] = {}
         self.said: list[str] = []
-        self.placed: list[tuple[str, str]] = []  # (task's name, node)
+        self.placed: list[tuple[str, str]] = []  # (task name, node)
         self.agents: dict[str, FakeAgent] = {}
         self.in_flight: deque[Batch] = deque()
         self.transactions: list[Transaction] = []
         self.resources = Resources(4_000_000_000, 8 << 30)
-        self.overlap_allowed = False  # start-first, partitions
+        self.overlap_allowed = False  # set for start-first updates and partitions
         self.drained_start_first = False
         self.mailbox: deque[tuple[SessionKey, object]] = deque()
         records: list[Operation] = [Create(Cluster(id="c", name="test", **cluster))]  # type: ignore[arg-type]
@@ -249,7 +250,7 @@ class MiniCluster:
         self.term = 0
         self.lead()
 
-    # ---- making things
+    # ---- setup and changes
 
     def make_node(self, name: str, zone: str = "a", **spec: object) -> Node:
         self.agents[name] = FakeAgent(self, name)
@@ -267,7 +268,7 @@ class MiniCluster:
         return NodeDescription(hostname=node_id, os="linux", architecture="x86_64", resources=self.resources)
 
     def service(self, name: str = "web", replicas: int | None = 1, **wishes: object) -> Service:
-        """Creates a service; `replicas` None: a global one."""
+        """Create a service, which is global if `replicas` is None."""
         self.apply(Create(Service(id=f"id-{name}", spec=make_spec(name, replicas, **wishes))))
         return self.store.get(Service, f"id-{name}")
 
@@ -308,7 +309,7 @@ class MiniCluster:
         self.apply(Update(attrs.evolve(cluster, **fields), version=cluster.version))
 
     def kill(self, name: str) -> None:
-        """SIGKILL: the tasks are gone, the connection ends, a dial is refused."""
+        """Simulate SIGKILL: the node's tasks die, its session breaks and it refuses connections."""
         agent = self.agents[name]
         agent.alive = False
         for process in agent.tasks.values():
@@ -341,7 +342,7 @@ class MiniCluster:
         self.agents[name].paused = False
 
     def program_of(self, task: Task) -> Program:
-        """Of this version of its service (`web new`, by its first word), else of any."""
+        """Return the program for the task's service and first argument (`web new`), or else for its service."""
         name = task.service_name
         version = self.programs.get(" ".join((name, *task.spec.container_spec.args[:1])))
         return version or self.programs.get(name) or Program()
@@ -353,7 +354,7 @@ class MiniCluster:
         return Moment(self.now, WALL + self.now)
 
     def lead(self, **options: object) -> None:
-        """A new leader: nothing in memory survives; undecided proposals of the old one are applied first."""
+        """Replace the manager as a new leader would, after applying the old leader's pending proposals."""
         while self.in_flight:
             self.commit(self.in_flight.popleft().transaction)
         if self.term:
@@ -409,7 +410,7 @@ class MiniCluster:
     # ---- running
 
     def round(self) -> bool:
-        """Everything that can happen without time going on, once."""
+        """Run the manager and the agents once without advancing time. Return whether anything happened."""
         busy = False
         for batch in self.manager.reconcile(self.moment):
             self.in_flight.append(batch)
@@ -440,14 +441,14 @@ class MiniCluster:
         return busy
 
     def settle(self) -> None:
-        """Until nothing more happens at this time."""
+        """Run rounds until nothing more happens at the current time."""
         for _ in range(ROUNDS_MAX):
             if not self.round():
                 return
         raise AssertionError("the cluster does not come to rest")
 
     def run(self, seconds: float) -> None:
-        """Lets so much time pass."""
+        """Advance the time by `seconds`."""
         end = self.now + seconds
         while True:
             self.settle()
@@ -461,21 +462,21 @@ class MiniCluster:
             self.now = max(following, self.now + 1e-4)
 
     def run_until(self, condition: Callable[[], bool], limit_s: float = 120.0) -> float:
-        """Runs in small steps; returns how long it took."""
+        """Advance the time until the condition holds, and return the seconds that took."""
         began = self.now
         while not condition():
             assert self.now < began + limit_s, "waited in vain"
             self.run(0.01)
         return self.now - began
 
-    # ---- looking
+    # ---- queries
 
     def tasks(self, name: str = "web") -> list[Task]:
         tasks = self.store.tasks(service_id=f"id-{name}")
         return sorted(tasks, key=lambda task: (task.slot, task.node_id if not task.slot else "", task.spec_version))
 
     def running(self, name: str = "web") -> list[Task]:
-        """Running, as far as anybody knows, and meant to."""
+        """Return the tasks that are reported as running and meant to run, on nodes that are not Down."""
         return [
             task
             for task in self.tasks(name)
@@ -493,7 +494,7 @@ class MiniCluster:
     # ---- invariants
 
     def check_slots(self, transaction: Transaction) -> None:
-        """Never two tasks that are meant to run in one slot, start-first apart."""
+        """Assert that no slot has two runnable tasks, except with start-first."""
         if self.drained_start_first:
             return
         for operation in transaction.operations:

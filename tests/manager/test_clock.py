@@ -1,4 +1,4 @@
-"""The wall clock only labels: wherever it is put, a manager decides the same."""
+"""Jumps of the wall clock do not change the manager's decisions."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def failed(service: Service, number: int, at: float) -> Task:
 
 @pytest.mark.parametrize(("window_s", "counted"), [(60, 1), (0, 3)])
 def test_failures_of_before_the_clock_was_put_back_are_not_within_the_window(window_s: int, counted: int):
-    """They lie in the future now, for an hour; without a window every attempt counts, whatever its time."""
+    """Their timestamps are now an hour in the future. Without a window, every attempt counts."""
     policy = RestartPolicy(max_attempts=3, window_ns=window_s * SECOND_NS)
     service = Service(id="s", spec=make_spec("web", 1, restart=policy))
     tasks = [failed(service, n, at) for n, at in enumerate([HOUR_S + 1, HOUR_S + 2, 3.0, 4.0], start=1)]

@@ -1,4 +1,4 @@
-"""The first transaction of a cluster, and tasks that nobody can report on any more."""
+"""The initial records of a cluster, and orphaned tasks."""
 
 from __future__ import annotations
 
@@ -58,11 +58,10 @@ def test_cluster_and_nodes_are_as_the_manifest_says() -> None:
 
 
 def test_every_setting_of_the_manifest_is_in_the_record() -> None:
-    """What a cluster file says that nobody hands on is a setting without an effect."""
     shared = {field.name for field in attrs.fields(Manifest)} & {field.name for field in attrs.fields(Cluster)}
     assert {"task_history_limit", "agent_heartbeat_s", "node_timeout_s", "restart_delay_s"} <= shared
     unusual = {"id": "born", "name": "demo", "profile": "docker"}
-    unusual |= dict.fromkeys(shared - set(unusual) - {"created_at"}, 77)  # the entry's own time stamps that
+    unusual |= dict.fromkeys(shared - set(unusual) - {"created_at"}, 77)  # the store sets `created_at` itself
     record = cluster_record(attrs.evolve(manifest(1), **unusual))
     assert {name: getattr(record, name) for name in unusual} == unusual
 
@@ -91,7 +90,7 @@ def test_tasks_of_a_node_that_is_down_for_a_day_are_orphaned(cluster: MiniCluste
     cluster.run(1.0)
     (lost,) = [task for task in cluster.tasks() if task.node_id == "n2"]
     assert (lost.status.state, lost.desired_state) == (TaskState.RUNNING, TaskState.SHUTDOWN)
-    for agent in cluster.agents.values():  # a day without heartbeats, or the test would count them all
+    for agent in cluster.agents.values():  # disable heartbeats, to avoid simulating a whole day of them
         agent.beat_at = None
     for node_id in ("n1", "n3"):
         cluster.manager.health.silence.forget(node_id)

@@ -1,4 +1,4 @@
-"""Leases: removed when their holder was not heard for their time, never before, whichever manager leads."""
+"""A lease expires once it has not been renewed for its TTL, and never earlier, across leader changes."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ HOLDER = Lease(id="l1", holder="ticker", ttl_s=5.0)
 
 @pytest.fixture
 def cluster() -> MiniCluster:
-    """With one lease that holds a key."""
+    """A cluster with one lease that holds a key."""
     cluster = MiniCluster(nodes=1)
     cluster.run(1.0)
     cluster.apply(Create(HOLDER), Put("locks/a", b"", 0, "l1"))

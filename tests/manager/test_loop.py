@@ -1,4 +1,4 @@
-"""The trio half: one nursery that proposes, dials, confirms, sends, and ends when it is cancelled."""
+"""The manager running in trio, with a fake leadership and fake sessions."""
 
 from __future__ import annotations
 
@@ -31,8 +31,11 @@ MANIFEST = Manifest(
 
 
 class FakeLeadership:
-    """Applies proposals in order, a moment after they are made. `faults` are raised by the next ones, which are applied or
-    not; one that is `late` is applied just before the one after it, as a log would."""
+    """Applies proposals in order, after a short delay.
+
+    Each of `faults` is raised by one proposal, and says whether that is applied anyway. With `faults_late`, it is
+    applied just before the next one.
+    """
 
     term = 1
 
@@ -159,7 +162,7 @@ async def test_an_unknown_outcome_that_was_applied_after_all_is_not_repeated(
 
 
 async def test_idle_it_sleeps(autojump_clock: trio.testing.MockClock) -> None:
-    """Nothing polls: with every node silent for good and judged, there is no deadline but the day after."""
+    """Once every node is Down, the only deadline is a day away."""
     leadership, port = FakeLeadership(), FakePort()
     _, gaps = trio.open_memory_channel[float](1)
     async with trio.open_nursery() as nursery:
@@ -181,7 +184,7 @@ async def test_idle_it_sleeps(autojump_clock: trio.testing.MockClock) -> None:
 
 
 async def test_all_agents_that_wait_are_heard_in_one_turn(autojump_clock: trio.testing.MockClock) -> None:
-    """A busy leader has few turns a second. With one message in each, beats waited until their nodes counted as down."""
+    """Otherwise heartbeats would queue up on a busy leader until their nodes were marked Down."""
     leadership, port = FakeLeadership(), FakePort()
     _, gaps = trio.open_memory_channel[float](1)
     async with trio.open_nursery() as nursery:

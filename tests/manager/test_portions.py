@@ -1,4 +1,4 @@
-"""Thousands of tasks are looked at in portions, so that a leader goes on beating."""
+"""Large amounts of work are done in batches, so that the leader keeps sending heartbeats."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ MANY = 10 * BATCH_SIZE
 
 @pytest.fixture
 def large() -> MiniCluster:
-    """A service of many tasks that run; its leader has looked at nothing yet."""
+    """A cluster with many running tasks, and a new leader that has not reconciled yet."""
     cluster = MiniCluster(5)
     cluster.settle()
     service = cluster.service("web", MANY)
@@ -42,7 +42,7 @@ def test_a_new_leader_pauses_at_each_portion_of_what_it_finds(large: MiniCluster
 
 
 def test_what_changes_in_a_pause_is_looked_at_again(large: MiniCluster):
-    """The service is scaled down while its tasks are counted: what was decided by then is refused, and decided anew."""
+    """The service is scaled down during a reconciliation, whose decision is then rejected and made again."""
     steps = large.manager.reconcile_incrementally(large.moment)
     for _ in range(20):
         next(steps)
@@ -53,7 +53,7 @@ def test_what_changes_in_a_pause_is_looked_at_again(large: MiniCluster):
 
 
 def test_many_services_at_once_do_not_flood_the_log():
-    """Applying ten thousand tasks in one go would keep every manager from its heartbeats."""
+    """Applying 10,000 tasks at once would delay every manager's heartbeats."""
     cluster = MiniCluster(5)
     cluster.settle()
     for number in range(20):

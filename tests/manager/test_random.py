@@ -1,7 +1,7 @@
-"""Goal: whatever happens to nodes, services and leaders, a quiet time later every service has exactly its wanted running
-tasks and no more history than allowed. Method: random steps on a mini cluster, invariants at every transaction (never two
-tasks meant to run in one slot, never two processes of one slot on nodes that can be reached), then quiet, then counting.
-The steps and their order come from hypothesis, so a failure shrinks to a short script."""
+"""After random faults and changes and then a quiet period, every service has its desired tasks and a bounded history.
+
+Throughout, no slot has two runnable tasks, or two processes on reachable nodes.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ step = st.one_of(
 
 
 class Chaos:
-    """Carries out steps; what makes no sense at the moment does nothing."""
+    """Performs the random steps. A step that does not apply at the moment does nothing."""
 
     def __init__(self, seed: int, start_first: bool) -> None:
         self.cluster = MiniCluster(4, seed=seed, zones="ab", restart_delay_max_s=8.0)
@@ -107,7 +107,7 @@ class Chaos:
             self.cluster.apply(Update(rolled_back(found, self.cluster.moment.wall), version=found.version))
 
     def order_again(self, name: str) -> None:
-        """As it is, after it had paused."""
+        """Resume the service's update if it is paused."""
         found = self.cluster.store.get(Service, f"id-{name}")
         if found is not None and found.update_status is not None and found.update_status.state.is_paused:
             self.cluster.apply(Update(attrs.evolve(found, update_status=None), version=found.version))
@@ -130,7 +130,7 @@ class Chaos:
         self.edit(name, change)
 
     def do_depend(self, name: str, condition: DependencyCondition | None) -> None:
-        """On api, which depends on nobody."""
+        """Make the service depend on `api`, which has no dependencies itself."""
         restart = condition is DependencyCondition.STARTED
         depends_on = (Dependency("api", condition, restart=restart),) if condition is not None else ()
         self.edit(name, lambda found: attrs.evolve(found, spec=attrs.evolve(found.spec, depends_on=depends_on)))
@@ -181,7 +181,7 @@ class Chaos:
         self.cluster.lag = lag
 
     def quiet(self) -> None:
-        """Everything heals, programs behave, and time passes."""
+        """Remove all faults and let the cluster settle."""
         cluster = self.cluster
         cluster.lag = 0.0
         for name in NODES:
@@ -195,7 +195,7 @@ class Chaos:
             if found is not None and any(
                 one.condition is DependencyCondition.COMPLETED for one in found.spec.depends_on
             ):
-                self.do_depend(name, DependencyCondition.HEALTHY)  # what runs for good completes nothing
+                self.do_depend(name, DependencyCondition.HEALTHY)  # a program that keeps running never completes
         for agent in cluster.agents.values():
             for process in agent.tasks.values():
                 if process.ends_at is not None and process.task.desired_state <= TaskState.RUNNING:
@@ -246,7 +246,7 @@ class Chaos:
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
 )
 @given(seed=st.integers(0, 2**16), start_first=st.booleans(), steps=st.lists(step, min_size=5, max_size=40))
-@example(  # the update was called completed while the new task of a slot was restarted: the old one ran beside it for ever
+@example(  # the update must not complete while a slot's new task is being restarted
     seed=0,
     start_first=True,
     steps=[("kill", "n4"), ("update", "web", 1, False), ("kill", "n3"), ("wait", 0.0), ("kill", "n1")],

@@ -1,4 +1,4 @@
-"""The role manager against a table of memberships: the order of promotion and demotion, refusals, and who was put out."""
+"""The role manager with a fake Raft membership: promotion, demotion, refusals and removed members."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ QUORUM = Refusal("quorum", "after this change 2 voters decide, 2 of them are nee
 
 
 class Table:
-    """Memberships that change when a request is granted, as the tests do themselves."""
+    """A Raft membership that changes only when a test grants a request."""
 
     def __init__(self, *names: str) -> None:
         self.current = {name: Membership(name, name, f"h:{name}") for name in names}
@@ -63,7 +63,7 @@ class Table:
 
 
 class RoleManagerHarness:
-    """The real store, the role manager, three managers and a worker w."""
+    """The real store and role manager, with three managers and a worker `w`."""
 
     def __init__(self) -> None:
         self.store = Store()
@@ -97,7 +97,7 @@ class RoleManagerHarness:
         assert self.write(Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version)) is Verdict.DONE
 
     def step(self) -> list[MembershipRequest]:
-        """Looks once, writes what is decided, and returns what is wished of the consensus."""
+        """Reconcile once, apply the decisions and return the membership requests."""
         for change in self.watch.take():
             if change.table in self.roles.tables:
                 self.roles.on_change(change, self.moment)
@@ -106,7 +106,7 @@ class RoleManagerHarness:
         return self.roles.take_membership_requests()
 
     def settle(self) -> list[MembershipRequest]:
-        """Until nothing more happens; every request is granted. Returns them."""
+        """Grant every request until nothing more happens, and return the requests."""
         granted: list[MembershipRequest] = []
         for _ in range(20):
             version = self.store.index
@@ -147,13 +147,13 @@ def test_a_promoted_worker_becomes_a_new_member_when_it_speaks_as_a_manager(worl
 
 
 def test_a_demoted_manager_keeps_its_role_until_its_seat_is_gone_for_good(world: RoleManagerHarness):
-    """Told earlier that it is a worker, it would forget a log and a vote that still count."""
+    """If it became a worker any earlier, it would delete a log and a vote that still count."""
     world.want("n3", NodeRole.WORKER)
     (request,) = world.step()
     assert request == RemoveMember(Membership("n3", "n3", "h:n3"))
     assert world.node("n3").role is NodeRole.MANAGER
     world.table.grant(request)
-    world.table.settled = False  # in force, not committed
+    world.table.settled = False  # appended, but not committed
     world.roles.on_membership_result(None, world.moment)
     world.step()
     assert world.node("n3").role is NodeRole.MANAGER
@@ -197,7 +197,7 @@ HANDED = Refusal("transfer", "leadership is being handed to n2")
 
 
 class HandsOverInVain:
-    """A consensus whose leader n1 is to leave, and whose heir never takes over: nothing is appended while it is waited for."""
+    """Refuses requests like a Raft leader that must leave, but whose leadership transfers always time out."""
 
     def __init__(self, transfer_s: float = 1.0) -> None:
         self.transfer_s = transfer_s
@@ -211,7 +211,7 @@ class HandsOverInVain:
 
 
 def test_an_heir_that_never_takes_over_is_asked_later_and_later(world: RoleManagerHarness):
-    """Writes wait while leadership is being handed over: asked again at once, they would wait for ever."""
+    """A handover blocks writes, so retrying at once would block them forever."""
     world.want("n1", NodeRole.WORKER)
     consensus = HandsOverInVain()
     for _ in range(2000):
@@ -219,7 +219,7 @@ def test_an_heir_that_never_takes_over_is_asked_later_and_later(world: RoleManag
             world.roles.on_membership_result(consensus.answer(world.now), world.moment)
         world.now += RETRY_FIRST_S
     first, *pauses = [later - earlier for earlier, later in itertools.pairwise(consensus.begun)]
-    assert first < 2 * consensus.transfer_s  # it may have been bad luck
+    assert first < 2 * consensus.transfer_s  # the first retry is immediate
     step_s = 2 * RETRY_FIRST_S
     assert pauses[:3] == pytest.approx([HANDOVER_PAUSE_FIRST_S * factor for factor in (1, 2, 4)], abs=step_s)
     assert pauses[3:] == pytest.approx([HANDOVER_PAUSE_MAX_S] * len(pauses[3:]), abs=step_s)
@@ -281,7 +281,7 @@ def test_a_node_that_moved_or_was_renamed_moves_its_seat(world: RoleManagerHarne
 
 
 def test_who_was_put_out_is_not_taken_back_by_itself_but_by_demoting_and_promoting(world: RoleManagerHarness):
-    """After a new epoch: its log holds what the others gave up, and only a person may throw that away."""
+    """After a recovery, its log may hold entries that the others have lost, so only a user may discard it."""
     world.table.grant(RemoveMember(world.table.current["n3"]))
     world.table.ready.add("n3")
     world.roles.rescan(world.moment)

@@ -148,7 +148,7 @@ def test_five_failures_on_a_node_make_it_the_last_choice() -> None:
 
 
 def test_a_drain_that_is_committed_first_conflicts_with_the_assignment(cluster: MiniCluster) -> None:
-    """The scheduler has chosen n1 but its transaction is behind the drain in the log."""
+    """The scheduler has chosen n1, but its transaction comes after the drain in the log."""
     for name in ("n2", "n3"):
         cluster.drain(name)
     cluster.settle()
@@ -174,7 +174,7 @@ def test_a_drain_that_is_committed_first_conflicts_with_the_assignment(cluster: 
 
 
 def test_undecided_placements_are_accounted_for(cluster: MiniCluster) -> None:
-    """Two services arrive one after the other while no result of the first is known."""
+    """The second service is scheduled while the first one's assignments are still pending."""
     cluster.service("a", 3)
     cluster.service("b", 3)
     cluster.lag = 0.9

@@ -11,11 +11,11 @@ from swarmtui.placement.spread import place
 
 @attrs.define(eq=False)
 class Spot:
-    """A node as the tree sees it."""
+    """A stand-in for a node."""
 
     labels: tuple[str, ...]
     load: int = 0  # tasks of the service
-    total: int = 0  # tasks at all
+    total: int = 0  # tasks of all services
     room: int = 1000
     placed: int = 0
 
@@ -40,7 +40,7 @@ def put_tasks(count: int, spots: list[Spot], depth: int) -> int:
 
 
 def oracle(count: int, spots: list[Spot], depth: int) -> None:
-    """One task at a time, looked at from scratch: down the branch with fewest tasks that still has room."""
+    """Place tasks one at a time, each down the branch with the fewest tasks that still has room."""
     for _ in range(count):
         here = spots
         for level in range(depth):
@@ -62,7 +62,7 @@ def oracle(count: int, spots: list[Spot], depth: int) -> None:
 
 
 def best_of(spots: list[Spot], depth: int, level: int) -> tuple[int, int]:
-    """The rank of the node that a task going down here would get."""
+    """Return the rank of the node that a task would get in this branch."""
     if level == depth:
         return min(spot.rank for spot in spots if spot.placed < spot.room)
     values = {spot.labels[level] for spot in spots if spot.placed < spot.room}
@@ -95,7 +95,7 @@ def test_as_the_naive_oracle_places(spots: list[Spot], count: int, depth: int) -
 
 @given(st.lists(spot, min_size=1, max_size=8), st.integers(0, 40))
 def test_branches_with_room_end_up_level(spots: list[Spot], count: int) -> None:
-    """Connected vessels: a branch that got a task is at most one above every branch that still has room."""
+    """A branch that got a task has at most one more than any branch that still has room."""
     put_tasks(count, spots, 1)
     totals: dict[str, int] = {}
     for each in spots:

@@ -1,4 +1,4 @@
-"""A log on a simulated disk, with segments so small that everything happens within a few writes."""
+"""A log on a simulated disk, with segments small enough to fill in a few writes."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ CONFIGURATION = Configuration((Member("n1", "n1", "127.0.0.1:1"), Member("n2", "
 
 
 class Node:
-    """One manager's disk. `write` numbers the writes; `open` recovers."""
+    """One manager's log on a simulated disk."""
 
     directory = DIRECTORY
     configuration = CONFIGURATION
@@ -60,7 +60,7 @@ class Node:
         return Entry(index, term, EntryKind.TRANSACTIONS, data)
 
     def run(self, first: int, last: int, term: int = 1, size: int = 100) -> list[Entry]:
-        """Entries first..last, each its own pattern of bytes."""
+        """Return the entries `first` to `last`, each with its own byte pattern."""
         return [self.entry(index, term, bytes([index % 250 + 1]) * size) for index in range(first, last + 1)]
 
 
@@ -73,5 +73,5 @@ def node() -> Node:
 
 @pytest.fixture
 def any_node() -> type[Node]:
-    """The class, for tests that need many disks."""
+    """The Node class, for tests that need several disks."""
     return Node

@@ -1,4 +1,4 @@
-"""Backup files: believed whole or not at all, never overwritten unasked, and never left half written."""
+"""Backup files are verified in full, replaced only on request, and never left half written."""
 
 from __future__ import annotations
 
@@ -111,7 +111,7 @@ def test_nothing_is_overwritten_unasked(path: Path) -> None:
 
 @pytest.mark.parametrize("replace", [False, True])
 def test_what_is_no_file_is_never_replaced(tmp_path: Path, replace: bool) -> None:
-    """A device was: root, who named /dev/null to throw the backup away, had a file in its place."""
+    """Otherwise a backup to /dev/null, made as root, would replace the device with a file."""
     os.mkfifo(tmp_path / "pipe")
     (tmp_path / "link").symlink_to("pipe")
     for place in (tmp_path / "pipe", tmp_path / "link", tmp_path, Path("/"), Path()):

@@ -1,8 +1,7 @@
-"""Power cuts everywhere: recovery gives back all that was reported written, and invents nothing.
+"""Recovery after a power cut at any point returns every acknowledged write, and nothing that was not written.
 
-A script of writes, truncations, compactions and snapshots runs on the simulated disk and is cut at every step of the disk,
-several times with other sectors lost; then it is recovered. What comes back must be the log as it was after the last call
-that returned, or, of the call that was under way, after it: nothing less, nothing between, nothing else.
+A script of writes, truncations, compactions and snapshots is interrupted at each disk operation, with different sectors
+lost. The recovered log must equal the state just before or just after the interrupted call.
 """
 
 from __future__ import annotations
@@ -28,12 +27,12 @@ if TYPE_CHECKING:
 
 
 class PowerCutError(BaseException):
-    """Ends the script, as a power cut ends a process: no handler sees it."""
+    """Aborts the script. It is a BaseException, so that no error handler runs."""
 
 
 @attrs.frozen
 class Model:
-    """What a log ought to be: entries behind `head`, the hard state, the newest snapshot."""
+    """The expected log: the entries after `head`, the hard state and the newest snapshot's index."""
 
     entries: tuple[Entry, ...]
     hard_state: HardState
@@ -47,7 +46,7 @@ class Model:
 
 @attrs.define
 class Script:
-    """Does things to a node, and notes the model before each and after each that returned."""
+    """Performs random operations on a node, and tracks the expected state `before` and `after` the current one."""
 
     node: Node
     draw: random.Random
@@ -139,7 +138,7 @@ def _genesis(node: Node) -> Entry:
 def agrees(node: Node, model: Model) -> bool:
     restored = node.storage.restored
     snapshot = restored.snapshot.index if restored.snapshot is not None else 0
-    # Compaction is lazy: entries before the head may still be there, and must be the right ones (checked by the core).
+    # Compaction is lazy, so entries up to the head may remain.
     entries = tuple(entry for entry in restored.entries if entry.index > model.head)
     return (entries, restored.hard_state, snapshot) == (model.entries, model.hard_state, model.snapshot)
 
@@ -157,7 +156,7 @@ def cut_at(disk: SimulatedDisk, step: int) -> None:
 
 
 def cuts(any_node: type[Node], seed: int, steps: int) -> Iterator[tuple[int, Script]]:
-    """The script cut at its first step of the disk, its second, and so on."""
+    """Yield the script interrupted at its first disk operation, then at its second, and so on."""
     step = 0
     while True:
         step += 1
@@ -177,7 +176,7 @@ def cuts(any_node: type[Node], seed: int, steps: int) -> Iterator[tuple[int, Scr
 def test_a_power_cut_at_every_step_loses_nothing_and_invents_nothing(
     any_node: type[Node], seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    ahead = (log.FILLED_AHEAD_BYTES, 700, 0)[seed % 3]  # zeros to the segment's end, now and then, never
+    ahead = (log.FILLED_AHEAD_BYTES, 700, 0)[seed % 3]  # write zeros ahead to the segment's end, periodically, or never
     monkeypatch.setattr(log, "FILLED_AHEAD_BYTES", ahead)
     for step, run in cuts(any_node, seed, steps=14):
         for fate in range(3):
@@ -290,5 +289,5 @@ def test_any_bytes_in_a_segment_are_refused_by_name(any_node: type[Node]) -> Non
 
 
 def test_the_head_of_a_frame_is_as_long_as_its_alignment() -> None:
-    """Else a head could lie in two sectors, and half a head is no head."""
+    """Otherwise a header could span two sectors and be torn."""
     assert HEAD_BYTES == 32

@@ -1,4 +1,4 @@
-"""What is not needed any more: its name goes for good, then its bytes, and never all at once."""
+"""Obsolete files are durably unlinked first, and their space is then freed gradually."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def segments_before_a_received_snapshot(node: Node) -> None:
 def test_bytes_are_freed_step_by_step_once_their_names_are_gone_for_good(
     node: Node, discard: Callable[[Node], None]
 ) -> None:
-    """300 MB that went at once held up every sync of the disk: a leader's writes stopped for 140 to 300 ms."""
+    """Freeing 300 MB at once would block the leader's writes for 140 to 300 ms."""
     for index in range(2, 121):
         node.write(node.run(index, index), HardState(1, "n1", index))
     steps: list[tuple[str, int]] = []
@@ -149,7 +149,6 @@ def test_a_name_that_does_not_go_is_a_failure_of_the_disk(node: Node, step: str)
 
 
 def test_two_threads_on_a_real_disk(tmp_path: Path) -> None:
-    """No descriptor is closed twice, and none stays open."""
     deletion = Discarded(REAL)
     over = threading.Event()
 

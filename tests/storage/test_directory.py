@@ -1,4 +1,4 @@
-"""A node's directory: whose it is, once at a time; and the small files around it, replaced whole."""
+"""A node directory's identity and lock, and the atomic replacement of small files."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def test_a_missing_directory_says_what_to_do(tmp_path: Path) -> None:
 def test_what_was_not_made_for_a_node_is_refused(path: Path, change: dict[str, object], reason: str) -> None:
     birth = json.loads((path / "node.json").read_text())
     (path / "node.json").write_text(json.dumps({**birth, **change}))
-    for _ in range(2):  # a refusal lets go of the lock
+    for _ in range(2):  # a refusal releases the lock
         with pytest.raises(ForeignDirectory, match=reason):
             open_node_directory(path)
 

@@ -1,4 +1,4 @@
-"""Frames: what is cut anywhere is torn, what is changed anywhere is damage, and the two are never taken for one another."""
+"""A frame that is cut anywhere counts as torn, and one that is changed anywhere as damaged."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ from swarmtui.storage.frames import (
 SEED = 77
 SEGMENT = 8192
 
-bodies = st.binary(min_size=1, max_size=1500) | st.integers(1, 2000).map(bytes)  # of zeros, too
+bodies = st.binary(min_size=1, max_size=1500) | st.integers(1, 2000).map(bytes)  # includes bodies of zeros
 
 
 def segment(some: list[bytes], start: int = 32) -> tuple[bytearray, list[int]]:
-    """A segment with these frames; where each begins, and where the next would."""
+    """Return a segment with these frames, and the offsets of each frame and of the next."""
     data = bytearray(SEGMENT)
     offsets = [start]
     chain = SEED

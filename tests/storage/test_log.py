@@ -1,4 +1,4 @@
-"""The log on disk: what was written comes back; what cannot be trusted is refused by name."""
+"""The log on disk: written data is recovered, and damage is refused with a precise error."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from .conftest import Node
 
 
-# ----------------------------------------------------------------------------------------------------- birth, coming back
+# ----------------------------------------------------------------------------------------------------- creation and recovery
 
 
 def test_a_new_log_holds_the_configuration_as_its_committed_first_entry(node: Node) -> None:
@@ -53,7 +53,7 @@ def test_entries_and_hard_state_come_back(node: Node) -> None:
 
 
 def test_the_blocks_behind_a_frame_are_written_many_at_once(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
-    """And after a restart again, as nobody knows then which have been."""
+    """This repeats after a restart, which forgets which blocks were written."""
     monkeypatch.setattr(log_module, "FILLED_AHEAD_BYTES", 1000)
     lengths: list[int] = []
 
@@ -71,7 +71,8 @@ def test_the_blocks_behind_a_frame_are_written_many_at_once(node: Node, monkeypa
         assert [length > 1000 for length in lengths] == [True, False, False]
     assert node.open().restored.entries[-1].index == 7
     assert node.segments() == ["00000001.log"]
-    assert node.disk.size(node.directory / "00000001.log") == node.storage.segment_bytes  # never beyond its end
+    # The zeros never extend the file.
+    assert node.disk.size(node.directory / "00000001.log") == node.storage.segment_bytes
 
 
 def test_a_truncation_and_what_replaces_it_are_one(node: Node) -> None:
@@ -128,7 +129,9 @@ def test_values_of_zeros_come_back(node: Node) -> None:
 
 
 def test_what_recovery_read_is_made_durable_first(node: Node) -> None:
-    """A process killed between its write and its sync leaves a frame that the next process reads from the page cache."""
+    """A process killed between its write and its sync leaves a frame that the next process reads from the page
+    cache.
+    """
     kill = PowerOff(node, at="sync")
     with pytest.raises(KeyboardInterrupt):
         node.write(node.run(2, 4))
@@ -140,7 +143,7 @@ def test_what_recovery_read_is_made_durable_first(node: Node) -> None:
 
 
 class PowerOff:
-    """Ends the process at the first step of this kind."""
+    """Simulates killing the process at the first disk operation of this kind."""
 
     def __init__(self, node: Node, at: str) -> None:
         self._node, self._at = node, at
@@ -291,8 +294,9 @@ def test_a_truncated_tail_stays_truncated_after_a_power_cut(node: Node, luck: fl
 def test_what_a_torn_frame_left_far_behind_is_no_part_of_the_next_one(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A sector that was never written is known by its zeros; one that holds what an older frame left there would make a torn
-    frame pass for a damaged one, and the node would never start again."""
+    """An unwritten sector is recognised by its zeros. Remains of an older frame would make a torn frame look
+    damaged.
+    """
     monkeypatch.setattr(log_module, "FILLED_AHEAD_BYTES", 0)
     node.write(node.run(2, 3))
     path = node.directory / node.segments()[-1]
@@ -303,7 +307,7 @@ def test_what_a_torn_frame_left_far_behind_is_no_part_of_the_next_one(
     assert "truncated at byte" in node.open().notes[0]
     before = node.disk.read(path)[far : far + 512]
     node.write(node.run(4, 20, term=2))
-    node.disk.damage(path, far, before)  # this one was lost
+    node.disk.damage(path, far, before)  # this sector was lost
     storage = node.open()
     assert "truncated at byte" in storage.notes[0]
     assert [entry.index for entry in storage.restored.entries] == [1, 2, 3]

@@ -1,8 +1,4 @@
-"""A new epoch on a survivor's disk: everything that its log holds is kept, nothing of the old epoch can come up again.
-
-Method: a log with truncations, configurations and an uncommitted tail on the simulated disk; the new epoch is begun and
-cut at every step of the disk; what the next process finds is the old state or the new one, whole.
-"""
+"""A new epoch keeps the survivor's whole log, excludes the old members, and begins atomically."""
 
 from __future__ import annotations
 
@@ -41,7 +37,7 @@ def joined(index: int, *voters: Member, learners: tuple[Member, ...] = (), remov
 
 @pytest.fixture
 def survivor(node: Node) -> Node:
-    """Entries up to 9 in terms 1 and 2, of which 4 are known to be committed; n4 came and n0 went."""
+    """A log with entries up to 9 in terms 1 and 2, committed up to 4. n4 has joined and n0 was removed."""
     node.write([*node.run(2, 3), joined(4, N1, N2, N3, removed=("n0",))], HardState(1, "", 3))
     node.write([joined(5, N1, N2, N3, learners=(N4,), removed=("n0",)), *node.run(6, 7)], HardState(1, "", 4))
     node.write(node.run(7, 9, term=2), HardState(2, "n2", 4), truncate_after=6)
@@ -129,18 +125,18 @@ def test_an_epoch_cut_at_every_step_is_the_old_state_or_the_new_one(survivor: No
             if is_new:
                 assert found.snapshot is not None
                 assert found.snapshot.configuration.voters == (N1,)
-                assert core_of(found).term == 2 + TERMS_SKIPPED  # though the hard state may be of the old one still
+                assert core_of(found).term == 2 + TERMS_SKIPPED  # even if the hard state is still the old one
                 assert not found.entries
             else:
                 assert found == old
-                assert begin_epoch(node.storage, N1, state).index == 9 + INDEXES_SKIPPED  # and it can be begun again
+                assert begin_epoch(node.storage, N1, state).index == 9 + INDEXES_SKIPPED  # and it can be retried
         if done:
             break
     assert outcomes == {True, False}
 
 
 def test_a_second_epoch_follows_the_first(survivor: Node) -> None:
-    """swarmkit#2670: it worked once, and broke when managers had joined and were lost in their turn."""
+    """See swarmkit#2670, where recovery failed the second time."""
     first = begin_epoch(survivor.storage, N1, state)
     storage = survivor.open()
     last = first.index

@@ -1,8 +1,7 @@
-"""What the system refuses for now, and what a failed sync leaves behind.
+"""Disk errors that may be retried, and what a failed sync leaves behind.
 
-A refusal (no descriptor, no room, no permission) is no failure: the very same is asked again, and whatever the first try left on
-the disk does no harm. A failure is one: the kernel keeps what never reached the disk, shows it to the next process, and
-loses it with the power.
+After a refusal (no descriptor, space or permission), retrying the same write is safe. After a failed sync, the page
+cache still shows data that never reached the disk.
 """
 
 from __future__ import annotations
@@ -30,13 +29,15 @@ from tests.storage.test_snapshots import STATE, arriving
 if TYPE_CHECKING:
     from .conftest import Node
 
-LAST = 60  # entries, over several segments
+LAST = 60  # enough entries for several segments
 SPARE_FILES = 20
 NUMBERS = (errno.EMFILE, errno.ENFILE, errno.ENOSPC, errno.EACCES)
 
 
 class Refusing:
-    """From now on the operation of this number is refused, once. `what` it was, and the disk `halfway` through the next sync."""
+    """Makes disk operation number `at` fail once. `what` is its kind, and `halfway` a copy of the disk at the next
+    sync.
+    """
 
     def __init__(self, disk: SimulatedDisk, at: int, number: int) -> None:
         self.disk, self.at, self.number = disk, at, number
@@ -62,7 +63,7 @@ def patiently(action: Callable[[], object]) -> None:
 
 
 def test_what_was_refused_is_written_when_asked_again_and_survives_power_cuts(any_node: type[Node]) -> None:
-    """Refused at every step in turn, and the power cut in the middle of the second try as well as after it."""
+    """Each operation is refused in turn, and the power is cut both during and after the retry."""
     kinds = set()
     for at in range(1, 80):
         node, draw = any_node(), random.Random(at)
@@ -70,7 +71,7 @@ def test_what_was_refused_is_written_when_asked_again_and_survives_power_cuts(an
         storage = node.open()
         refusing = Refusing(node.disk, at, NUMBERS[at % len(NUMBERS)])
         for index in range(2, LAST, 3):
-            if index % 6 == 5:  # the next frame also says where the log begins
+            if index % 6 == 5:  # the next frame then also has a HEAD record
                 patiently(partial(storage.snapshots.save, index - 1, 1, node.configuration, [b"state"]))
                 patiently(partial(storage.compact, index - 1))
             patiently(partial(storage.write, node.make(node.run(index, index + 2), HardState(1, "n1", index))))
@@ -86,7 +87,7 @@ def test_what_was_refused_is_written_when_asked_again_and_survives_power_cuts(an
 
 
 def test_an_entry_that_only_the_page_cache_had_is_not_believed(any_node: type[Node]) -> None:
-    """A sync fails, the disk recovers, the manager starts again: it must find what a power cut would leave."""
+    """After a failed sync and a restart, recovery must find exactly what a power cut would leave."""
     for fate in range(20):
         node = any_node()
         node.disk.draw = random.Random(fate).random
@@ -124,7 +125,7 @@ def _fail(path: Path) -> None:
 
 
 def _receive_all(storage: RaftStorage, mark: SnapshotMark) -> SnapshotMark:
-    """As a leader sends it: from where the last answer says."""
+    """Send the snapshot as a leader would, resuming from each returned offset."""
     outcome, offset = storage.snapshots.receive(mark, mark.size_bytes, b"")
     while outcome is not ChunkOutcome.COMPLETE:
         outcome, offset = storage.snapshots.receive(mark, offset, STATE[offset : offset + 1000])
@@ -167,7 +168,7 @@ def _refuse(disk: SimulatedDisk, step: str, number: int) -> None:
 
 @pytest.fixture
 def no_descriptors() -> Iterator[None]:
-    """All that this process may have are taken, by somebody who leaks them."""
+    """Use up all of this process's file descriptors."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     highest = max(int(name) for name in os.listdir("/dev/fd"))
     leaked: list[int] = []

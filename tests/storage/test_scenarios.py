@@ -1,15 +1,14 @@
-"""S53 to S57 of docs/internals/raft-tests.md and what else can happen to a disk: each with its decided outcome.
+"""Scenarios S53 to S57 of docs/internals/raft-tests.md, and other disk faults.
 
-| what                                                | outcome                                                              |
-|-----------------------------------------------------|----------------------------------------------------------------------|
-| a write or sync fails, once, and works again (S53)  | the process is done with the disk for good; only a new one looks again|
-| the last frame is torn (S54)                        | cut off, with a note                                                  |
-| a checksum is wrong anywhere else (S54)             | refused, naming file and place and how to join again                  |
-| a crash between making a file and naming it (S55)   | the old state or the new one                                          |
-| everybody loses power at once (S56)                 | all that was acknowledged is there, terms go on, somebody leads       |
-| an older copy of the directory is put back (S57)    | refused, with what to do; else noticed by the leader (tests/raft)     |
-| the disk is full                                    | no segment is begun that cannot be filled; what was promised stays    |
-| the directory is used twice, or is another node's   | refused                                                               |
+fault                                           outcome
+a write or sync fails once (S53)                the process never writes again
+the last frame is torn (S54)                    it is truncated, with a note
+any other checksum is wrong (S54)               refused, with the file, the offset and how to rejoin
+a crash before a file is renamed (S55)          the old state or the new one
+all nodes lose power at once (S56)              acknowledged writes and terms survive; a leader is elected
+an older copy is restored (S57)                 refused with advice, or detected by the leader (tests/raft)
+the disk is full                                a new segment is refused; acknowledged writes survive
+the directory is in use, or another node's      refused
 """
 
 from __future__ import annotations
@@ -47,7 +46,7 @@ RAFT = Path("/node/raft")
 
 
 def fail_once(disk: SimulatedDisk, what: str, number: int = errno.EIO) -> None:
-    """The next operation of this kind fails; all others work, and so does the same one again."""
+    """Make the next operation of this kind fail, once."""
 
     def on_step(step: str, path: Path, length: int) -> None:
         if step == what:
@@ -62,7 +61,7 @@ def fail_once(disk: SimulatedDisk, what: str, number: int = errno.EIO) -> None:
 
 @pytest.mark.parametrize("what", ["write", "sync"])
 def test_S53_disk_that_failed_once_is_never_written_again(node: Node, any_node: type[Node], what: str) -> None:
-    """The kernel may have dropped the pages that the failed sync was about: a second sync that succeeds proves nothing."""
+    """The kernel may have dropped the unwritten pages, so a second sync that succeeds proves nothing."""
     node.write(node.run(2, 4), HardState(2, "n1", 1))
     fail_once(node.disk, what)
     with pytest.raises(DiskFailure, match="this node is stopping, start it again once the disk is fixed"):
@@ -109,7 +108,7 @@ async def test_S53_node_stops_and_reports_nothing_as_written(
 async def test_what_is_refused_for_a_while_ends_no_node_and_keeps_its_place(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Every descriptor, or all the room, is taken: the node waits, says why, and goes on where it was."""
+    """Without descriptors or space, the node reports why and retries, keeping its writes in order."""
     reported: list[Input] = []
     told: list[str] = []
     last = trio.Event()
@@ -124,7 +123,7 @@ async def test_what_is_refused_for_a_while_ends_no_node_and_keeps_its_place(
 
     monkeypatch.setattr(
         "swarmtui.node.replication.disk.WAIT_S", 30.0
-    )  # for the first answer, however busy the machine is
+    )  # so that the first result is awaited even on a busy machine
     left = 3
 
     def refuse_thrice(what: str, path: Path, length: int) -> None:
@@ -179,12 +178,12 @@ def test_S54_torn_last_frame_is_cut_off_and_damage_before_a_whole_one_is_refused
         "never acknowledged"
     ]
 
-    flipped = node.disk.copy()  # also the last frame, if no sector of it is missing: it may have been acknowledged
+    flipped = node.disk.copy()  # even in the last frame: with no sector missing, it may have been acknowledged
     flipped.flip(path, sector + 3, 2)
     with pytest.raises(DamagedLog, match="checksum mismatch in a fully written frame"):
         any_node(flipped).open()
 
-    node.write(node.run(10, 10))  # a whole frame behind: what is wrong before it was acknowledged
+    node.write(node.run(10, 10))  # a later frame proves that the earlier one was acknowledged
     for damage in (lambda disk: disk.damage(path, sector, bytes(512)), lambda disk: disk.flip(path, sector + 3, 2)):
         disk = node.disk.copy()
         damage(disk)
@@ -206,7 +205,7 @@ def test_S54_torn_last_frame_is_cut_off_and_damage_before_a_whole_one_is_refused
 def test_S55_names_that_were_never_synced_leave_the_old_state_or_the_new(
     node: Node, any_node: type[Node], what: str, act: Callable[[Node], object]
 ) -> None:
-    """Cut at every step, and of the names that were not synced any number had reached the disk."""
+    """The power is cut at every step, and any subset of the unsynced names may survive."""
     node.write(node.run(2, 4))
     old = node.open().restored
     whole = any_node(node.disk.copy())
@@ -214,7 +213,7 @@ def test_S55_names_that_were_never_synced_leave_the_old_state_or_the_new(
     act(whole)
     new = whole.open().restored
     found = []
-    fates = [*(random.Random(fate).random for fate in range(5)), lambda: 0.49]  # the last: every sector had reached it
+    fates = [*(random.Random(fate).random for fate in range(5)), lambda: 0.49]  # in the last, every sector survives
     for step in range(1, 40):
         for fate in fates:
             disk = node.disk.copy()
@@ -244,7 +243,7 @@ def test_S55_names_that_were_never_synced_leave_the_old_state_or_the_new(
 
 
 class RealDisks:
-    """Three cores, each with the real log on a disk of its own that can lose power; messages arrive at once."""
+    """Three Raft cores, each with a real log on its own simulated disk. Messages arrive immediately."""
 
     def __init__(self, any_node: type[Node], seed: int) -> None:
         self.any_node = any_node
@@ -296,7 +295,7 @@ class RealDisks:
         raise AssertionError("nobody leads")
 
     def power_cut(self) -> None:
-        """All of them, in the middle of a write that no majority has."""
+        """Cut the power of all nodes, and restart them."""
         for disk in self.disks.values():
             disk.lose_power(self.random.random)
         self.now += 100.0
@@ -337,7 +336,7 @@ def started(disk: SimulatedDisk, term: int = 1, commit: int = 1, last: int = 1, 
 
 
 def images(disk: SimulatedDisk) -> Callable[[], None]:
-    """What lies in the directory now; to be put back later, beside what lies outside of it."""
+    """Copy the directory's files, and return a function that restores them."""
     inside = {name: disk.read(RAFT / name) for name in disk.names(RAFT)}
 
     def put_back() -> None:
@@ -363,7 +362,7 @@ def test_S57_copy_from_before_the_last_start_is_refused(node: Node) -> None:
         "and is missing entries and votes that others rely on; keep the other managers running and rejoin it as a new "
         "manager: swarmtui node demote node && swarmtui start node && swarmtui node promote node"
     )
-    with pytest.raises(OlderDirectory):  # nor at the next attempt
+    with pytest.raises(OlderDirectory):  # the next attempt is refused too
         started(disk)
 
 
@@ -387,7 +386,7 @@ def test_S57_what_is_no_older_copy_is_believed(node: Node, any_node: type[Node])
         started(disk)
     moved = disk.copy()
     moved.unlink(outer_marker_path(NODE))
-    assert started(moved).starts == 4  # to another machine, where nothing lies beside it
+    assert started(moved).starts == 4  # moved to a machine without the outer markers
     assert started(disk, member="n1.1").starts == 1  # a new membership of the same node begins with an empty log
     rubbish = disk.copy()
     rubbish.create(outer_marker_path(NODE), 0).write_at(b"{rubbish", 0)
@@ -395,7 +394,7 @@ def test_S57_what_is_no_older_copy_is_believed(node: Node, any_node: type[Node])
 
 
 def test_S57_power_cut_while_it_is_noted_how_far_it_came_forgets_no_start(node: Node) -> None:
-    """Found by the simulator: the note took the place of the count, and its name was durable before its content."""
+    """The unsynced progress note must not be able to destroy the start count."""
     for fate in range(8):
         disk = node.disk.copy()
         started(disk)
@@ -446,7 +445,7 @@ def test_full_disk_refuses_a_new_segment_and_keeps_what_was_promised(node: Node,
         except DiskRefuses as error:
             refusal = str(error)
     assert refusal.endswith("was refused: No space left on device; free some space")
-    assert written > 4  # the segment's own blocks were reserved when it was made
+    assert written > 4  # the current segment's blocks were already allocated
     assert any_node(node.disk.copy()).open().restored.entries[-1].index == written
     node.disk.capacity_bytes += 100_000
     node.write(node.run(written + 1, written + 4))

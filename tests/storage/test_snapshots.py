@@ -1,4 +1,4 @@
-"""Snapshot files: whole and checked or not there; what arrives in pieces goes on where it stopped."""
+"""Snapshot files are atomic and verified, and an interrupted transfer resumes."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def test_older_ones_are_discarded(node: Node, files: SnapshotFiles) -> None:
 
 
 def test_one_that_is_being_sent_stays_until_its_last_piece_was_read(node: Node, files: SnapshotFiles) -> None:
-    """Else whoever takes longer to receive one than the leader to take the next never gets any."""
+    """Otherwise a transfer that takes longer than the snapshot interval would never finish."""
     first = files.save(9, 1, node.configuration, [STATE])
     half = len(STATE) // 2
     assert files.read(first, 0, half) == STATE[:half]
@@ -86,8 +86,7 @@ def test_of_those_that_were_sent_and_given_up_few_stay(node: Node, files: Snapsh
 
 
 def test_a_compaction_spares_an_older_snapshot_that_waits_beside_a_newer_one(node: Node, files: SnapshotFiles) -> None:
-    """A snapshot arrived whole and its leader lost its place before it was installed; the next leader sent an older one.
-    A compaction that comes before that is installed deleted it, and the node died of a file that was not there."""
+    """A deposed leader sent a snapshot that was never installed, and the next leader sends an older one."""
     own = files.save(5, 1, node.configuration, [b"own"])
     newer, older = arriving(node, 50), arriving(node, 40, STATE[::-1])
     assert files.receive(newer, 0, STATE)[0] is ChunkOutcome.COMPLETE
@@ -98,7 +97,7 @@ def test_a_compaction_spares_an_older_snapshot_that_waits_beside_a_newer_one(nod
     files.discard_older()
     assert b"".join(files.open_chunks(older)) == STATE[::-1]
     assert files.read(own, 0, 3) is None
-    assert node.open().restored.snapshot == newer  # as good: whatever a leader sends is committed
+    assert node.open().restored.snapshot == newer  # equally valid, because every snapshot is committed
     newest = node.storage.snapshots.save(60, 3, node.configuration, [b"later"])
     node.storage.snapshots.discard_older()
     assert [name for name in node.disk.names(node.directory) if name.endswith(".snap")] == [f"{60:016d}-3.snap"]
@@ -157,8 +156,7 @@ def test_another_snapshot_takes_the_place_of_one_that_was_arriving(node: Node, f
 def test_one_of_the_same_index_that_waits_here_is_not_taken_for_the_one_that_arrives(
     node: Node, files: SnapshotFiles, spoil: bool
 ) -> None:
-    """The first is whole and was never installed, for its leader lost its place; the next leader, of another version,
-    writes the same state down in other bytes."""
+    """The first was never installed. The next leader runs another version, which encodes the same state differently."""
     first, second = arriving(node), arriving(node, state=STATE[::-1])
     assert files.receive(first, 0, STATE) == (ChunkOutcome.COMPLETE, len(STATE))
     if spoil:

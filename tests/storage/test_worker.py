@@ -1,4 +1,4 @@
-"""The disk's thread: in order, one at a time, never in the event loop."""
+"""The disk thread runs jobs in order, one at a time, outside the event loop."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ async def test_work_is_done_in_order_on_one_thread() -> None:
 
     answers: list[int] = []
     async with DiskWorker() as disk:
-        for number in range(20):  # given one by one, so that the order is ours
+        for number in range(20):  # submitted one by one, so that their order is known
             await ask(number)
         async with trio.open_nursery() as nursery:
             for number in range(20, 40):
@@ -69,7 +69,7 @@ async def test_work_is_done_even_if_nobody_waits_any_more() -> None:
     async with DiskWorker() as disk:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(disk.run, release.wait)
-            while disk.waiting < 1:  # tasks that are begun together begin in any order
+            while disk.waiting < 1:  # tasks that are started together run in any order
                 await trio.lowlevel.checkpoint()
             nursery.start_soon(disk.run, done.append, "written")
             while disk.waiting < 2:
@@ -133,7 +133,7 @@ async def test_what_is_finished_together_is_told_in_order() -> None:
     assert told == list(range(100))
 
 
-# ------------------------------------------------------------------------------------------- waited for, for a moment
+# ------------------------------------------------------------------------------------------- blocking attempts
 
 
 async def test_what_is_done_soon_is_answered_where_it_was_asked_and_nowhere_else() -> None:
@@ -180,7 +180,7 @@ async def test_behind_other_work_nothing_is_waited_for() -> None:
 
 
 async def test_whoever_comes_too_late_is_answered_once_all_the_same() -> None:
-    """The patience is as long as the work, so that now the one is first, now the other."""
+    """The timeout is about as long as the work, so either side may win the race."""
     at_once = later = 0
 
     def tell(number: int, result: outcome.Outcome[int]) -> None:
@@ -217,7 +217,7 @@ def test_of_two_that_miss_each_other_both_know_it() -> None:
 
 
 def test_whoever_gives_up_in_the_moment_in_which_the_other_comes_takes_what_it_brings() -> None:
-    """The thread has taken the token and has not yet come."""
+    """The thread has taken the token, but has not released the lock yet."""
     rendezvous = Rendezvous()
     rendezvous._token.clear()
     rendezvous._result = outcome.Value(1)
@@ -226,7 +226,7 @@ def test_whoever_gives_up_in_the_moment_in_which_the_other_comes_takes_what_it_b
 
 
 async def test_a_refused_thread_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    """At `pids.max` or `ulimit -u` the system has none to give, for a while."""
+    """At `pids.max` or `ulimit -u`, starting a thread fails for a while."""
     start, refusals = threading.Thread.start, [1, 2, 3]
 
     def refuse(thread: threading.Thread) -> None:

@@ -1,4 +1,4 @@
-"""A store that is fed transactions instead of a log."""
+"""A store that tests feed with transactions directly."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarmtui.store import Store
 
 
 class Log:
-    """Applies transactions to a store, one entry a call, a second apart, and keeps the entries."""
+    """Applies one entry per call to a store, with timestamps a second apart, and keeps the entries."""
 
     def __init__(self) -> None:
         self.store = Store()
@@ -27,7 +27,7 @@ class Log:
         return self.store.apply(self.store.index + 1, 1, data)
 
     def do(self, *operations: Operation) -> Result:
-        """One entry of one transaction of these operations."""
+        """Apply these operations as one transaction in its own entry."""
         (result,) = self.entry(Transaction(operations))
         return result
 

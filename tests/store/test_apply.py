@@ -1,4 +1,4 @@
-"""Apply is total and a function of the log: rubbish is a result, indexes agree with the rows, replicas agree."""
+"""`apply` is deterministic and accepts any input: garbage gives a result, and indexes and replicas stay consistent."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from .conftest import Log
 
 
-# ----------------------------------------------------------------------------------------------- any log, small worlds
+# ----------------------------------------------------------------------------------------------- random logs
 
 ids = st.sampled_from(["a", "b", "c"])
 versions = st.none() | st.integers(0, 12)
@@ -187,7 +187,7 @@ def test_what_was_written_is_at_the_index_of_its_entry_and_versions_never_return
         watch.close()
 
 
-# ------------------------------------------------------------------------------------------------------------ totality
+# ------------------------------------------------------------------------------------------------------------ malformed input
 
 
 @pytest.mark.parametrize(

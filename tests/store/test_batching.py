@@ -1,4 +1,4 @@
-"""What may share an entry: one by one and a call at a time, which must never differ in what they let in."""
+"""Which transactions may share an entry, whether they are added singly or as a bundle."""
 
 from __future__ import annotations
 
@@ -66,8 +66,8 @@ def test_a_call_is_let_in_only_if_each_of_it_is_and_all_may_share_an_entry(call:
 def test_a_call_enters_whole_or_not_at_all() -> None:
     batcher = Batcher(1000)
     assert batcher.add_all(4, 400, {(KV, "a"), (KV, "b"), (KV, "c"), (KV, "d")})
-    assert not batcher.add_all(2, 200, {(KV, "e"), (KV, "d")})  # d has been written
-    assert batcher.add(100, [(KV, "e")])  # nothing of the other call is left behind
+    assert not batcher.add_all(2, 200, {(KV, "e"), (KV, "d")})  # d is already written
+    assert batcher.add(100, [(KV, "e")])  # the refused bundle left nothing behind
     assert not batcher.add_all(6, 600, {(KV, f"{number}") for number in range(6)})  # too many bytes
     assert batcher.add_all(5, 500, {(KV, f"{number}") for number in range(5)})
     assert not batcher.add(100, [(KV, "z")])

@@ -1,4 +1,4 @@
-"""One line for every transaction: what people read in `raft log` and in the console."""
+"""The one-line descriptions of transactions in `raft log` and the console."""
 
 from __future__ import annotations
 

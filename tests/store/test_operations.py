@@ -1,4 +1,4 @@
-"""The rules of every operation, one transaction an entry: what happens, what is answered, what stays as it was."""
+"""The rules of every operation: its effect, its result and what it leaves unchanged."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ def test_a_port_is_free_again_when_its_service_gives_it_up(log: Log) -> None:
 
 
 def publishers(log: Log) -> dict[int, str]:
-    """Which service has each port, by what each new one is refused for."""
+    """Return the service that holds each port, as named in the refusal of a new service."""
     found = {}
     for port in (8080, 8081, 8082):
         result = log.do(Create(with_ports("probe", "probe", port)))
@@ -108,7 +108,6 @@ def publishers(log: Log) -> dict[int, str]:
 
 
 def test_services_exchange_their_ports_in_one_transaction(log: Log) -> None:
-    """Each was refused for the other, whichever was updated first."""
     log.do(Create(with_ports("s1", "web", 8080)))
     log.do(Create(with_ports("s2", "api", 8081)))
     swap = (Update(with_ports("s1", "web", 8081), version=1), Update(with_ports("s2", "api", 8080), version=2))
@@ -124,7 +123,7 @@ def test_services_exchange_their_ports_in_one_transaction(log: Log) -> None:
 @pytest.mark.parametrize(
     "second",
     [
-        Update(with_ports("s2", "api", 8082, 8081), version=2),  # does not give up what the first one takes
+        Update(with_ports("s2", "api", 8082, 8081), version=2),  # keeps the port that the first update takes
         Update(with_ports("s2", "api", 8080), version=77),
         Update(with_ports("s9", "none"), version=9),
     ],
@@ -444,7 +443,7 @@ def test_a_key_that_is_written_without_a_lease_stays(log: Log) -> None:
 
 
 def test_a_lease_is_not_removed_in_the_entry_that_wrote_one_of_its_keys(log: Log) -> None:
-    """Or the key could be written again in the same entry, and have one version for two values."""
+    """Otherwise the key could be written again in the same entry, and two values would share one version."""
     log.do(Create(HOLDER))
     put, remove = (Transaction((operation,)) for operation in (Put("a", b"1", lease="l1"), Remove("lease", "l1")))
     assert [result.verdict for result in log.entry(put, remove)] == [Verdict.DONE, Verdict.CONFLICT]

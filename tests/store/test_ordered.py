@@ -1,4 +1,4 @@
-"""Texts in order, against a sorted list."""
+"""The sorted key index, compared with a sorted list."""
 
 import msgspec
 from hypothesis import given, settings
@@ -51,25 +51,25 @@ def filled(count: int) -> Store:
 
 
 def test_a_listing_looks_at_what_it_lists(monkeypatch):
-    """Of a million keys `kv ls` of ten stopped the event loop for half a second: it looked at every key."""
+    """Scanning a million keys would block the event loop for half a second."""
     store = filled(20_000)
     monkeypatch.setattr("swarmtui.store.shards.Shards.__iter__", None)
     assert [pair.id for pair in store.keys("key/01234")] == [f"key/01234{digit}" for digit in range(10)]
 
 
 def test_a_snapshot_is_written_in_order_and_read_without_sorting(monkeypatch):
-    """Reading a snapshot of a million keys took five seconds: each found its place in the order by itself."""
+    """Inserting a million keys one at a time would take five seconds."""
     store = filled(3_000)
     chunks = list(store.freeze().chunks())
     monkeypatch.setattr(SortedKeys, "add", None)
     read = read_snapshot(chunks)
     assert list(read.tables["kv"]) == [pair.id for pair in store.keys("")]
     full = {len(block) for block in read.tables["kv"].order.blocks[:-1]}
-    assert full == {ordered.BLOCK_MAX}  # nor is every block left half empty
+    assert full == {ordered.BLOCK_MAX}  # the blocks are full, not half empty
 
 
 def test_a_snapshot_in_any_order_is_read():
-    """As they were written before the order was."""
+    """Older versions wrote the keys unsorted."""
     head = {"format": 2, "index": 9, "term": 2, "feature_level": 1, "sessions": [0.0, 0]}
     rows = [[key, 3, 1.0, 2.0, b"x", ""] for key in ("b", "c", "a")]
     store = Store()

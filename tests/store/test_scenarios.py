@@ -1,4 +1,4 @@
-"""Scenarios of docs/internals/raft-tests.md that are the store's: what a client sends again is applied once, and what was forgotten never."""
+"""The store's scenarios in docs/internals/raft-tests.md: retried requests and expired sessions."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ SESSION = 2**62 + 5
 SWAP = Transaction((Put("lock", b"mine", 0),), SESSION, 1, 1, 1)  # (session, serial 1, lowest 1, since 1)
 
 
-Entry = tuple[int, bytes]  # its term and its data
+Entry = tuple[int, bytes]  # (term, data)
 
 
 def entry(time: float, *transactions: Transaction, term: int = 2) -> Entry:
@@ -21,7 +21,7 @@ def entry(time: float, *transactions: Transaction, term: int = 2) -> Entry:
 
 
 def replica(entries: list[Entry], snapshot: bytes = b"") -> tuple[Store, list[list[Result]]]:
-    """A store that begins from a snapshot, if there is one, and applies these entries behind it; their results."""
+    """Restore a store from the snapshot, if any, and apply the entries. Return the store and their results."""
     store = Store()
     if snapshot:
         store.restore([snapshot])
@@ -29,9 +29,7 @@ def replica(entries: list[Entry], snapshot: bytes = b"") -> tuple[Store, list[li
 
 
 def test_S51_request_sent_again_is_applied_once():
-    """Given a client that does not know what became of its request, when it sends the very same again, after a change of
-    leader (the entry stands in the log a second time, in a later term), a snapshot and a restart (the log is replayed),
-    then it is applied once, and the first result is the answer each time, on every replica."""
+    """The request is retried after a leader change, a snapshot and a replay. Every replica returns the first result."""
     entries = [entry(1.0, Transaction((Put("first", b""),))), entry(2.0, SWAP)]
     store, (_, (first,)) = replica(entries)
     assert first == Result(Verdict.DONE, 2)
@@ -52,9 +50,9 @@ def test_S51_request_sent_again_is_applied_once():
 
 
 def test_S52_request_of_a_forgotten_session_is_refused_everywhere():
-    """Given a session that expired, or that nobody opened, when a request of it comes, then every replica refuses it at the
-    same place of the log, with the same words, and none applies it: also one that began from a snapshot, and whatever
-    its clock says."""
+    """Every replica refuses a request of an expired or unopened session identically, even after restoring a
+    snapshot.
+    """
     late = 3.0 + SESSION_IDLE_S
     unknown = Transaction((Put("lock", b"stolen"),), SESSION + 1, 7, 1, 0)
     before = [entry(1.0, Transaction((Put("first", b""),))), entry(2.0, SWAP)]

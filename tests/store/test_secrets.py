@@ -1,4 +1,4 @@
-"""No service names a secret that is not there, whichever of two people comes first; and only its tasks' nodes are given it."""
+"""A service never refers to a missing secret, and only the nodes of its tasks receive the value."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Client sessions: whatever is sent again happens once; what is forgotten is refused, alike everywhere, and never happens."""
+"""Client sessions: a retried request is applied once, and a request of an expired session never."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def request(serial: int, *operations: object, lowest: int = 0, since: int = 1, s
 
 @pytest.fixture
 def begun(log: Log) -> Log:
-    """A log of one entry, so that there is an index that a client can have seen."""
+    """A log with one entry, so that `since=1` is valid."""
     log.do(Put("first", b""))
     return log
 
@@ -138,7 +138,7 @@ def refused(log: Log, asked: Transaction, match: str) -> None:
 
 def test_an_unknown_session_is_refused_unless_it_may_be_opened(begun: Log) -> None:
     refused(begun, request(1, since=0), "is not known")
-    refused(begun, request(1, since=99), "is not known")  # nobody can have seen that yet
+    refused(begun, request(1, since=99), "is not known")  # an index in the future
     assert begun.entry(request(1, since=begun.store.index))[0].verdict is Verdict.DONE
     assert begun.entry(request(2, since=0))[0].verdict is Verdict.DONE
 
@@ -260,7 +260,7 @@ class Asked:
 
 @attrs.define
 class Known:
-    """The oracle's session: every result it ever had, and where forgetting has come to."""
+    """A session in the oracle, which keeps all results, even those below `lowest`."""
 
     since: int
     used: float
@@ -269,13 +269,13 @@ class Known:
 
 
 class Oracle:
-    """The rules of the docstring of `store.sessions`, in the plainest way: lists, searched from end to end."""
+    """A naive implementation of the rules in `store.sessions`."""
 
     def __init__(self, idle_s: float, sessions_max: int, results_max: int, session_results_max: int) -> None:
         self.idle_s, self.sessions_max = idle_s, sessions_max
         self.results_max, self.session_results_max = results_max, session_results_max
         self.known: list[tuple[int, Known]] = []
-        self.forgotten: list[int] = [0]  # what they had seen
+        self.forgotten: list[int] = [0]  # the `since` of each expired session
         self.clock = 0.0
 
     def forget(self, position: int) -> None:
@@ -287,7 +287,7 @@ class Oracle:
             self.forget(0)
 
     def judge(self, asked: Asked, since: int, index: int) -> Result | None:
-        """The result of a repeat or a refusal; None: it is to be applied."""
+        """Return the result of a duplicate or a refusal, or None if the request must be applied."""
         at = [position for position, (id, _) in enumerate(self.known) if id == asked.session]
         if not at:
             if since > index or since <= max(self.forgotten):
@@ -326,7 +326,7 @@ loose = st.lists(st.builds(Asked, sessions, serials, lowests, elapsed), max_size
 
 @st.composite
 def calls(draw: st.DrawFn) -> list[Asked]:
-    """Requests that left together: of one session, most of them new and in order, as a client's are."""
+    """Generate the requests of one call: from one session, and often distinct and in order."""
     session, lowest = draw(sessions), draw(lowests)
     asked = draw(st.lists(serials, min_size=2, max_size=4))
     if draw(st.booleans()):
@@ -354,7 +354,7 @@ def small() -> Iterator[tuple[float, int, int, int]]:
 def test_any_history_is_judged_as_the_oracle_does_and_nothing_is_applied_twice(
     small: tuple[float, int, int, int], history: list[list[Asked]], data: st.DataObject
 ) -> None:
-    """With a snapshot at any place. A session keeps the index that it had seen when its number was drawn."""
+    """The store is restored from a snapshot at a random point. Each session keeps its `since`."""
     oracle, store, time = Oracle(*small), Store(), 100.0
     sinces: dict[int, int] = {}
     counts: dict[tuple[int, int], int] = {}

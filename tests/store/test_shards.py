@@ -1,4 +1,4 @@
-"""The map under `kv`: like a dictionary, and what was frozen stays, also for whoever reads it in another thread."""
+"""The sharded map behaves like a dict, and its frozen views never change, even when another thread reads them."""
 
 from __future__ import annotations
 
@@ -63,12 +63,11 @@ def test_it_is_a_dictionary_whose_frozen_copies_stay(steps: list[tuple[str, str,
 
 
 def test_the_garbage_collector_knows_neither_rows_nor_what_holds_them() -> None:
-    """Looking through a million of them stopped everything for a tenth of a second, even when only the youngest objects
-    were looked through."""
+    """Scanning a million rows would pause the process for a tenth of a second."""
     shards = filled(2_000)
     frozen = shards.freeze(1)
     shards.put("key-00001", row("key-00001", 2))
-    shards.put("key", row("key", 2))  # amid the others: its block of keys is made anew
+    shards.put("key", row("key", 2))  # sorts before the others, so its block is rebuilt
     dictionaries = [
         *frozen.parts,
         *frozen.aside,
@@ -81,7 +80,6 @@ def test_the_garbage_collector_knows_neither_rows_nor_what_holds_them() -> None:
 
 
 def test_only_the_first_row_that_was_replaced_is_put_aside_and_only_while_somebody_may_read_it() -> None:
-    """Who writes while nobody reads pays nothing, and who reads for long holds what it shows and no more."""
     shards = filled(3)
     assert not shards.is_viewed
     frozen, other = shards.freeze(1), shards.freeze(1)
@@ -127,7 +125,7 @@ def test_a_view_is_right_at_every_moment_for_a_thread_beside_the_one_that_writes
 
 
 def test_a_row_is_in_its_place_until_it_is_aside(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Between one and the other a thread that reads would find neither."""
+    """Otherwise a concurrent reader could find neither."""
     for key in "abcd":
         log.do(Put(key, b"1"))
     frozen = log.store.freeze().tables["kv"]
@@ -140,16 +138,15 @@ def test_a_row_is_in_its_place_until_it_is_aside(log: Log, monkeypatch: pytest.M
         seen.append(row.id)
 
     monkeypatch.setattr(Shards, "put_aside", watched)
-    log.do(Put("a", b"2"))  # the short way
-    log.do(Put("b", b"2"), Put("e", b"1"))  # the long way
+    log.do(Put("a", b"2"))  # a single Put
+    log.do(Put("b", b"2"), Put("e", b"1"))  # a transaction with several operations
     log.do(Remove("kv", "c"))
     assert seen == ["a", "b", "c"]
     assert [row.value for row in chain(*frozen.rows())] == [b"1"] * 4
 
 
 def test_a_view_may_be_let_go_at_any_moment_of_a_write(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whoever lets go does so in a thread of its own: under load it came amid a call of many Puts, which had asked at its
-    beginning whether anybody reads, and the manager ended with an IndexError."""
+    """A view is released by another thread, which can happen in the middle of an entry with many Puts."""
     names = [f"key-{number}" for number in range(50)]
     log.entry(*[Transaction((Put(name, b"1"),)) for name in names])
     frozen = log.store.freeze()
@@ -179,7 +176,7 @@ def test_what_is_let_go_is_still_there_for_the_others() -> None:
 
 
 def test_a_million_rows_end_a_few_thousand_at_a_time() -> None:
-    """Their end all at once would stop every thread for a third of a second."""
+    """Freeing them all at once would hold the GIL for a third of a second."""
     shards = filled(20_000)
     frozen = shards.freeze(1)
     sizes = list(map(len, frozen.parts))
@@ -189,11 +186,11 @@ def test_a_million_rows_end_a_few_thousand_at_a_time() -> None:
     left = [sum(map(len, frozen.parts)) for _ in frozen.release_incrementally()]
     assert max(before - after for before, after in pairwise(left)) < ROWS_PER_STEP + max(sizes)
     assert left[-1] == 0
-    assert len(left) < 20  # for after each of them who lets go rests
+    assert len(left) < 20  # few steps, because the caller sleeps after each
 
 
 def test_what_nobody_writes_is_thawed_without_a_copy_and_only_once() -> None:
-    """A follower that reads its leader's snapshot of a million keys takes over what it has read."""
+    """This lets a follower adopt a snapshot of a million keys without copying it."""
     rows = filled(100)
     frozen = rows.finish(1)
     assert frozen.thaw() is rows

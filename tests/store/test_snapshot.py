@@ -1,4 +1,4 @@
-"""Snapshots: the whole store in chunks and back; a cut, a flipped bit and a newer format are refused."""
+"""Snapshots restore the whole store. Truncation, corruption and newer formats are refused."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def test_a_frozen_store_does_not_change(filled: Log) -> None:
 
 
 def test_what_is_read_beside_a_store_shares_all_that_is_the_same(filled: Log) -> None:
-    """A follower that caught up by snapshot held each of a million keys twice, in fresh memory, which stayed its own."""
+    """Otherwise a follower that catches up from a snapshot would hold every key twice."""
     before = filled.store.freeze()
     filled.do(Put("a", b"changed"))
     filled.do(Put("new", b"1"))
@@ -83,7 +83,7 @@ def test_what_is_read_beside_a_store_shares_all_that_is_the_same(filled: Log) ->
     assert read == now
     theirs, ours = read.tables["kv"], before.tables["kv"]
     assert [key for key in theirs if theirs[key] is ours.get(key)] == ["\N{SNOWMAN}"]
-    assert all(key is theirs[key].id for key in theirs)  # nor is a key's text there twice
+    assert all(key is theirs[key].id for key in theirs)  # the key strings are shared too
 
 
 def test_blocks_are_cut_by_size(monkeypatch: pytest.MonkeyPatch, filled: Log) -> None:

@@ -1,4 +1,4 @@
-"""Limits: every one is a sentence that names what would be valid."""
+"""Each limit's error message states what would be valid."""
 
 from __future__ import annotations
 

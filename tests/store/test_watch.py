@@ -1,4 +1,4 @@
-"""Watch: every change once and in order, from any index that is remembered; else a resync, said once."""
+"""A watch delivers every change once and in order, from any retained index, or else a single Resync."""
 
 from __future__ import annotations
 
@@ -37,7 +37,6 @@ def test_a_watch_sees_creation_replacement_and_removal_in_order(log: Log) -> Non
 
 
 def test_what_a_put_replaced_is_not_remembered(log: Log) -> None:
-    """A busy manager held thousands of old rows that nobody asked for, and each ended when no processor knew it any more."""
     log.do(Put("a", b"1"))
     (before,) = log.store.key_rows(["a"])
     held = sys.getrefcount(before)
@@ -45,7 +44,7 @@ def test_what_a_put_replaced_is_not_remembered(log: Log) -> None:
     log.entry(Transaction((Put("a", b"3"),)))
     log.do(Put("a", b"4"), Put("b", b"1"))
     assert len(taken(log.store.watch(after=0))) == 5
-    assert sys.getrefcount(before) == held - 1  # by nobody but the change that brought it
+    assert sys.getrefcount(before) == held - 1  # only the change that created it still refers to it
 
 
 def test_a_refused_transaction_is_not_seen(log: Log) -> None:

@@ -1,4 +1,4 @@
-"""Which entries changed nothing: the log says so of them."""
+"""The store reports which entries changed nothing."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def test_a_refused_write_changed_nothing(log: Log) -> None:
     assert log.do(Put("a", b"2", expected=7)).verdict is Verdict.CONFLICT
     log.do(Put("a", b"3"))
     assert log.store.without_effect(1, 3) == {2}
-    assert log.store.without_effect(3, 9) == set()  # not applied yet: nobody knows
+    assert log.store.without_effect(3, 9) == set()  # entries that are not applied yet are left out
 
 
 def test_of_what_is_forgotten_nothing_is_said(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,4 +1,4 @@
-"""What programs print reaches nobody else's part of the screen."""
+"""A program's output cannot affect the rest of the screen."""
 
 from __future__ import annotations
 

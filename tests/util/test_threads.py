@@ -1,4 +1,4 @@
-"""What is done off the event loop is done without a thread, too."""
+"""`run_in_thread` also works when no thread can be started."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sessions, orders, reports, silence: what an agent and the leader owe each other."""
+"""The dispatcher: sessions, assignments, status reports and heartbeat timeouts."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ KEY = SessionKey("n1", "mine", "n2")
 
 
 class Talker:
-    """Speaks to the dispatcher as the agent of n1, whose fake agent is out of the way."""
+    """Plays the agent of n1 by hand, in place of its fake agent."""
 
     def __init__(self) -> None:
         self.cluster = MiniCluster(3)
@@ -28,7 +28,7 @@ class Talker:
         self.cluster.manager.feed(key, message, self.cluster.moment)  # type: ignore[arg-type]
 
     def step(self) -> list[Effect]:
-        """Applies what is proposed and returns the effects; nothing is confirmed."""
+        """Apply all proposals and return the effects, without confirming the leadership."""
         cluster = self.cluster
         effects: list[Effect] = []
         for _ in range(10):
@@ -91,7 +91,7 @@ def test_changes_follow_the_complete_set() -> None:
     assert talker.heard(talker.cluster.manager.effects(talker.cluster.moment), ReportReceived) == []
     effects = talker.step()
     assert talker.heard(effects, ReportReceived) == [ReportReceived("mine", 1)]
-    assert talker.heard(effects, Assignment) == []  # its own news is not told back
+    assert talker.heard(effects, Assignment) == []  # an agent's own report is not sent back to it
     talker.cluster.scale("web", 0)
     (assignment,) = talker.heard(talker.step(), Assignment)
     assert isinstance(assignment, Assignment)
@@ -104,7 +104,7 @@ def test_changes_follow_the_complete_set() -> None:
 
 
 def test_a_node_that_reports_how_it_was_stopped_long_ago_is_not_being_stopped_now() -> None:
-    """It was stopped while there was no quorum to write that down, and came back: it stayed Disconnected for ever."""
+    """A node that was stopped while there was no quorum must not stay Disconnected after it returns."""
     talker = Talker()
     talker.register()
     talker.cluster.service(replicas=1, constraints=("node.hostname == n1",))
@@ -246,7 +246,7 @@ def test_a_broken_session_of_a_node_that_hangs_is_unknown_then_down_by_silence(c
 
 
 def test_node_that_is_stopped_in_good_order_gets_nothing_new(cluster: MiniCluster) -> None:
-    """Its tasks end by order of nobody; their replacements go elsewhere though it is now the emptiest node."""
+    """The replacements go elsewhere, although the stopping node is now the emptiest."""
     cluster.service(replicas=6)
     cluster.run(1.0)
     agent = cluster.agents["n2"]
@@ -324,7 +324,7 @@ def test_who_overslept_judges_nobody(late_s: float) -> None:
 
 
 def test_gap_gives_a_full_new_period(cluster: MiniCluster) -> None:
-    """Everything stops for a minute, the leader too, and goes on in any order."""
+    """All nodes, including the leader, are suspended for a minute."""
     cluster.service(replicas=3)
     cluster.run(1.0)
     before = {task.id for task in cluster.running()}

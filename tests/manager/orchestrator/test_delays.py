@@ -1,4 +1,4 @@
-"""How long a task that ends again and again waits for its next attempt. Method: the mini cluster, a program that crashes."""
+"""The restart delays of a task that keeps crashing."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ SECOND_NS = 1_000_000_000
 
 
 def delays(cluster: MiniCluster) -> list[float]:
-    """As events tell them."""
+    """Return the restart delays that were logged."""
     said = [text.rpartition(" in ")[2].removesuffix(" s") for text in cluster.said if ": restart" in text]
     return [float(seconds) for seconds in said]
 
@@ -29,7 +29,7 @@ def crashing(restart: RestartPolicy | None = None, healthy_s: float = 0.0, **set
 def test_where_nobody_gave_a_delay_it_doubles_up_to_half_a_minute() -> None:
     cluster = crashing(restart_delay_max_s=30.0)
     cluster.run(60.0)
-    cluster.lead()  # nothing is counted in memory
+    cluster.lead()  # a new leader continues the backoff
     cluster.run(60.0)
     assert delays(cluster) == [1, 2, 4, 8, 16, 30, 30, 30][: len(delays(cluster))]
     assert len(delays(cluster)) >= 6
@@ -58,7 +58,7 @@ def test_a_service_that_was_mended_waits_for_nothing() -> None:
     assert cluster.run_until(lambda: any(cluster.running())) < 0.5
     cluster.programs["web"] = Program(ends=0.5, code=1)
     cluster.said.clear()
-    cluster.respec(force=2)  # and it was not: that is a new failure
+    cluster.respec(force=2)  # the new version fails too, which starts a new backoff
     cluster.run(6.0)
     assert delays(cluster) == [1, 2, 4]
 

@@ -1,4 +1,4 @@
-"""Tasks wait for what they depend on, and no longer. Method: the mini cluster, programs that take their time."""
+"""Tasks wait for their dependencies, and no longer."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_what_failed_for_good_holds_back_until_it_is_mended_or_nobody_wants_it()
     assert started_after(cluster) < 1.0
 
     cluster.service("other", depends_on=(Dependency("late", HEALTHY),))
-    assert started_after(cluster, "other") < 0.1  # there is no such service: nothing to wait for
+    assert started_after(cluster, "other") < 0.1  # a dependency on a missing service does not block
 
 
 def test_while_a_service_is_updated_its_dependents_wait_for_the_new_one() -> None:
@@ -111,13 +111,13 @@ def test_who_restarts_a_service_restarts_those_that_want_it_so_and_they_wait_for
     cluster.service("other", depends_on=(Dependency("db", HEALTHY),))
     started_after(cluster)
     before = {task.id for name in ("web", "other") for task in cluster.running(name)}
-    cluster.programs["db"] = Program(ends=1.0, code=1)  # a crash is no order
+    cluster.programs["db"] = Program(ends=1.0, code=1)  # a crash does not restart dependents
     cluster.agents[cluster.running("db")[0].node_id].tasks[cluster.running("db")[0].id].ends_at = cluster.now
     cluster.run(1.0)
     assert {task.id for name in ("web", "other") for task in cluster.running(name)} == before
     cluster.programs["db"] = Program(starts_s=2.0)
     cluster.respec("db", force=1, health=True)
-    cluster.run(5.0)  # the end of the monitor period would move the time of db's status
+    cluster.run(5.0)  # any longer, and the end of the monitor period would change db's timestamp
     assert {task.id for task in cluster.running("other")} <= before
     assert before.isdisjoint(task.id for task in cluster.running("web"))
     assert len(cluster.running("web")) == 2
@@ -126,7 +126,7 @@ def test_who_restarts_a_service_restarts_those_that_want_it_so_and_they_wait_for
 
 
 def test_a_migration_that_completed_earlier_does_not_let_a_task_start_before_the_database() -> None:
-    """As at each `up` after `down`."""
+    """This happens at every `up` after `down`."""
     cluster = MiniCluster()
     cluster.run(0.5)
     cluster.programs |= {"db": Program(starts_s=3.0), "migrate": Program(ends=0.5)}

@@ -1,4 +1,4 @@
-"""How a task ended stays as its agent told it, whatever the leader was deciding at that moment."""
+"""An agent's report of how a task ended wins against a concurrent decision of the leader."""
 
 from __future__ import annotations
 

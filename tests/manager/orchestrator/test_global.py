@@ -54,7 +54,6 @@ def test_killed_node_gets_its_task_back_when_it_returns(cluster: MiniCluster) ->
 
 
 def test_a_task_that_does_without_its_node_says_why_once(cluster: MiniCluster) -> None:
-    """Of replicated services it was told why each task moves, of global ones nothing."""
     cluster.service("agent", None)
     cluster.run(0.1)
     cluster.kill("n2")
@@ -175,7 +174,6 @@ def test_start_first_never_has_fewer_running(cluster: MiniCluster) -> None:
 def test_start_first_is_not_over_while_a_new_task_is_restarted_beside_the_old_one(
     cluster: MiniCluster, replicas: int | None
 ) -> None:
-    """The last slot's new task failed and was restarted: nobody waited for it to run, and the old one ran on for ever."""
     cluster.overlap_allowed = True
     at_once = attrs.evolve(START_FIRST, parallelism=0, failure_action=FailureAction.CONTINUE)
     cluster.service("web", replicas, update=at_once)

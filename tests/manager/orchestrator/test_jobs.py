@@ -1,4 +1,4 @@
-"""Jobs and schedules under the real manager: each slot ends well once in a run, whoever leads and whatever the clock does."""
+"""Jobs and schedules: each slot succeeds once per run, across leader changes and clock jumps."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_each_slot_runs_once_and_no_more_at_a_time_than_allowed(max_concurrent, 
         "job job: run 1 started",
         "job job: run 1 finished: 5/5 completed",
     ]
-    assert ends_of(jobs.job, jobs.tasks("job")) == []  # or it would count as a crash loop
+    assert ends_of(jobs.job, jobs.tasks("job")) == []  # otherwise it would count as a crash loop
 
 
 def test_more_slots_than_one_transaction_holds():

@@ -1,5 +1,4 @@
-"""Goal: a start-first drain never lets a slot go without a running task, and a rebalance makes just the moves that it planned,
-whoever leads. Method: the mini cluster, looked at every 10 ms of its time."""
+"""A start-first drain keeps a task running in every slot, and a rebalance makes exactly the planned moves."""
 
 from __future__ import annotations
 
@@ -48,7 +47,7 @@ def all_on_n1(cluster: MiniCluster, replicas: int, **wishes: object) -> None:
 @pytest.mark.parametrize(("order", "fewest"), [(UpdateOrder.START_FIRST, 1), (UpdateOrder.STOP_FIRST, 0)])
 def test_a_drain_has_a_gap_unless_it_starts_first_also_across_a_change_of_leader(cluster, order, fewest):
     cluster.programs["web"] = Program(starts_s=2.0)
-    condition = RestartCondition.NONE if fewest else RestartCondition.ANY  # none is what a Compose file gives
+    condition = RestartCondition.NONE if fewest else RestartCondition.ANY  # NONE is the default in Compose files
     old = one_task(cluster, health=True, restart=RestartPolicy(condition))
     cluster.drain(old.node_id, order)
     assert fewest_running(cluster, 1) == fewest

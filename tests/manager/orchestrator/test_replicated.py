@@ -41,7 +41,7 @@ def test_a_stopped_service_has_no_task_until_it_is_started(
     cluster.start("n2")
     cluster.run(1.0)
     assert cluster.running() == []
-    assert {task.id for task in cluster.tasks()} == ran  # and what they have written can be read
+    assert {task.id for task in cluster.tasks()} == ran  # they are kept, so their output can still be read
 
     stored = cluster.store.get(Service, service.id)
     cluster.apply(Update(started(stored), version=stored.version))
@@ -51,7 +51,7 @@ def test_a_stopped_service_has_no_task_until_it_is_started(
 
 
 def test_what_ended_with_the_cluster_has_not_failed_when_its_agent_tells_of_it_again(cluster: MiniCluster) -> None:
-    """After `down` and `up` its node repeats how the program ended: by SIGTERM, which is no failure of it."""
+    """After `down` and `up`, the agent reports the exit by SIGTERM again."""
     cluster.programs["web"] = Program(ends=0.5, code=143)
     cluster.service(restart=RestartPolicy(RestartCondition.NONE))
     cluster.run(0.1)
@@ -213,7 +213,7 @@ def test_restart_policy(
 
 
 def test_the_delay_between_attempts_is_no_part_of_the_window_whoever_sets_it(cluster: MiniCluster) -> None:
-    """With the default of five seconds, two attempts would never lie within three."""
+    """With a delay of five seconds, two attempts would never fall within a window of three."""
     cluster.edit_cluster(restart_delay_s=5.0)
     cluster.programs["web"] = Program(ends=0.2, code=1)
     cluster.service(replicas=1, restart=RestartPolicy(max_attempts=2, window_ns=3 * SECOND_NS))

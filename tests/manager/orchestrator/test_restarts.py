@@ -1,4 +1,4 @@
-"""A restart is no update, and an update keeps its verdict through a restart, a stop and a scale to 0."""
+"""A restart is not an update, and an update's outcome survives a restart, a stop and a scale to 0."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def ids(cluster: MiniCluster, name: str = "web") -> set[str]:
 
 
 def updated(cluster: MiniCluster, replicas: int | None = 3, **wishes: object) -> None:
-    """Runs the version `new`, whose update from `old` has completed."""
+    """Create the service with version `old`, and complete an update to `new`."""
     cluster.overlap_allowed = True
     running(cluster, replicas)
     deploy(cluster, "new", replicas, **{"update": BACK, **wishes})
@@ -189,7 +189,7 @@ def test_a_paused_update_is_over_only_when_its_version_works(
 
 @pytest.mark.parametrize("order", list(UpdateOrder))
 def test_an_old_version_that_waits_for_a_dependency_is_never_started(cluster: MiniCluster, order: UpdateOrder) -> None:
-    """As after `down` and an `up` with a new version: the old one must not meet the migrated database."""
+    """After `down` and an `up` with a new version, the old version must not run against the migrated database."""
     cluster.programs["db"] = Program(starts_s=5.0)
     cluster.service("db", health=True)
     needs = (Dependency("db", DependencyCondition.HEALTHY),)

@@ -1,4 +1,4 @@
-"""Updates whose new version fails: they pause, go back or go on, by the same figures under every leader."""
+"""An update whose new version fails pauses, rolls back or continues, in the same way under every leader."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def versions(cluster: MiniCluster) -> list[str]:
 
 
 def deploy(cluster: MiniCluster, version: str, replicas: int | None = 3, **wishes: object) -> None:
-    """As a client does it."""
+    """Update the service's spec as a client would."""
     service = web(cluster)
     spec = make_spec("web", replicas, args=(version,), **wishes)
     cluster.apply(spec_update(service, respecified(service, spec)))
@@ -88,7 +88,6 @@ def test_a_paused_update_that_is_ordered_again_begins_anew(cluster: MiniCluster)
 
 
 def test_a_paused_update_is_over_when_nothing_old_is_left_and_all_runs(cluster: MiniCluster) -> None:
-    """What the only task lacked is there now: nobody has to order anything, and it was called paused for ever."""
     cluster.service("web", 1, args=("old",))
     cluster.run(1.0)
     cluster.programs["web new"] = Program(ends=0.5, code=1)
@@ -146,7 +145,7 @@ def test_continue_replaces_every_task_whatever_becomes_of_it(cluster: MiniCluste
 def test_more_than_the_ratio_of_its_slots_must_fail_under_however_many_leaders(
     ratio: float, taken: int, leaders: int
 ) -> None:
-    """Each slot's first attempt counts, once; and the history that is kept is shorter than what is counted."""
+    """Each slot counts once, even though the history limit is below the number of attempts."""
     cluster = MiniCluster(3, task_history_limit=1)
     config = UpdateConfig(max_failure_ratio=ratio, delay_ns=SECOND_NS)
     cluster.service("web", 4, args=("old",))
@@ -233,7 +232,7 @@ def test_the_way_back_has_a_policy_of_its_own(cluster: MiniCluster) -> None:
 
 
 def test_an_update_is_not_judged_by_the_tasks_of_the_one_before(cluster: MiniCluster) -> None:
-    """A label is changed: the update that was over had tasks that failed, and they are still there."""
+    """The failed tasks of the completed update are still in the history."""
     running(cluster)
     deploy(cluster, "bad", update=UpdateConfig(failure_action=FailureAction.CONTINUE))
     cluster.run(5.0)
@@ -273,7 +272,7 @@ def test_a_second_change_before_the_leader_saw_the_first_keeps_the_way_back(clus
 
 @pytest.mark.parametrize("by_file", [True, False])
 def test_what_was_rolled_back_does_not_count_as_changed_by_hand(cluster: MiniCluster, by_file: bool) -> None:
-    """The new command lacked a variable. With that in the file, `up` kept the old command."""
+    """Otherwise the next `up` would keep the old command."""
     old, bad = (make_spec("web", 3, args=(version,), update=BACK) for version in ("old", "bad"))
     cluster.apply(Change(labelled(old), old).operation)
     cluster.run(1.0)

@@ -1,8 +1,9 @@
-"""Rolling updates alone, by random steps: one service, and nothing but what an update can meet.
+"""Property tests of rolling updates, with random steps on one service.
 
-Whatever it meets, an update is not called over while an old task is meant to run, and a quiet time later, if it was ordered again
-after it had paused, every task is of the spec of now. Where nothing fails, it keeps its word at every transaction: no more slots at once than `parallelism`, none sooner
-than `delay` after another, and start-first takes no running task before its successor runs."""
+An update never completes while an outdated task is runnable, and in the end every task has the current spec. Without
+failures, every transaction also respects `parallelism` and `delay`, and start-first never stops a running task before
+its successor runs.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +26,7 @@ from tests.manager.minicluster import MiniCluster, Program
 NODES = ("n1", "n2", "n3", "n4")
 NAME = "web"
 OVER = (UpdateState.COMPLETED, UpdateState.ROLLBACK_COMPLETED)
-Place = tuple[int, str]  # a slot: its number, or its node
+Place = tuple[int, str]  # a slot: (number, "") or (0, node)
 
 wait = st.tuples(st.just("wait"), st.sampled_from((0.0, 0.05, 0.3, 1.1, 4.0)))
 harmless = (
@@ -62,7 +63,7 @@ bounded = settings(
 
 
 class Updates(MiniCluster):
-    """A service called NAME, looked at after every transaction. `peaceful`: nothing fails, so every promise is kept."""
+    """A cluster with one service that is checked after every transaction. If `peaceful`, its pace is checked too."""
 
     service_now: Service | None = None
 
@@ -72,8 +73,8 @@ class Updates(MiniCluster):
         self.renewals = 0
         self.overlap_allowed = config.order is UpdateOrder.START_FIRST
         self.was_running: set[Place] = set()
-        self.outdated: set[Place] = set()  # old tasks are meant to run there
-        self.came_up_at: dict[str, float] = {}  # by id: tasks of this update that replaced another
+        self.outdated: set[Place] = set()  # slots with a runnable outdated task
+        self.came_up_at: dict[str, float] = {}  # when each replacement of this update came up, by task ID
         self.run(0.5)
         self.service(NAME, replicas, update=config)
         self.run(2.0)
@@ -159,7 +160,7 @@ class Updates(MiniCluster):
             self.apply(Update(attrs.evolve(service, update_status=None), version=service.version))
             self.run(60.0)
 
-    # ---- promises
+    # ---- invariants
 
     def check_slots(self, transaction: Transaction) -> None:
         if not self.overlap_allowed:
@@ -180,7 +181,7 @@ class Updates(MiniCluster):
         return result
 
     def slots(self) -> dict[Place, list[Task]]:
-        """The tasks of each slot, without those that were removed by scaling."""
+        """Return each slot's tasks, except those that are being removed."""
         found: dict[Place, list[Task]] = {}
         for task in self.tasks(NAME):
             if task.desired_state < TaskState.REMOVE:
@@ -191,12 +192,12 @@ class Updates(MiniCluster):
         return is_clean(task, service, self.store.get(Node, task.node_id) if task.node_id else None)
 
     def check_over(self, service: Service) -> None:
-        """At the very transaction that calls it over."""
+        """Assert that no outdated task is runnable when the update completes."""
         old = [task.id for task in self.tasks(NAME) if is_meant(task) and not self.clean(task, service)]
         assert not old, f"over, and {old} run on"
 
     def check_delay(self, transaction: Transaction, service: Service) -> None:
-        """With one worker: since the last slot was finished, its delay has passed."""
+        """With a parallelism of 1, assert that `delay` has passed since the previous slot was finished."""
         config = service.spec.update_config
         if config.parallelism != 1 or not config.delay_ns:
             return
@@ -204,16 +205,16 @@ class Updates(MiniCluster):
             task = operation.record if isinstance(operation, Create) else None
             if isinstance(task, Task) and place_of(task) in self.outdated:
                 for other, when in self.came_up_at.items():
-                    rested_s = self.now - when + 0.01  # the mini cluster's clock goes on while a task comes up
+                    rested_s = self.now - when + 0.01  # the clock advances while a task comes up
                     assert rested_s >= config.delay_ns / SECOND_NS, f"{task.id} comes too soon after {other}"
 
     def replaces(self, task: Task, service: Service) -> bool:
-        """An outdated one of its slot, as the update does."""
+        """Whether the task's slot also has an outdated task."""
         others = self.slots().get(place_of(task), [])
         return any(not self.clean(other, service) for other in others if other.id != task.id)
 
     def look(self) -> None:
-        """What holds between any two transactions, and what is remembered for the next."""
+        """Check the invariants that hold between transactions, and record the state for the next check."""
         service = self.current()
         config = service.spec.update_config
         slots = self.slots()
@@ -271,13 +272,13 @@ def ended(service: Service) -> bool:
     config=config,
     steps=st.lists(st.one_of(*harmless), min_size=3, max_size=25),
 )
-@example(  # the end of the update was planned and did not come to be, and the delay of the slot that had just come up was forgotten
+@example(  # the transaction that completes the update is rejected, and the delay must still apply
     seed=6,
     replicas=2,
     config=UpdateConfig(delay_ns=SECOND_NS // 2),
     steps=[("renew_and_wait", 0.05), ("lag", 0.5), ("scale", 0), ("scale", 2)],
 )
-@example(  # what was up when another version was wanted delayed nothing any more
+@example(  # a task of a superseded version still delays the next slot
     seed=0,
     replicas=None,
     config=UpdateConfig(delay_ns=SECOND_NS // 2),
@@ -303,7 +304,7 @@ def test_where_nothing_fails_an_update_keeps_its_word_at_every_transaction(
     config=config,
     steps=st.lists(st.one_of(*harmless, *faults), min_size=3, max_size=30),
 )
-@example(  # called over while the new task of a slot was held back, to be tried again: the old one ran beside it for ever
+@example(  # the update must not complete while a slot's new task waits for a retry
     seed=0,
     replicas=None,
     config=UpdateConfig(parallelism=0, order=UpdateOrder.START_FIRST),
