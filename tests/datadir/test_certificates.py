@@ -51,7 +51,7 @@ def test_a_cluster_that_runs_for_a_year_always_has_certificates_for_a_month_at_l
     assert len(cluster.told) == 7 * (365 // (CERTIFICATE_VALIDITY_DAYS // 2))
 
 
-def test_files_are_looked_at_every_hour_and_when_the_clock_has_jumped(cluster: Cluster) -> None:
+def test_certificates_are_checked_hourly_and_after_a_clock_jump(cluster: Cluster) -> None:
     begun = cluster.manifest.created_at
     cluster.renewals.renew_if_due(cluster.manifest, begun)
     cluster.layout.certificate("observer").unlink()
@@ -65,7 +65,7 @@ def test_files_are_looked_at_every_hour_and_when_the_clock_has_jumped(cluster: C
     assert cluster.ends() == {-910}
 
 
-def test_what_cannot_be_renewed_ends_nobody_and_is_told_once(cluster: Cluster) -> None:
+def test_a_renewal_error_is_logged_once_and_not_raised(cluster: Cluster) -> None:
     cluster.layout.authority_key.rename(cluster.layout.authority / "away")
     late = cluster.manifest.created_at + 60 * DAY_S
     for hour in range(3):
@@ -77,7 +77,7 @@ def test_what_cannot_be_renewed_ends_nobody_and_is_told_once(cluster: Cluster) -
     assert cluster.ends() == {150}
 
 
-def test_a_node_whose_directory_takes_nothing_keeps_no_other_from_a_new_certificate(cluster: Cluster) -> None:
+def test_one_unwritable_certificate_does_not_block_the_others(cluster: Cluster) -> None:
     own = cluster.layout.node("n1").certificate
     own.with_name("node.pem.tmp").mkdir()  # makes the write fail even for root, unlike permissions
     late = cluster.manifest.created_at + 60 * DAY_S
@@ -101,7 +101,7 @@ def test_the_owner_of_the_directory_gets_a_new_certificate_when_the_old_one_has_
     assert credentials_of(directory, "observer").identity.role == "observer"
 
 
-def test_a_disk_that_takes_nothing_locks_nobody_out(cluster: Cluster, monkeypatch) -> None:
+def test_a_full_disk_does_not_lock_the_owner_out(cluster: Cluster, monkeypatch) -> None:
     def full(*_: object) -> None:
         raise OSError(28, "No space left on device")
 
@@ -110,7 +110,7 @@ def test_a_disk_that_takes_nothing_locks_nobody_out(cluster: Cluster, monkeypatc
     assert credentials_of(cluster.layout.directory, "admin", now=late).identity.until > late
 
 
-def test_nfs_locks_for_oneself_only_what_one_may_write(cluster: Cluster, monkeypatch) -> None:
+def test_the_renewal_lock_works_on_nfs(cluster: Cluster, monkeypatch) -> None:
     flock = fcntl.flock
 
     def strict(descriptor: int, lock: int) -> None:
@@ -123,7 +123,7 @@ def test_nfs_locks_for_oneself_only_what_one_may_write(cluster: Cluster, monkeyp
     assert cluster.ends() == {150}
 
 
-def test_without_the_authoritys_key_there_is_what_there_is(cluster: Cluster) -> None:
+def test_without_the_authoritys_key_nothing_is_reissued(cluster: Cluster) -> None:
     cluster.layout.authority_key.unlink()
     directory, late = cluster.layout.directory, cluster.manifest.created_at + 100 * DAY_S
     assert credentials_of(directory, "admin", now=late).identity.until < late

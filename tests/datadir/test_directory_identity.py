@@ -64,7 +64,7 @@ def places(tmp_path: Path) -> Directories:
 
 
 @pytest.mark.parametrize("noted", [True, False], ids=["noted", "no writable home"])
-def test_copies_are_known_and_the_original_too(places: Directories, noted: bool) -> None:
+def test_a_copy_is_traced_to_its_original(places: Directories, noted: bool) -> None:
     places.noted = places.noted if noted else None
     places.copy("a", "b")
     places.copy("b", "c")
@@ -76,7 +76,7 @@ def test_copies_are_known_and_the_original_too(places: Directories, noted: bool)
         assert [places.original(name) for name in "bc"] == ["", "b"]
 
 
-def test_what_was_moved_is_the_cluster_itself(places: Directories) -> None:
+def test_a_moved_directory_is_not_a_copy(places: Directories) -> None:
     places.move("a", "b")
     assert places.original("b") == ""
     places.up("b")
@@ -92,13 +92,13 @@ def test_a_backup_put_back_in_place_is_the_cluster_itself(places: Directories) -
     assert [places.original(name) for name in ("a", "backup")] == ["", "a"]
 
 
-def test_an_older_program_that_was_run_in_the_copy_makes_the_original_no_copy(places: Directories) -> None:
+def test_running_an_older_release_in_a_copy_does_not_make_the_original_a_copy(places: Directories) -> None:
     places.copy("a", "b")
     places.noted = places["b"]
     assert [places.original(name) for name in "ab"] == ["", "a"]
 
 
-def test_a_released_directory_is_known_by_the_note(places: Directories) -> None:
+def test_a_copy_without_a_recorded_path_is_detected_by_the_note(places: Directories) -> None:
     places.forget_home("a")
     places.copy("a", "b")
     assert [places.original(name) for name in "ab"] == ["", "a"]
@@ -130,7 +130,7 @@ def test_a_copy_made_while_the_cluster_ran_is_known_by_its_host(places: Director
     assert [places.original(name) for name in "ab"] == ["", "a"]
 
 
-def test_a_host_whose_root_may_not_be_looked_into_serves_what_it_says(
+def test_a_host_with_an_inaccessible_root_is_trusted_by_its_command_line(
     host: HostInfo, places: Directories, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """This happens in another user namespace (`unshare -r`, a rootless container) or under a security module."""
@@ -145,7 +145,7 @@ def test_a_host_whose_root_may_not_be_looked_into_serves_what_it_says(
     assert served_directory(host) == places["a"]
 
 
-def test_another_lock_than_the_host_held_makes_no_copy(places: Directories) -> None:
+def test_a_changed_lock_inode_does_not_imply_a_copy(places: Directories) -> None:
     """The lock's inode also changes after a move to another disk, a restore or its deletion."""
     dead = ProcessName(2**22 - 7, 1.0, "boot")
     (places["a"] / "host.lock").touch()
@@ -156,7 +156,7 @@ def test_another_lock_than_the_host_held_makes_no_copy(places: Directories) -> N
     assert places.original("b") == "", "moved to another disk"
 
 
-def test_links_and_a_tasks_way_to_the_cluster_are_no_copies(places: Directories) -> None:
+def test_symlinks_and_task_directories_are_not_copies(places: Directories) -> None:
     (places.base / "link").symlink_to(places["a"].parent)
     assert places.original("link") == ""
     way = places["a"] / "nodes" / "n1" / "tasks" / "t1" / "cluster"
@@ -165,7 +165,9 @@ def test_links_and_a_tasks_way_to_the_cluster_are_no_copies(places: Directories)
     assert original_of(way, read_manifest(way), places.noted) is None
 
 
-def test_a_home_that_may_not_be_looked_into_is_left_alone(places: Directories, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unreadable_original_makes_the_directory_a_copy(
+    places: Directories, monkeypatch: pytest.MonkeyPatch
+) -> None:
     places.copy("a", "b")
     places.noted = None
     is_dir = Path.is_dir

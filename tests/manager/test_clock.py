@@ -31,7 +31,7 @@ def test_failures_of_before_the_clock_was_put_back_are_not_within_the_window(win
 
 
 @pytest.mark.parametrize("jump_s", [-2 * HOUR_S, 0.0, 2 * HOUR_S])
-def test_a_node_that_stops_in_order_is_noticed_whatever_its_clock_says(jump_s: float):
+def test_a_stopping_node_is_detected_regardless_of_its_clock(jump_s: float):
     cluster = MiniCluster(3)
     cluster.settle()
     cluster.service("web", 3)

@@ -66,14 +66,14 @@ def test_every_setting_of_the_manifest_is_in_the_record() -> None:
     assert {name: getattr(record, name) for name in unusual} == unusual
 
 
-def test_a_removed_node_is_not_born_again() -> None:
+def test_a_removed_node_is_not_recreated() -> None:
     mini = empty()
     mini.apply(*genesis(mini.store, manifest(2))[0].operations)
     mini.apply(Remove(Node.TABLE, "id-1"))
     assert genesis(mini.store, manifest(2)) == []
 
 
-def test_more_nodes_than_a_transaction_holds_are_continued() -> None:
+def test_genesis_resumes_if_it_needs_several_transactions() -> None:
     mini = empty()
     born = manifest(OPERATIONS_MAX + 50)
     mini.apply(*genesis(mini.store, born)[0].operations)

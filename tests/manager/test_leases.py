@@ -49,7 +49,7 @@ def test_a_lease_that_is_renewed_lasts(cluster: MiniCluster) -> None:
     assert is_held(cluster)
 
 
-def test_a_renewal_that_comes_before_the_end_is_decided_wins(cluster: MiniCluster) -> None:
+def test_a_renewal_that_commits_before_the_removal_wins(cluster: MiniCluster) -> None:
     cluster.run(HOLDER.ttl_s - 0.01)
     batches = []
     for wait_s in (0.02, RECHECK_DELAY_S + 0.01):
@@ -65,7 +65,7 @@ def test_a_renewal_that_comes_before_the_end_is_decided_wins(cluster: MiniCluste
     assert is_held(cluster)
 
 
-def test_a_new_leader_gives_the_whole_time_again(cluster: MiniCluster) -> None:
+def test_a_new_leader_restarts_the_ttl(cluster: MiniCluster) -> None:
     for _ in range(3):
         cluster.run(HOLDER.ttl_s - 1)
         cluster.lead()
@@ -74,7 +74,7 @@ def test_a_new_leader_gives_the_whole_time_again(cluster: MiniCluster) -> None:
     assert not is_held(cluster)
 
 
-def test_a_leader_that_slept_gives_the_whole_time_again(cluster: MiniCluster) -> None:
+def test_a_reported_suspension_restarts_the_ttl(cluster: MiniCluster) -> None:
     cluster.run(1.0)
     cluster.now += HOLDER.ttl_s - 1 + OVERSLEPT_S / 2
     cluster.manager.gap(cluster.now)
@@ -82,7 +82,7 @@ def test_a_leader_that_slept_gives_the_whole_time_again(cluster: MiniCluster) ->
     assert is_held(cluster)
 
 
-def test_a_leader_that_looks_late_gives_the_whole_time_again(cluster: MiniCluster) -> None:
+def test_a_late_check_restarts_the_ttl(cluster: MiniCluster) -> None:
     cluster.now += HOLDER.ttl_s + OVERSLEPT_S + 0.1
     cluster.run(1.0)
     assert is_held(cluster)
@@ -94,7 +94,7 @@ def test_while_the_cluster_is_shut_down_no_lease_ends(cluster: MiniCluster) -> N
     assert is_held(cluster)
 
 
-def test_a_lease_that_was_given_up_is_forgotten(cluster: MiniCluster) -> None:
+def test_a_released_lease_is_not_reported_as_expired(cluster: MiniCluster) -> None:
     cluster.apply(Remove(Lease.TABLE, "l1"))
     cluster.run(2 * HOLDER.ttl_s)
     assert not any("lease" in text for text in cluster.said)

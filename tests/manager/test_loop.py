@@ -106,7 +106,9 @@ async def until(condition: Any) -> None:
             await trio.sleep(0.005)
 
 
-async def test_from_genesis_to_a_running_task_and_a_dead_node(autojump_clock: trio.testing.MockClock) -> None:
+async def test_the_manager_creates_the_cluster_runs_a_task_and_detects_a_dead_node(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
     leadership, port = FakeLeadership(), FakePort()
     _, gaps = trio.open_memory_channel[float](1)
     leadership.faults = [
@@ -161,7 +163,7 @@ async def test_an_unknown_outcome_that_was_applied_after_all_is_not_repeated(
         nursery.cancel_scope.cancel()
 
 
-async def test_idle_it_sleeps(autojump_clock: trio.testing.MockClock) -> None:
+async def test_an_idle_manager_does_not_poll(autojump_clock: trio.testing.MockClock) -> None:
     """Once every node is Down, the only deadline is a day away."""
     leadership, port = FakeLeadership(), FakePort()
     _, gaps = trio.open_memory_channel[float](1)
@@ -183,7 +185,7 @@ async def test_idle_it_sleeps(autojump_clock: trio.testing.MockClock) -> None:
         nursery.cancel_scope.cancel()
 
 
-async def test_all_agents_that_wait_are_heard_in_one_turn(autojump_clock: trio.testing.MockClock) -> None:
+async def test_queued_agent_messages_are_handled_in_one_batch(autojump_clock: trio.testing.MockClock) -> None:
     """Otherwise heartbeats would queue up on a busy leader until their nodes were marked Down."""
     leadership, port = FakeLeadership(), FakePort()
     _, gaps = trio.open_memory_channel[float](1)

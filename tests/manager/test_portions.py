@@ -35,13 +35,13 @@ def running(service: Service, slot: int):
     return attrs.evolve(task, status=TaskStatus(TaskState.RUNNING, timestamp=2.0))
 
 
-def test_a_new_leader_pauses_at_each_portion_of_what_it_finds(large: MiniCluster):
+def test_a_new_leader_pauses_after_each_batch(large: MiniCluster):
     looked = list(large.manager.reconcile_incrementally(large.moment))
     assert looked.count(None) > 2 * MANY // BATCH_SIZE
     assert not any(looked)
 
 
-def test_what_changes_in_a_pause_is_looked_at_again(large: MiniCluster):
+def test_a_change_during_a_pause_is_reconciled_afterwards(large: MiniCluster):
     """The service is scaled down during a reconciliation, whose decision is then rejected and made again."""
     steps = large.manager.reconcile_incrementally(large.moment)
     for _ in range(20):
@@ -65,7 +65,7 @@ def test_many_services_at_once_do_not_flood_the_log():
     assert sum(task.status.state is TaskState.RUNNING for task in cluster.store.tasks()) == 800
 
 
-def test_orders_beyond_their_rate_wait_and_all_arrive(monkeypatch: pytest.MonkeyPatch):
+def test_assignments_above_the_rate_limit_are_delayed_but_all_sent(monkeypatch: pytest.MonkeyPatch):
     cluster = MiniCluster(20)
     cluster.run(1.0)
     monkeypatch.setattr("swarmtui.manager.dispatcher.dispatcher.ASSIGNMENT_BURST_S", 0.06)

@@ -130,13 +130,13 @@ def world() -> RoleManagerHarness:
     return RoleManagerHarness()
 
 
-def test_when_all_agrees_nothing_is_wished(world: RoleManagerHarness):
+def test_nothing_is_requested_when_roles_and_members_agree(world: RoleManagerHarness):
     index = world.store.index
     assert world.settle() == []
     assert world.store.index == index
 
 
-def test_a_promoted_worker_becomes_a_new_member_when_it_speaks_as_a_manager(world: RoleManagerHarness):
+def test_a_promoted_worker_joins_once_it_connects_as_a_manager(world: RoleManagerHarness):
     world.want("w", NodeRole.MANAGER)
     assert world.settle() == []
     assert (world.node("w").role, world.node("w").member_id) == (NodeRole.MANAGER, "w.1")
@@ -146,7 +146,7 @@ def test_a_promoted_worker_becomes_a_new_member_when_it_speaks_as_a_manager(worl
     assert world.settle() == [AddMember(Membership("w.1", "w", "h:w", votes=False))]
 
 
-def test_a_demoted_manager_keeps_its_role_until_its_seat_is_gone_for_good(world: RoleManagerHarness):
+def test_a_demoted_manager_keeps_its_role_until_its_removal_is_committed(world: RoleManagerHarness):
     """If it became a worker any earlier, it would delete a log and a vote that still count."""
     world.want("n3", NodeRole.WORKER)
     (request,) = world.step()
@@ -163,7 +163,7 @@ def test_a_demoted_manager_keeps_its_role_until_its_seat_is_gone_for_good(world:
     assert world.node("n3").role is NodeRole.WORKER
 
 
-def test_promoted_again_it_is_another_member(world: RoleManagerHarness):
+def test_a_node_that_is_promoted_again_gets_a_new_member_id(world: RoleManagerHarness):
     for number in (1, 2):
         world.want("n3", NodeRole.WORKER)
         world.settle()
@@ -174,7 +174,7 @@ def test_promoted_again_it_is_another_member(world: RoleManagerHarness):
         assert [one.id for one in world.table.memberships().of_node("n3")] == [f"n3.{number}"]
 
 
-def test_what_raft_refuses_is_told_once_and_tried_again_later_and_later(world: RoleManagerHarness):
+def test_a_refusal_is_logged_once_and_retried_with_backoff(world: RoleManagerHarness):
     world.want("n3", NodeRole.WORKER)
     asked = []
     for _ in range(200):
@@ -210,7 +210,7 @@ class HandsOverInVain:
         return LEAVES
 
 
-def test_an_heir_that_never_takes_over_is_asked_later_and_later(world: RoleManagerHarness):
+def test_a_failing_leadership_handover_is_retried_with_backoff(world: RoleManagerHarness):
     """A handover blocks writes, so retrying at once would block them forever."""
     world.want("n1", NodeRole.WORKER)
     consensus = HandsOverInVain()
@@ -230,7 +230,7 @@ def test_an_heir_that_never_takes_over_is_asked_later_and_later(world: RoleManag
     assert len(said) == len(consensus.begun)
 
 
-def test_a_leader_that_may_stay_after_all_and_is_to_leave_again_is_not_held_up_by_what_failed_before(
+def test_cancelling_a_demotion_resets_the_handover_backoff(
     world: RoleManagerHarness,
 ):
     world.want("n1", NodeRole.WORKER)
@@ -245,7 +245,7 @@ def test_a_leader_that_may_stay_after_all_and_is_to_leave_again_is_not_held_up_b
     assert len(world.step()) == 1
 
 
-def test_a_wish_that_is_taken_back_is_forgotten(world: RoleManagerHarness):
+def test_a_cancelled_demotion_is_not_retried(world: RoleManagerHarness):
     world.want("n3", NodeRole.WORKER)
     assert world.step()
     world.roles.on_membership_result(QUORUM, world.moment)
@@ -255,7 +255,7 @@ def test_a_wish_that_is_taken_back_is_forgotten(world: RoleManagerHarness):
     assert "n3" in world.table.current
 
 
-def test_one_wish_is_under_way_at_a_time(world: RoleManagerHarness):
+def test_only_one_request_is_in_flight_at_a_time(world: RoleManagerHarness):
     world.want("n3", NodeRole.WORKER)
     world.want("n2", NodeRole.WORKER)
     first = world.step()
@@ -267,12 +267,12 @@ def test_one_wish_is_under_way_at_a_time(world: RoleManagerHarness):
     assert set(world.table.current) == {"n1"}
 
 
-def test_a_seat_without_a_node_is_given_up(world: RoleManagerHarness):
+def test_the_member_of_a_removed_node_is_removed(world: RoleManagerHarness):
     world.write(Remove(Node.TABLE, "n3"))
     assert world.settle() == [RemoveMember(Membership("n3", "n3", "h:n3"))]
 
 
-def test_a_node_that_moved_or_was_renamed_moves_its_seat(world: RoleManagerHarness):
+def test_a_changed_address_is_copied_to_the_member(world: RoleManagerHarness):
     node = world.node("n2")
     moved = attrs.evolve(node, status=attrs.evolve(node.status, address="h:elsewhere"))
     world.write(Update(moved, version=node.version))
@@ -280,7 +280,7 @@ def test_a_node_that_moved_or_was_renamed_moves_its_seat(world: RoleManagerHarne
     assert world.settle() == []
 
 
-def test_who_was_put_out_is_not_taken_back_by_itself_but_by_demoting_and_promoting(world: RoleManagerHarness):
+def test_a_removed_member_rejoins_only_after_demotion_and_promotion(world: RoleManagerHarness):
     """After a recovery, its log may hold entries that the others have lost, so only a user may discard it."""
     world.table.grant(RemoveMember(world.table.current["n3"]))
     world.table.ready.add("n3")
@@ -296,7 +296,7 @@ def test_who_was_put_out_is_not_taken_back_by_itself_but_by_demoting_and_promoti
     assert world.settle() == [AddMember(Membership("n3.1", "n3", "h:n3", votes=False))]
 
 
-def test_while_the_cluster_is_shutting_down_nobody_changes(world: RoleManagerHarness):
+def test_roles_do_not_change_during_a_cluster_shutdown(world: RoleManagerHarness):
     cluster = world.store.all(Cluster)[0]
     world.write(Update(attrs.evolve(cluster, shutting_down=True), version=cluster.version))
     world.want("n3", NodeRole.WORKER)
@@ -306,5 +306,5 @@ def test_while_the_cluster_is_shutting_down_nobody_changes(world: RoleManagerHar
     assert len(world.settle()) == 1
 
 
-def test_the_refusals_that_pass_by_themselves_are_ones_that_raft_gives() -> None:
+def test_all_transient_rules_exist_in_raft() -> None:
     assert {name.partition("/")[0] for name in REASONS} >= TRANSIENT_RULES

@@ -47,7 +47,7 @@ NODE = Node(
         ("nonsense", False),
     ],
 )
-def test_constraints(constraint: str, fits: bool) -> None:
+def test_constraints_match_node_attributes_and_labels(constraint: str, fits: bool) -> None:
     assert satisfies(NODE, Placement(constraints=(constraint,))) is fits
     assert satisfies(NODE, Placement(constraints=("node.id == abc", constraint))) is fits
 
@@ -67,7 +67,7 @@ def test_explains_most_frequent_reason_first() -> None:
     assert errors(cluster) == {f"no suitable node ({expected})"}
 
 
-def test_explanation_in_the_singular_and_without_nodes() -> None:
+def test_the_explanation_handles_one_node_and_no_nodes() -> None:
     cluster = MiniCluster(1)
     cluster.run(0.5)
     cluster.drain("n1")
@@ -103,7 +103,7 @@ def test_reservations_count_until_the_task_has_really_stopped(cluster: MiniClust
     assert len(cluster.running("other")) == 1
 
 
-def test_max_replicas_per_node(cluster: MiniCluster) -> None:
+def test_max_replicas_limits_the_tasks_per_node(cluster: MiniCluster) -> None:
     cluster.service(replicas=8, max_per_node=2)
     cluster.run(0.1)
     assert cluster.spread() == {"n1": 2, "n2": 2, "n3": 2}
@@ -113,7 +113,7 @@ def test_max_replicas_per_node(cluster: MiniCluster) -> None:
     assert len(cluster.running()) == 8
 
 
-def test_spread_over_zones_counts_what_is_there() -> None:
+def test_tasks_spread_evenly_over_zones_of_different_sizes() -> None:
     cluster = MiniCluster(6, zones="aaabbc")
     cluster.run(0.5)
     cluster.service(replicas=9, spread=("node.labels.zone",))
@@ -173,7 +173,7 @@ def test_a_drain_that_is_committed_first_conflicts_with_the_assignment(cluster: 
     assert cluster.spread() == {"n1": 0, "n2": 0, "n3": 1}
 
 
-def test_undecided_placements_are_accounted_for(cluster: MiniCluster) -> None:
+def test_pending_assignments_count_towards_node_usage(cluster: MiniCluster) -> None:
     """The second service is scheduled while the first one's assignments are still pending."""
     cluster.service("a", 3)
     cluster.service("b", 3)
@@ -182,7 +182,7 @@ def test_undecided_placements_are_accounted_for(cluster: MiniCluster) -> None:
     assert cluster.spread("a") == cluster.spread("b") == {"n1": 1, "n2": 1, "n3": 1}
 
 
-def test_label_taken_from_a_node_sends_its_tasks_away(cluster: MiniCluster) -> None:
+def test_removing_a_label_evicts_the_tasks_that_need_it(cluster: MiniCluster) -> None:
     cluster.service(replicas=2, constraints=("node.labels.zone == a",))
     cluster.run(0.1)
     assert cluster.spread() == {"n1": 2, "n2": 0, "n3": 0}
@@ -227,7 +227,7 @@ def test_assignments_are_guarded_by_the_version_of_their_node(cluster: MiniClust
         assert nodes <= guards
 
 
-def test_a_task_that_somebody_made_new_is_allocated_and_scheduled(cluster: MiniCluster) -> None:
+def test_a_task_created_as_new_is_allocated(cluster: MiniCluster) -> None:
     cluster.service("web", 0)
     task = Task(id="t1", service_id="id-web", service_name="web", slot=1)
     cluster.apply(Create(task))

@@ -85,7 +85,7 @@ spot = st.builds(
 
 
 @given(st.lists(spot, max_size=8), st.integers(0, 25), st.integers(0, 2))
-def test_as_the_naive_oracle_places(spots: list[Spot], count: int, depth: int) -> None:
+def test_placement_matches_a_naive_oracle(spots: list[Spot], count: int, depth: int) -> None:
     naive = [attrs.evolve(each) for each in spots]
     oracle(count, naive, depth)
     placed = put_tasks(count, spots, depth)
@@ -107,13 +107,13 @@ def test_branches_with_room_end_up_level(spots: list[Spot], count: int) -> None:
             assert totals[high] <= totals[low] + 1
 
 
-def test_three_two_one_nodes_in_three_zones_take_three_tasks_each() -> None:
+def test_zones_of_three_two_and_one_nodes_get_three_tasks_each() -> None:
     spots = [Spot((zone,)) for zone in "aaabbc"]
     put_tasks(9, spots, 1)
     assert [each.placed for each in spots] == [1, 1, 1, 2, 1, 3]
 
 
-def test_an_empty_node_is_filled_until_it_is_no_better_then_in_turn() -> None:
+def test_the_emptiest_nodes_are_filled_first() -> None:
     spots = [Spot((), load=3), Spot((), load=0), Spot((), load=2)]
     put_tasks(4, spots, 0)
     assert [each.load + each.placed for each in spots] == [3, 3, 3]

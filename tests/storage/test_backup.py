@@ -36,20 +36,20 @@ def path(tmp_path: Path) -> Path:
     return path
 
 
-def test_what_is_saved_is_read(path: Path) -> None:
+def test_a_saved_backup_is_read_back_and_is_private(path: Path) -> None:
     assert check_backup(path) == HEAD
     assert list(read_state(path)) == STATE
     assert path.stat().st_mode & 0o777 == 0o600
     assert [name.name for name in path.parent.iterdir()] == [path.name]
 
 
-def test_an_empty_state_is_a_state(tmp_path: Path) -> None:
+def test_an_empty_state_can_be_saved(tmp_path: Path) -> None:
     save(tmp_path / "x", [b""])
     assert check_backup(tmp_path / "x") == HEAD
     assert list(read_state(tmp_path / "x")) == []
 
 
-def test_it_is_refused_cut_at_any_byte(path: Path) -> None:
+def test_a_backup_truncated_at_any_byte_is_refused(path: Path) -> None:
     data = path.read_bytes()
     for length in range(len(data)):
         path.write_bytes(data[:length])
@@ -58,7 +58,7 @@ def test_it_is_refused_cut_at_any_byte(path: Path) -> None:
         assert "\n" not in str(refused.value)
 
 
-def test_it_is_refused_with_any_bit_flipped(path: Path) -> None:
+def test_a_backup_with_any_bit_flipped_is_refused(path: Path) -> None:
     data = path.read_bytes()
     for offset in range(len(data)):
         damaged = bytearray(data)
@@ -68,14 +68,14 @@ def test_it_is_refused_with_any_bit_flipped(path: Path) -> None:
             check_backup(path)
 
 
-def test_it_is_refused_with_anything_behind_it(path: Path) -> None:
+def test_a_backup_with_trailing_data_is_refused(path: Path) -> None:
     path.write_bytes(path.read_bytes() + b"\0")
     with pytest.raises(BackupRefused, match="checksum mismatch"):
         check_backup(path)
 
 
 @pytest.mark.parametrize("data", [b"", b"rubbish", b"PK\x03\x04" * 100, b"SWARMBA", bytes(1000)])
-def test_another_file_is_no_backup(path: Path, data: bytes) -> None:
+def test_a_file_of_another_kind_is_refused(path: Path, data: bytes) -> None:
     path.write_bytes(data)
     with pytest.raises(
         BackupRefused, match="is not a cluster backup; create one with swarmtui raft snapshot save FILE"
@@ -91,7 +91,7 @@ def test_a_newer_format_is_refused_with_both_numbers(tmp_path: Path, monkeypatch
         check_backup(tmp_path / "x")
 
 
-def test_a_missing_file_or_a_directory_is_said(tmp_path: Path) -> None:
+def test_a_missing_file_or_a_directory_gives_a_clear_error(tmp_path: Path) -> None:
     with pytest.raises(BackupRefused, match="cannot be read: No such file"):
         check_backup(tmp_path / "x")
     with pytest.raises(BackupRefused, match="cannot be read: Is a directory"):
@@ -100,7 +100,7 @@ def test_a_missing_file_or_a_directory_is_said(tmp_path: Path) -> None:
         save(tmp_path / "nowhere" / "x")
 
 
-def test_nothing_is_overwritten_unasked(path: Path) -> None:
+def test_an_existing_file_is_replaced_only_on_request(path: Path) -> None:
     before = path.read_bytes()
     with pytest.raises(BackupExists, match="already exists; choose another name, or replace it with --force"):
         save(path)
@@ -110,7 +110,7 @@ def test_nothing_is_overwritten_unasked(path: Path) -> None:
 
 
 @pytest.mark.parametrize("replace", [False, True])
-def test_what_is_no_file_is_never_replaced(tmp_path: Path, replace: bool) -> None:
+def test_only_a_regular_file_is_ever_replaced(tmp_path: Path, replace: bool) -> None:
     """Otherwise a backup to /dev/null, made as root, would replace the device with a file."""
     os.mkfifo(tmp_path / "pipe")
     (tmp_path / "link").symlink_to("pipe")
@@ -121,12 +121,12 @@ def test_what_is_no_file_is_never_replaced(tmp_path: Path, replace: bool) -> Non
     assert sorted(name.name for name in tmp_path.iterdir()) == ["link", "pipe"]
 
 
-def test_a_name_that_no_file_can_have_is_refused(tmp_path: Path) -> None:
+def test_an_overlong_name_is_refused(tmp_path: Path) -> None:
     with pytest.raises(BackupRefused, match="cannot be written: File name too long"):
         save(tmp_path / ("x" * 300))
 
 
-def test_what_was_not_finished_leaves_what_was_there(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unfinished_backup_leaves_the_old_file_intact(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     before = path.read_bytes()
     writer = BackupWriter(path, HEAD, replace=True)
     writer.put(b"half")

@@ -276,7 +276,7 @@ def test_every_flipped_bit_of_a_snapshot_is_refused(node: Node, any_node: type[N
             read()
 
 
-def test_any_bytes_in_a_segment_are_refused_by_name(any_node: type[Node]) -> None:
+def test_garbage_in_a_segment_raises_damaged_log(any_node: type[Node]) -> None:
     draw = random.Random(1)
     fills: list[Callable[[int], bytes]] = [bytes, draw.randbytes, lambda length: b"SWF" * (length // 3)]
     for fill in fills:

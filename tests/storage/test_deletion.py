@@ -48,9 +48,7 @@ def segments_before_a_received_snapshot(node: Node) -> None:
 
 
 @pytest.mark.parametrize("discard", [an_old_snapshot, segments_before_a_snapshot, segments_before_a_received_snapshot])
-def test_bytes_are_freed_step_by_step_once_their_names_are_gone_for_good(
-    node: Node, discard: Callable[[Node], None]
-) -> None:
+def test_space_is_freed_in_steps_after_the_unlink_is_durable(node: Node, discard: Callable[[Node], None]) -> None:
     """Freeing 300 MB at once would block the leader's writes for 140 to 300 ms."""
     for index in range(2, 121):
         node.write(node.run(index, index), HardState(1, "n1", index))
@@ -70,7 +68,7 @@ def test_bytes_are_freed_step_by_step_once_their_names_are_gone_for_good(
     assert not list(node.storage.discarded.free())
 
 
-def test_a_thread_that_frees_meanwhile_cuts_nothing_that_could_come_back(node: Node) -> None:
+def test_a_concurrent_thread_truncates_nothing_before_the_unlink_is_durable(node: Node) -> None:
     for index in range(2, 121):
         node.write(node.run(index, index), HardState(1, "n1", index))
     node.storage.snapshots.save(100, 1, node.configuration, [b"state"])
@@ -99,7 +97,7 @@ def files_of(disk: SimulatedDisk, count: int) -> list[str]:
     return names
 
 
-def test_those_that_nobody_frees_are_few(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_number_of_open_unlinked_files_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(discarded_module, "UNLINKED_MAX", 4)
     disk = SimulatedDisk()
     deletion = Discarded(disk)
@@ -118,7 +116,7 @@ def failing(disk: SimulatedDisk, step: str, number: int = errno.EMFILE) -> None:
     disk.on_step = on_step
 
 
-def test_one_that_cannot_be_opened_goes_as_a_whole() -> None:
+def test_a_file_that_cannot_be_opened_is_freed_at_once() -> None:
     disk = SimulatedDisk()
     names = files_of(disk, 3)
     failing(disk, "open")
@@ -128,7 +126,7 @@ def test_one_that_cannot_be_opened_goes_as_a_whole() -> None:
     assert not deletion
 
 
-def test_one_that_cannot_be_cut_goes_as_a_whole() -> None:
+def test_a_file_that_cannot_be_truncated_is_freed_at_once() -> None:
     disk = SimulatedDisk()
     deletion = Discarded(disk)
     deletion.unlink_all(Path("/d"), files_of(disk, 3))
@@ -138,7 +136,7 @@ def test_one_that_cannot_be_cut_goes_as_a_whole() -> None:
 
 
 @pytest.mark.parametrize("step", ["unlink", "sync directory"])
-def test_a_name_that_does_not_go_is_a_failure_of_the_disk(node: Node, step: str) -> None:
+def test_a_failed_unlink_is_a_disk_failure(node: Node, step: str) -> None:
     for index in range(2, 121):
         node.write(node.run(index, index))
     node.storage.snapshots.save(100, 1, node.configuration, [b"state"])
@@ -148,7 +146,7 @@ def test_a_name_that_does_not_go_is_a_failure_of_the_disk(node: Node, step: str)
     assert not node.storage.discarded
 
 
-def test_two_threads_on_a_real_disk(tmp_path: Path) -> None:
+def test_concurrent_unlinking_and_freeing_leaks_no_descriptor(tmp_path: Path) -> None:
     deletion = Discarded(REAL)
     over = threading.Event()
 

@@ -28,14 +28,14 @@ def path(tmp_path: Path) -> Path:
     return made
 
 
-def test_a_node_knows_who_it_is(path: Path) -> None:
+def test_opening_a_directory_reads_the_nodes_identity(path: Path) -> None:
     with open_node_directory(path) as directory:
         assert directory.birth == BIRTH
         assert directory.node == N1
         assert directory.raft == path / "raft"
 
 
-def test_a_directory_is_used_once_at_a_time(path: Path) -> None:
+def test_a_directory_cannot_be_opened_twice(path: Path) -> None:
     with open_node_directory(path), pytest.raises(DirectoryInUse, match="this node is already running"):
         open_node_directory(path)
     open_node_directory(path).close()
@@ -70,7 +70,7 @@ def test_a_missing_directory_says_what_to_do(tmp_path: Path) -> None:
         ({"manifest": {}}, "is missing"),
     ],
 )
-def test_what_was_not_made_for_a_node_is_refused(path: Path, change: dict[str, object], reason: str) -> None:
+def test_an_invalid_identity_is_refused(path: Path, change: dict[str, object], reason: str) -> None:
     birth = json.loads((path / "node.json").read_text())
     (path / "node.json").write_text(json.dumps({**birth, **change}))
     for _ in range(2):  # a refusal releases the lock
@@ -78,7 +78,7 @@ def test_what_was_not_made_for_a_node_is_refused(path: Path, change: dict[str, o
             open_node_directory(path)
 
 
-def test_rubbish_is_refused(path: Path) -> None:
+def test_an_unparsable_identity_is_refused_with_advice(path: Path) -> None:
     (path / "node.json").write_bytes(b"\xff{")
     with pytest.raises(ForeignDirectory, match=f"or replace the node: swarmtui node rm --force {path.name} && "):
         open_node_directory(path)

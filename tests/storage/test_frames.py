@@ -49,7 +49,7 @@ def read_all(data: bytes, start: int = 32) -> tuple[list[bytes], End | Bad | New
 
 
 @given(st.lists(bodies, max_size=4))
-def test_what_is_written_is_read(some: list[bytes]) -> None:
+def test_encoded_frames_are_read_back(some: list[bytes]) -> None:
     data, offsets = segment(some)
     assert read_all(data) == (some, End(offsets[-1]))
     assert all(offset % ALIGNMENT == 0 for offset in offsets)
@@ -81,7 +81,7 @@ def test_a_frame_cut_at_any_byte_is_torn(some: list[bytes], last: bytes, data: s
     assert end.offset == offsets[-2]
 
 
-def test_a_small_segment_cut_at_every_byte() -> None:
+def test_a_segment_cut_at_any_byte_keeps_its_complete_frames() -> None:
     some = [b"first", b"second" * 100, bytes(1200)]
     whole, offsets = segment(some)
     for cut in range(offsets[-1]):
@@ -123,7 +123,7 @@ def test_a_flipped_bit_is_damage_or_harmless(some: list[bytes], data: st.DataObj
         assert found == some, (at, end)
 
 
-def test_every_flipped_bit_of_a_small_segment() -> None:
+def test_every_flipped_bit_of_a_small_segment_is_damage_or_harmless() -> None:
     some = [b"first", b"second" * 90, bytes(600), b"last"]
     whole, offsets = segment(some)
     for at in range(32, offsets[-1]):
@@ -144,7 +144,7 @@ def test_a_zeroed_sector_before_a_whole_frame_is_damage() -> None:
         assert "follows at" in end.reason or "missing frame header" in end.reason
 
 
-def test_a_frame_of_another_place_or_seed_does_not_fit() -> None:
+def test_a_frame_with_the_wrong_number_chain_or_seed_is_bad() -> None:
     frame, _ = encode_frame([b"body"], 5, SEED, SEED)
     data = frame + bytes(1000)
     assert isinstance(read_frame(data, 0, 5, SEED, SEED), Frame)
@@ -153,14 +153,14 @@ def test_a_frame_of_another_place_or_seed_does_not_fit() -> None:
     assert isinstance(read_frame(data, 0, 5, SEED, SEED + 1), Bad)
 
 
-def test_a_newer_frame_is_told_from_a_damaged_one(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_newer_frame_is_distinguished_from_a_damaged_one(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("swarmtui.storage.frames.FRAME_FORMAT", 9)
     frame, _ = encode_frame([b"body"], 0, SEED, SEED)
     monkeypatch.undo()
     assert read_frame(frame + bytes(100), 0, 0, SEED, SEED) == Newer(0, 9)
 
 
-def test_a_value_that_holds_frames_is_not_taken_for_them() -> None:
+def test_frames_inside_a_value_are_not_mistaken_for_real_ones() -> None:
     inner, _ = encode_frame([b"stored by somebody"], 0, SEED, SEED)
     whole, offsets = segment([b"a", inner * 3])
     cut = offsets[1] + HEAD_BYTES + 100

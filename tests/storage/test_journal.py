@@ -42,7 +42,7 @@ def test_a_flood_stays_within_the_limit_and_each_file_holds_the_state(tmp_path: 
     assert texts(tmp_path).count("state") == 2
 
 
-def test_the_next_process_goes_on_behind_a_torn_line(tmp_path: Path) -> None:
+def test_a_new_process_appends_after_a_torn_line(tmp_path: Path) -> None:
     (tmp_path / NEWER).write_bytes(b'[1.0,"Event",{"data":{"nodes":[]')
     journal = Journal(tmp_path, 0)
     write(journal, 2.0, "back")
@@ -50,7 +50,7 @@ def test_the_next_process_goes_on_behind_a_torn_line(tmp_path: Path) -> None:
     assert texts(tmp_path) == ["back", "state"]
 
 
-def test_a_failure_costs_its_own_lines_only(tmp_path: Path) -> None:
+def test_a_failed_write_loses_only_its_own_events(tmp_path: Path) -> None:
     journal = Journal(tmp_path / "n1", 0)
     write(journal, 1.0, "lost")
     (tmp_path / "n1").mkdir()

@@ -52,7 +52,7 @@ def test_entries_and_hard_state_come_back(node: Node) -> None:
     assert restored.hard_state == HardState(4, "", 5)
 
 
-def test_the_blocks_behind_a_frame_are_written_many_at_once(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_zeros_are_written_ahead_of_the_frames(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     """This repeats after a restart, which forgets which blocks were written."""
     monkeypatch.setattr(log_module, "FILLED_AHEAD_BYTES", 1000)
     lengths: list[int] = []
@@ -75,7 +75,7 @@ def test_the_blocks_behind_a_frame_are_written_many_at_once(node: Node, monkeypa
     assert node.disk.size(node.directory / "00000001.log") == node.storage.segment_bytes
 
 
-def test_a_truncation_and_what_replaces_it_are_one(node: Node) -> None:
+def test_a_truncation_and_its_new_entries_are_recovered_together(node: Node) -> None:
     node.write(node.run(2, 9))
     node.write(node.run(6, 7, term=2), HardState(2, "n1", 1), truncate_after=5)
     restored = node.open().restored
@@ -101,7 +101,7 @@ def test_a_group_of_writes_is_one_frame_and_one_sync(node: Node) -> None:
     assert [entry.index for entry in node.open().restored.entries] == [1, 2, 3, 4, 5, 6]
 
 
-def test_a_log_goes_on_over_many_segments_and_restarts(node: Node) -> None:
+def test_a_log_spans_many_segments_and_restarts(node: Node) -> None:
     last = 1
     for step in range(30):
         node.write(node.run(last + 1, last + step % 7), HardState(1 + step, "n1", last))
@@ -206,7 +206,7 @@ def test_disk_use_stays_bounded_over_many_compactions(node: Node) -> None:
 
 
 @pytest.mark.parametrize("compacted", [1, 2, 30, 31, 32, 33, 119, 120])
-def test_compaction_at_any_index(node: Node, compacted: int) -> None:
+def test_the_log_starts_right_after_any_compacted_index(node: Node, compacted: int) -> None:
     fill(node)
     node.storage.snapshots.save(max(compacted, 60), 1, node.configuration, [b"state"])
     node.storage.compact(compacted)
@@ -291,9 +291,7 @@ def test_a_truncated_tail_stays_truncated_after_a_power_cut(node: Node, luck: fl
     assert node.open().notes == []
 
 
-def test_what_a_torn_frame_left_far_behind_is_no_part_of_the_next_one(
-    node: Node, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_remains_of_a_torn_frame_are_erased(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     """An unwritten sector is recognised by its zeros. Remains of an older frame would make a torn frame look
     damaged.
     """
@@ -313,7 +311,7 @@ def test_what_a_torn_frame_left_far_behind_is_no_part_of_the_next_one(
     assert [entry.index for entry in storage.restored.entries] == [1, 2, 3]
 
 
-def test_damage_names_file_and_place_and_how_to_join_again(node: Node) -> None:
+def test_the_damage_error_names_the_file_the_offset_and_how_to_rejoin(node: Node) -> None:
     node.write(node.run(2, 3))
     node.write(node.run(4, 5))
     path = node.directory / node.segments()[0]
@@ -357,7 +355,7 @@ def test_a_directory_without_a_log_is_refused(node: Node) -> None:
             RaftStorage.open(path, "n1", file_ops=node.disk)
 
 
-def test_a_log_is_never_begun_twice(node: Node) -> None:
+def test_creating_a_log_twice_is_refused(node: Node) -> None:
     with pytest.raises(ForeignDirectory, match="it already contains a log"):
         RaftStorage.create(node.directory, "n1", node.configuration, file_ops=node.disk)
 
@@ -386,7 +384,7 @@ def test_newer_entries_are_refused_with_both_numbers(node: Node, monkeypatch: py
         node.open()
 
 
-def test_writes_that_do_not_continue_the_log_are_a_bug_of_the_caller(node: Node) -> None:
+def test_writes_that_do_not_continue_the_log_raise_out_of_sequence(node: Node) -> None:
     node.write(node.run(2, 5), HardState(4, "", 1))
     for wrong in (node.make(node.run(7, 7)), node.make(node.run(4, 4)), node.make(hard_state=HardState(3, "", 1))):
         with pytest.raises(OutOfSequence):
@@ -427,12 +425,12 @@ def test_a_full_disk_never_stops_a_segment_in_its_middle(node: Node) -> None:
     assert list(kept[1:]) == node.run(2, kept[-1].index)
 
 
-def test_room_on_the_disk_is_told(node: Node) -> None:
+def test_free_bytes_reports_the_remaining_space(node: Node) -> None:
     node.disk.capacity_bytes = 100_000
     assert node.storage.free_bytes() == 100_000 - 4096
 
 
-def test_a_real_disk(tmp_path: Path, node: Node) -> None:
+def test_the_log_is_written_and_recovered_on_a_real_disk(tmp_path: Path, node: Node) -> None:
     path = tmp_path / "raft"
     RaftStorage.create(path, "n1", node.configuration)
     assert (path / "00000001.log").stat().st_size == 8 * 1024 * 1024
@@ -479,7 +477,7 @@ def test_a_frame_is_durable_whether_or_not_the_system_can_write_and_sync_in_one(
 
 
 @pytest.mark.skipif(not hasattr(os, "RWF_DSYNC"), reason="this system or build of Python has no RWF_DSYNC")
-def test_an_error_of_the_one_call_is_the_disks(tmp_path: Path, node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_combined_write_and_sync_is_final(tmp_path: Path, node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     def pwritev(*arguments: object) -> int:
         raise OSError(errno.EIO, os.strerror(errno.EIO))
 
@@ -510,7 +508,7 @@ def test_the_log_of_a_manager_that_joins_is_empty_and_takes_its_members_from_the
     storage.close()
 
 
-def test_an_introduction_is_not_believed_of_a_log_that_has_begun(node: Node, tmp_path: Path) -> None:
+def test_an_introduction_is_ignored_once_the_log_has_entries(node: Node, tmp_path: Path) -> None:
     other = attrs.evolve(node.configuration, voters=node.configuration.voters[:1])
     RaftStorage.create(tmp_path / "new", "n1", node.configuration)
     storage = RaftStorage.open(tmp_path / "new", "n1", introduction=other)

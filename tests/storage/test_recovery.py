@@ -50,7 +50,7 @@ def core_of(restored: Restored) -> RaftCore:
     return RaftCore(node_id="n1", cluster="c", options=options, restored=restored, draw=random.Random(1).random, now=0)
 
 
-def test_what_a_disk_holds_is_told(survivor: Node) -> None:
+def test_the_summary_describes_the_recovered_log(survivor: Node) -> None:
     summary = summarize_log(survivor.storage.restored)
     assert (summary.last_index, summary.last_term, summary.commit, summary.term) == (9, 2, 4, 2)
     assert summary.configuration.voters == (N1, N2, N3)
@@ -72,7 +72,7 @@ def test_the_survivor_is_the_only_voter_and_everybody_else_is_removed(survivor: 
     assert survivor.segments() == survivor.segments()[-1:]
 
 
-def test_the_survivor_leads_alone_and_hears_nobody_of_before(survivor: Node) -> None:
+def test_the_survivor_leads_alone_and_ignores_former_members(survivor: Node) -> None:
     begin_epoch(survivor.storage, N1, state)
     storage = survivor.open()
     core = core_of(storage.restored)
@@ -157,7 +157,7 @@ def test_a_second_epoch_follows_the_first(survivor: Node) -> None:
     assert again.configuration.removed == second.configuration.removed
 
 
-def test_who_was_removed_or_never_was_a_member_cannot_begin(survivor: Node) -> None:
+def test_a_removed_or_unknown_member_cannot_begin_an_epoch(survivor: Node) -> None:
     summary = summarize_log(survivor.storage.restored)
     with pytest.raises(NoSurvivor, match="n0 was removed from the cluster"):
         epoch_of(summary, Member("n0", "n0", "127.0.0.1:9"))

@@ -62,7 +62,7 @@ def patiently(action: Callable[[], object]) -> None:
         action()
 
 
-def test_what_was_refused_is_written_when_asked_again_and_survives_power_cuts(any_node: type[Node]) -> None:
+def test_a_retried_write_succeeds_and_survives_power_cuts(any_node: type[Node]) -> None:
     """Each operation is refused in turn, and the power is cut both during and after the retry."""
     kinds = set()
     for at in range(1, 80):
@@ -86,7 +86,7 @@ def test_what_was_refused_is_written_when_asked_again_and_survives_power_cuts(an
     assert {"write", "sync", "create", "rename", "sync directory", "unlink"} <= kinds
 
 
-def test_an_entry_that_only_the_page_cache_had_is_not_believed(any_node: type[Node]) -> None:
+def test_recovery_ignores_an_entry_that_is_only_in_the_page_cache(any_node: type[Node]) -> None:
     """After a failed sync and a restart, recovery must find exactly what a power cut would leave."""
     for fate in range(20):
         node = any_node()
@@ -104,7 +104,7 @@ def test_an_entry_that_only_the_page_cache_had_is_not_believed(any_node: type[No
         assert (believed.entries, believed.hard_state) == (left.entries, left.hard_state)
 
 
-def test_pieces_of_a_snapshot_that_only_the_page_cache_had_are_not_believed(
+def test_recovery_ignores_snapshot_chunks_that_are_only_in_the_page_cache(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("swarmtui.storage.snapshots.UNSYNCED_BYTES_MAX", 1000)
@@ -184,7 +184,7 @@ def no_descriptors() -> Iterator[None]:
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
 
 
-def test_a_log_begins_new_segments_though_somebody_took_every_descriptor(
+def test_new_segments_are_created_when_descriptors_are_exhausted(
     tmp_path: Path, node: Node, request: pytest.FixtureRequest
 ) -> None:
     path = tmp_path / "raft"

@@ -105,7 +105,7 @@ async def test_S53_node_stops_and_reports_nothing_as_written(
     assert reported == []
 
 
-async def test_what_is_refused_for_a_while_ends_no_node_and_keeps_its_place(
+async def test_refused_writes_are_retried_in_order_without_stopping_the_node(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Without descriptors or space, the node reports why and retries, keeping its writes in order."""
@@ -380,7 +380,7 @@ def test_S57_copy_from_this_very_start_is_refused_by_what_was_noted_since(
     assert started(node.disk, term=5, last=20).starts == 2
 
 
-def test_S57_what_is_no_older_copy_is_believed(node: Node, any_node: type[Node]) -> None:
+def test_S57_moved_directory_or_new_member_is_accepted(node: Node, any_node: type[Node]) -> None:
     disk = node.disk
     for _ in range(3):
         started(disk)
@@ -393,7 +393,7 @@ def test_S57_what_is_no_older_copy_is_believed(node: Node, any_node: type[Node])
     assert started(rubbish, member="n1.1").starts == 2
 
 
-def test_S57_power_cut_while_it_is_noted_how_far_it_came_forgets_no_start(node: Node) -> None:
+def test_S57_power_cut_while_recording_progress_keeps_the_start_count(node: Node) -> None:
     """The unsynced progress note must not be able to destroy the start count."""
     for fate in range(8):
         disk = node.disk.copy()
@@ -407,7 +407,7 @@ def test_S57_power_cut_while_it_is_noted_how_far_it_came_forgets_no_start(node: 
             started(disk)
 
 
-def test_S57_power_cut_while_a_start_is_counted_refuses_nobody(node: Node) -> None:
+def test_S57_power_cut_while_counting_a_start_causes_no_false_refusal(node: Node) -> None:
     for step in range(1, 20):
         for fate in range(4):
             disk = node.disk.copy()
@@ -433,7 +433,7 @@ def test_S57_power_cut_while_a_start_is_counted_refuses_nobody(node: Node) -> No
 # ------------------------------------------------------------------------------------------------------- everything else
 
 
-def test_full_disk_refuses_a_new_segment_and_keeps_what_was_promised(node: Node, any_node: type[Node]) -> None:
+def test_full_disk_refuses_a_new_segment_and_keeps_acknowledged_writes(node: Node, any_node: type[Node]) -> None:
     node.write(node.run(2, 4))
     node.disk.capacity_bytes -= node.disk.free_bytes(NODE) - 1000
     written = 4

@@ -31,7 +31,7 @@ def arriving(node: Node, index: int = 50, state: bytes = STATE) -> SnapshotMark:
     return SnapshotMark(index, 3, node.configuration, len(state), hashlib.sha256(state).hexdigest())
 
 
-def test_what_is_saved_is_found_and_read(node: Node, files: SnapshotFiles) -> None:
+def test_a_saved_snapshot_is_found_and_read(node: Node, files: SnapshotFiles) -> None:
     mark = files.save(7, 2, node.configuration, [STATE[:1000], STATE[1000:], b""])
     assert mark == SnapshotMark(7, 2, node.configuration, len(STATE), hashlib.sha256(STATE).hexdigest())
     assert SnapshotFiles(node.directory, files=node.disk).newest() == mark
@@ -50,7 +50,7 @@ def test_the_newest_is_the_one_of_the_highest_index(node: Node, files: SnapshotF
     assert newest.index == 1000
 
 
-def test_older_ones_are_discarded(node: Node, files: SnapshotFiles) -> None:
+def test_older_snapshots_and_abandoned_transfers_are_discarded(node: Node, files: SnapshotFiles) -> None:
     old = files.save(9, 1, node.configuration, [b"old"])
     files.receive(arriving(node, 5), 0, STATE[:10])
     new = files.save(10, 1, node.configuration, [b"new"])
@@ -61,7 +61,7 @@ def test_older_ones_are_discarded(node: Node, files: SnapshotFiles) -> None:
     assert not [name for name in node.disk.names(node.directory) if name.endswith(".part")]
 
 
-def test_one_that_is_being_sent_stays_until_its_last_piece_was_read(node: Node, files: SnapshotFiles) -> None:
+def test_a_snapshot_being_sent_is_kept_until_its_last_chunk_is_read(node: Node, files: SnapshotFiles) -> None:
     """Otherwise a transfer that takes longer than the snapshot interval would never finish."""
     first = files.save(9, 1, node.configuration, [STATE])
     half = len(STATE) // 2
@@ -75,7 +75,7 @@ def test_one_that_is_being_sent_stays_until_its_last_piece_was_read(node: Node, 
     assert files.read(first, 0, half) is None
 
 
-def test_of_those_that_were_sent_and_given_up_few_stay(node: Node, files: SnapshotFiles) -> None:
+def test_the_snapshots_kept_for_abandoned_transfers_are_bounded(node: Node, files: SnapshotFiles) -> None:
     marks: list[SnapshotMark] = []
     for index in range(10, 20):
         marks.append(files.save(index, 1, node.configuration, [STATE]))
@@ -115,7 +115,7 @@ def test_a_snapshot_arrives_in_pieces(node: Node, files: SnapshotFiles) -> None:
     assert files.receive(mark, 0, STATE[:2000]) == (ChunkOutcome.COMPLETE, len(STATE))
 
 
-def test_a_piece_from_elsewhere_is_not_stored(node: Node, files: SnapshotFiles) -> None:
+def test_a_chunk_at_the_wrong_offset_is_not_stored(node: Node, files: SnapshotFiles) -> None:
     mark = arriving(node)
     files.receive(mark, 0, STATE[:2000])
     for offset in (0, 1999, 2001, 5000):
@@ -124,7 +124,7 @@ def test_a_piece_from_elsewhere_is_not_stored(node: Node, files: SnapshotFiles) 
     assert files.receive(mark, 2000, STATE[2000:])[0] is ChunkOutcome.COMPLETE
 
 
-def test_it_goes_on_after_a_power_cut_where_it_was_synced(
+def test_a_transfer_resumes_from_the_synced_offset_after_a_power_cut(
     node: Node, files: SnapshotFiles, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("swarmtui.storage.snapshots.UNSYNCED_BYTES_MAX", 2000)
@@ -137,7 +137,7 @@ def test_it_goes_on_after_a_power_cut_where_it_was_synced(
     assert again.receive(mark, 2000, STATE[2000:]) == (ChunkOutcome.COMPLETE, len(STATE))
 
 
-def test_a_whole_that_does_not_agree_is_thrown_away(node: Node, files: SnapshotFiles) -> None:
+def test_a_received_snapshot_with_a_wrong_checksum_is_deleted(node: Node, files: SnapshotFiles) -> None:
     mark = arriving(node)
     files.receive(mark, 0, b"?" * 2000)
     assert files.receive(mark, 2000, STATE[2000:]) == (ChunkOutcome.DAMAGED, 0)
@@ -145,7 +145,7 @@ def test_a_whole_that_does_not_agree_is_thrown_away(node: Node, files: SnapshotF
     assert files.receive(mark, 0, STATE) == (ChunkOutcome.COMPLETE, len(STATE))
 
 
-def test_another_snapshot_takes_the_place_of_one_that_was_arriving(node: Node, files: SnapshotFiles) -> None:
+def test_a_new_transfer_deletes_the_partial_one(node: Node, files: SnapshotFiles) -> None:
     files.receive(arriving(node, 50), 0, STATE[:2000])
     other = arriving(node, 60, STATE[::-1])
     assert files.receive(other, 0, STATE[::-1]) == (ChunkOutcome.COMPLETE, len(STATE))
@@ -153,7 +153,7 @@ def test_another_snapshot_takes_the_place_of_one_that_was_arriving(node: Node, f
 
 
 @pytest.mark.parametrize("spoil", [False, True], ids=["of other bytes", "damaged"])
-def test_one_of_the_same_index_that_waits_here_is_not_taken_for_the_one_that_arrives(
+def test_a_stored_snapshot_of_the_same_index_is_not_mistaken_for_the_incoming_one(
     node: Node, files: SnapshotFiles, spoil: bool
 ) -> None:
     """The first was never installed. The next leader runs another version, which encodes the same state differently."""
@@ -178,7 +178,7 @@ def test_a_newer_format_is_refused_with_both_numbers(
         files.newest()
 
 
-def test_damage_is_told_at_the_end_of_reading(node: Node, files: SnapshotFiles) -> None:
+def test_damage_is_raised_at_the_end_of_reading(node: Node, files: SnapshotFiles) -> None:
     mark = files.save(7, 2, node.configuration, [STATE])
     path = node.directory / f"{mark.index:016d}-{mark.term}.snap"
     node.disk.flip(path, 100, 1)
@@ -206,7 +206,7 @@ def test_a_failed_write_is_final_and_leaves_no_snapshot(node: Node, files: Snaps
     assert node.open().snapshots.newest() is None
 
 
-def test_a_full_disk_keeps_the_snapshot_away_and_nothing_else(node: Node, files: SnapshotFiles) -> None:
+def test_a_full_disk_refuses_the_snapshot_but_not_the_log(node: Node, files: SnapshotFiles) -> None:
     old = files.save(5, 1, node.configuration, [b"old"])
     node.disk.capacity_bytes = node.disk.capacity_bytes - node.disk.free_bytes(node.directory) + 3000
     with pytest.raises(DiskRefuses, match="No space left on device; free some space"):
@@ -236,7 +236,7 @@ def test_a_large_snapshot_is_synced_piece_by_piece(
     assert max(unsynced) <= 1000
 
 
-def test_the_configuration_of_the_snapshot_is_where_the_core_begins(node: Node) -> None:
+def test_recovery_uses_the_snapshots_configuration(node: Node) -> None:
     node.write(node.run(2, 9))
     other = attrs.evolve(node.configuration, removed=("n9",))
     node.storage.snapshots.save(9, 1, other, [b"state"])

@@ -42,7 +42,7 @@ async def test_work_is_done_in_order_on_one_thread() -> None:
     assert threading.get_ident() not in threads
 
 
-async def test_what_the_work_raises_is_raised_here() -> None:
+async def test_a_jobs_exception_is_raised_to_the_caller() -> None:
     def work() -> None:
         raise ValueError("the disk is odd")
 
@@ -63,7 +63,7 @@ async def test_the_event_loop_goes_on_while_the_disk_hangs() -> None:
     assert disk.waiting == 0
 
 
-async def test_work_is_done_even_if_nobody_waits_any_more() -> None:
+async def test_a_job_runs_even_if_its_caller_is_cancelled() -> None:
     release = threading.Event()
     done: list[str] = []
     async with DiskWorker() as disk:
@@ -116,7 +116,7 @@ async def test_a_worker_leaves_nothing_open_and_may_outlive_the_loop_that_it_ser
     assert told == []
 
 
-async def test_what_is_finished_together_is_told_in_order() -> None:
+async def test_callbacks_run_in_submission_order() -> None:
     told: list[int] = []
     over = trio.Event()
 
@@ -136,7 +136,7 @@ async def test_what_is_finished_together_is_told_in_order() -> None:
 # ------------------------------------------------------------------------------------------- blocking attempts
 
 
-async def test_what_is_done_soon_is_answered_where_it_was_asked_and_nowhere_else() -> None:
+async def test_a_quick_attempt_returns_its_result_without_the_callback() -> None:
     told: list[object] = []
     async with DiskWorker() as disk:
         assert disk.attempt(told.append, 60.0, lambda: 7) == outcome.Value(7)
@@ -148,7 +148,7 @@ async def test_what_is_done_soon_is_answered_where_it_was_asked_and_nowhere_else
     assert told == []
 
 
-async def test_what_takes_longer_is_told_later_and_the_loop_goes_on_meanwhile() -> None:
+async def test_a_slow_attempt_times_out_and_calls_back_later() -> None:
     release, over = threading.Event(), trio.Event()
     told: list[outcome.Outcome[bool]] = []
 
@@ -166,7 +166,7 @@ async def test_what_takes_longer_is_told_later_and_the_loop_goes_on_meanwhile() 
         assert (disk.waiting, told) == (0, [outcome.Value(True)])
 
 
-async def test_behind_other_work_nothing_is_waited_for() -> None:
+async def test_an_attempt_does_not_block_behind_other_jobs() -> None:
     release, over = threading.Event(), trio.Event()
     done: list[str] = []
     async with DiskWorker() as disk:
@@ -179,7 +179,7 @@ async def test_behind_other_work_nothing_is_waited_for() -> None:
     assert sorted(done) == ["first", "second"]
 
 
-async def test_whoever_comes_too_late_is_answered_once_all_the_same() -> None:
+async def test_an_attempt_that_races_its_timeout_gets_exactly_one_result() -> None:
     """The timeout is about as long as the work, so either side may win the race."""
     at_once = later = 0
 
@@ -207,7 +207,7 @@ async def test_whoever_comes_too_late_is_answered_once_all_the_same() -> None:
         assert min(at_once, later) > 0
 
 
-def test_of_two_that_miss_each_other_both_know_it() -> None:
+def test_both_sides_of_a_rendezvous_agree_on_whether_it_timed_out() -> None:
     rendezvous = Rendezvous()
     assert rendezvous.wait(0.0) is None
     assert not rendezvous.deliver(outcome.Value(1))
@@ -216,7 +216,7 @@ def test_of_two_that_miss_each_other_both_know_it() -> None:
     assert rendezvous.wait(0.0) == outcome.Value(1)
 
 
-def test_whoever_gives_up_in_the_moment_in_which_the_other_comes_takes_what_it_brings() -> None:
+def test_a_timeout_during_delivery_still_returns_the_result() -> None:
     """The thread has taken the token, but has not released the lock yet."""
     rendezvous = Rendezvous()
     rendezvous._token.clear()
@@ -225,7 +225,7 @@ def test_whoever_gives_up_in_the_moment_in_which_the_other_comes_takes_what_it_b
     assert rendezvous.wait(0.0) == outcome.Value(1)
 
 
-async def test_a_refused_thread_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_starting_the_thread_is_retried(monkeypatch: pytest.MonkeyPatch) -> None:
     """At `pids.max` or `ulimit -u`, starting a thread fails for a while."""
     start, refusals = threading.Thread.start, [1, 2, 3]
 

@@ -145,7 +145,7 @@ def test_replicas_agree_whether_they_replayed_the_log_or_began_from_a_snapshot(
 
 @given(logs)
 @settings(deadline=None)
-def test_the_short_way_of_a_single_put_answers_as_the_long_way(log: list[bytes]) -> None:
+def test_the_compact_form_of_a_put_behaves_like_the_general_one(log: list[bytes]) -> None:
     short, long = Store(), Store()
     for index, data in enumerate(log, 1):
         assert short.apply(index, 1, data) == long.apply(index, 1, _without_short_forms(data))
@@ -168,7 +168,7 @@ def _as_a_map(encoded: bytes) -> bytes:
 
 @given(logs)
 @settings(deadline=None)
-def test_what_was_written_is_at_the_index_of_its_entry_and_versions_never_return(log: list[bytes]) -> None:
+def test_an_entry_sets_the_version_of_exactly_the_objects_it_changes(log: list[bytes]) -> None:
     store = Store()
     for index, data in enumerate(log, 1):
         before = store.freeze()
@@ -202,7 +202,7 @@ def test_what_was_written_is_at_the_index_of_its_entry_and_versions_never_return
         encode_transactions([codec.encode(Transaction((Put("a", b"1"),))), b"\xc1"], 5.0),
     ],
 )
-def test_an_entry_that_is_none_is_one_invalid_result(log: Log, data: bytes) -> None:
+def test_a_malformed_entry_gives_one_invalid_result(log: Log, data: bytes) -> None:
     (result,) = log.raw(data)
     assert (result.verdict, result.index) == (Verdict.INVALID, 1)
     assert log.store.index == 1
@@ -232,7 +232,7 @@ def test_two_transactions_of_one_entry_never_write_one_object(log: Log, first: O
     assert log.store.count(KeyValue) == 1
 
 
-def test_an_entry_is_applied_once_and_in_its_turn() -> None:
+def test_entries_out_of_order_are_refused() -> None:
     store = Store()
     store.skip(1, 3)
     for index in (1, 3):
@@ -269,7 +269,7 @@ def test_split_keeps_the_order_and_no_entry_writes_an_object_twice(some: list[Tr
         Update(KeyValue("a", 0, 0.0, 0.0, b""), version=1),
     ],
 )
-def test_the_second_that_writes_an_object_begins_a_new_entry(second: Operation) -> None:
+def test_a_second_write_of_an_object_begins_a_new_entry(second: Operation) -> None:
     some = [Transaction((Put("a", b"1"),)), Transaction((Put("b", b"1"), second)), Transaction((Put("c", b"1"),))]
     assert [len(part) for part in split([(b"x", each) for each in some], 1000)] == [1, 2]
 
@@ -284,7 +284,7 @@ def test_transactions_on_different_objects_share_an_entry() -> None:
     assert [len(part) for part in split([(b"x" * 10, each) for each in some], 1_000_000)] == [50]
 
 
-def test_no_clock_and_no_chance_in_apply(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_apply_uses_no_clock_and_no_randomness(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
     def forbidden(*_: object) -> None:
         raise AssertionError("apply asked for something that is not in the entry")
 

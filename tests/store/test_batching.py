@@ -39,7 +39,7 @@ ODD = {
 
 
 @pytest.mark.parametrize("odd", ODD.values(), ids=ODD)
-def test_what_is_not_quite_plain_is_looked_at_by_itself(odd: bytes) -> None:
+def test_a_bundle_with_an_unusual_transaction_is_examined_one_by_one(odd: bytes) -> None:
     assert examine_all(Bundle.of([encoded(Put("a", b"")), odd])) is None
     assert examine_all(Bundle.of([odd, encoded(Put("a", b""))])) is None
 
@@ -54,7 +54,7 @@ puts = st.builds(
 
 
 @given(st.lists(puts, min_size=1, max_size=5))
-def test_a_call_is_let_in_only_if_each_of_it_is_and_all_may_share_an_entry(call: list[bytes]) -> None:
+def test_a_bundle_passes_only_if_all_its_transactions_are_valid_and_distinct(call: list[bytes]) -> None:
     found = examine_all(Bundle.of(call))
     if found is None:
         return
@@ -78,7 +78,7 @@ def test_an_empty_entry_takes_any_transaction_but_not_any_call() -> None:
     assert not Batcher(100).add_all(2, 1000, {(KV, "a"), (KV, "b")})
 
 
-def test_an_entry_holds_so_many_transactions(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_entry_holds_a_limited_number_of_transactions(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(batching, "ENTRY_TRANSACTIONS_MAX", 3)
     batcher = Batcher(1000)
     assert batcher.add_all(2, 20, {(KV, "a"), (KV, "b")})

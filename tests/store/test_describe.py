@@ -57,7 +57,7 @@ N3 = Node(id="abcdefghijklmnop", spec=NodeSpec("n3"))
         (Advance("unknown-to-this-store", TaskStatus(TaskState.RUNNING)), "task unknown-to-t running"),
     ],
 )
-def test_lines(log: Log, operation: Operation, line: str) -> None:
+def test_each_operation_is_described_in_one_line(log: Log, operation: Operation, line: str) -> None:
     log.do(Create(WEB), Create(TASK), Create(N3))
     assert describe(Transaction((operation,)), log.store) == line
 

@@ -46,7 +46,7 @@ def test_a_created_object_is_stamped_with_index_and_time_of_its_entry(log: Log) 
     assert stored == attrs.evolve(WEB, version=1, spec_version=1, created_at=1_001.0, updated_at=1_001.0)
 
 
-def test_an_id_exists_once(log: Log) -> None:
+def test_a_duplicate_id_is_refused(log: Log) -> None:
     log.do(Create(WEB))
     result = log.do(Create(attrs.evolve(WEB, spec=ServiceSpec("other"))))
     assert (result.verdict, result.found) == (Verdict.EXISTS, 1)
@@ -129,7 +129,7 @@ def test_services_exchange_their_ports_in_one_transaction(log: Log) -> None:
     ],
     ids=["kept", "conflict", "absent"],
 )
-def test_a_refused_exchange_of_ports_leaves_each_its_own(log: Log, second: Update) -> None:
+def test_a_refused_exchange_of_ports_changes_no_port(log: Log, second: Update) -> None:
     log.do(Create(with_ports("s1", "web", 8080)))
     log.do(Create(with_ports("s2", "api", 8081)))
     first = Update(with_ports("s1", "web", 8081), version=1)
@@ -146,7 +146,7 @@ def test_an_update_must_name_the_version_that_it_replaces(log: Log) -> None:
     assert log.do(Update(WEB)).verdict is Verdict.INVALID
 
 
-def test_an_update_of_what_is_not_there_is_refused(log: Log) -> None:
+def test_an_update_of_a_missing_object_is_refused(log: Log) -> None:
     assert log.do(Update(WEB, version=1)).verdict is Verdict.ABSENT
 
 
@@ -218,7 +218,7 @@ def test_a_service_may_not_be_renamed_to_a_name_that_is_taken(log: Log) -> None:
     assert log.store.by_name(Service, "api") == log.store.get(Service, "s2")
 
 
-def test_no_update_makes_a_task_younger(log: Log) -> None:
+def test_an_update_cannot_lower_a_tasks_state(log: Log) -> None:
     log.do(Create(attrs.evolve(TASK, status=TaskStatus(TaskState.FAILED))))
     result = log.do(Update(attrs.evolve(TASK, status=TaskStatus(TaskState.RUNNING)), version=1))
     assert (result.verdict, result.text) == (
@@ -280,7 +280,7 @@ def test_observed_and_desired_state_only_rise(log: Log) -> None:
     assert (task.status.state, task.desired_state, task.version) == (TaskState.RUNNING, TaskState.SHUTDOWN, 2)
 
 
-def test_a_status_and_a_decision_are_judged_each_by_itself(log: Log) -> None:
+def test_observed_and_desired_state_advance_independently(log: Log) -> None:
     log.do(Create(attrs.evolve(TASK, status=TaskStatus(TaskState.RUNNING, 5.0))))
     result = log.do(Advance("t1", TaskStatus(TaskState.READY, 9.0), TaskState.SHUTDOWN))
     assert result.skipped == 0
@@ -330,7 +330,7 @@ def test_an_assignment_whose_status_is_behind_sets_no_node(log: Log) -> None:
 # ---------------------------------------------------------------------------------------------------------------- kv
 
 
-def test_a_key_is_written_whatever_is_there(log: Log) -> None:
+def test_an_unconditional_put_overwrites_a_key(log: Log) -> None:
     log.do(Put("color", b"green"))
     log.do(Put("color", b"blue"))
     assert log.store.get(KeyValue, "color") == KeyValue(
@@ -353,7 +353,7 @@ def test_compare_and_swap_names_both_versions(log: Log, expected: int, found: in
     assert "update out of sequence" in result.text
 
 
-def test_compare_and_swap_of_an_absent_key(log: Log) -> None:
+def test_compare_and_swap_treats_an_absent_key_as_version_0(log: Log) -> None:
     result = log.do(Put("color", b"red", expected=3))
     assert (result.verdict, result.expected, result.found) == (Verdict.CONFLICT, 3, 0)
     assert log.do(Put("color", b"red", expected=0)).verdict is Verdict.DONE
@@ -417,7 +417,7 @@ def test_keys_vanish_with_their_lease_in_one_step(log: Log) -> None:
     assert [pair.id for pair in log.store.keys("")] == ["c"]
 
 
-def test_a_renewed_lease_is_not_removed_by_what_was_seen_before(log: Log) -> None:
+def test_a_renewed_lease_is_not_removed_by_its_old_version(log: Log) -> None:
     log.do(Create(HOLDER), Put("a", b"1", lease="l1"))
     assert log.do(Update(HOLDER, version=1)).verdict is Verdict.DONE
     assert log.do(Remove("lease", "l1", version=1)).verdict is Verdict.CONFLICT
@@ -451,7 +451,7 @@ def test_a_lease_is_not_removed_in_the_entry_that_wrote_one_of_its_keys(log: Log
     assert log.store.get(KeyValue, "a") is not None
 
 
-def test_a_lease_holds_so_many_keys(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_lease_holds_a_limited_number_of_keys(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("swarmtui.store.transaction_rules.LEASE_KEYS_MAX", 2)
     log.do(Create(HOLDER), Put("a", b"1", lease="l1"), Put("b", b"1", lease="l1"))
     assert log.do(Put("c", b"1", lease="l1")).verdict is Verdict.INVALID

@@ -17,7 +17,7 @@ TEXTS = st.text(alphabet="ab\U0010ffff", max_size=4)
 
 @given(st.lists(st.tuples(st.booleans(), TEXTS), max_size=300), TEXTS, st.integers(2, 8))
 @settings(max_examples=300, deadline=None)
-def test_it_is_a_sorted_set(steps, prefix, block_max):
+def test_sorted_keys_behaves_like_a_sorted_set(steps, prefix, block_max):
     before, ordered.BLOCK_MAX = ordered.BLOCK_MAX, block_max
     try:
         here: set[str] = set()
@@ -50,7 +50,7 @@ def filled(count: int) -> Store:
     return store
 
 
-def test_a_listing_looks_at_what_it_lists(monkeypatch):
+def test_a_prefix_listing_does_not_scan_all_keys(monkeypatch):
     """Scanning a million keys would block the event loop for half a second."""
     store = filled(20_000)
     monkeypatch.setattr("swarmtui.store.shards.Shards.__iter__", None)
@@ -80,7 +80,7 @@ def test_a_snapshot_in_any_order_is_read():
     assert [pair.id for pair in store.keys("")] == ["a", "b", "c"]
 
 
-def test_the_order_survives_a_snapshot_and_is_nobody_elses():
+def test_stores_that_adopt_one_snapshot_have_separate_key_indexes():
     store = filled(3_000)
     frozen = read_snapshot(list(store.freeze().chunks()))
     one, other = Store(), Store()
@@ -92,6 +92,6 @@ def test_the_order_survives_a_snapshot_and_is_nobody_elses():
     assert [pair.id for pair in theirs] == [pair.id for pair in ours]
 
 
-def test_keys_are_told_as_plain_values():
+def test_key_rows_returns_each_row_or_none():
     store = filled(2)
     assert store.key_rows(["key/000001", "absent"]) == [KeyValue("key/000001", 1, 1.0, 1.0, b"v"), None]

@@ -28,18 +28,18 @@ def test_a_secret_exists_for_as_long_as_it_is_used(log) -> None:
     assert log.do(Remove("service", "s1"), Remove("secret", "x1")).verdict is Verdict.DONE
 
 
-def test_an_unfinished_update_keeps_what_it_may_return_to(log) -> None:
+def test_a_secret_that_a_rollback_may_need_cannot_be_removed(log) -> None:
     log.do(Create(SECRET), Create(attrs.evolve(FORMER_USER, update_status=UpdateStatus(UpdateState.PAUSED))))
     assert log.do(Remove("secret", "x1")).verdict is Verdict.INVALID
 
 
 @pytest.mark.parametrize(("why", "verdict"), [("", Verdict.ABSENT), ("a task failed", Verdict.DONE)])
-def test_only_a_person_is_refused_a_rollback_to_a_removed_secret(log, why: str, verdict: Verdict) -> None:
+def test_only_a_manual_rollback_to_a_removed_secret_is_refused(log, why: str, verdict: Verdict) -> None:
     version = log.do(Create(FORMER_USER)).index
     assert log.do(Update(rolled_back(FORMER_USER, 1.0, why), version=version)).verdict is verdict
 
 
-def test_one_of_two_new_values_is_the_next_and_none_is_taken_unencrypted(log) -> None:
+def test_a_duplicate_generation_or_an_unencrypted_secret_is_refused(log) -> None:
     log.do(Create(SECRET), Create(attrs.evolve(SECRET, id="x2", generation=2)))
     assert log.do(Create(attrs.evolve(SECRET, id="x3", generation=2))).verdict is Verdict.EXISTS
     assert "not encrypted" in check(Transaction((Create(attrs.evolve(SECRET, data=b"plain")),)))

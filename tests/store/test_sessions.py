@@ -55,7 +55,7 @@ def test_a_compare_and_swap_that_succeeded_does_not_conflict_with_itself(begun: 
     assert begun.entry(swap) == begun.entry(swap) == [Result(Verdict.DONE, 2)]
 
 
-def test_a_refusal_is_kept_as_well(begun: Log) -> None:
+def test_a_retried_refusal_gets_the_same_result(begun: Log) -> None:
     swap = request(1, Put("lock", b"mine", 7))
     (first,) = begun.entry(swap)
     begun.do(Put("lock", b"", 0))
@@ -87,7 +87,7 @@ def test_requests_arrive_in_any_order(begun: Log) -> None:
     assert [pair.id for pair in begun.store.keys("k")] == ["k1", "k2", "k3"]
 
 
-def test_what_one_call_brought_is_let_in_together_and_a_repeat_of_any_of_it_is_one(begun: Log) -> None:
+def test_a_bundle_that_overlaps_an_earlier_one_applies_only_its_new_requests(begun: Log) -> None:
     first = [request(serial, Put(f"k{serial}", b"")) for serial in (1, 2, 3)]
     assert begun.entry(*first) == [Result(Verdict.DONE, 2)] * 3
     again = [request(serial, Put(f"k{serial}", b"again")) for serial in (2, 3, 4, 5)]
@@ -95,14 +95,14 @@ def test_what_one_call_brought_is_let_in_together_and_a_repeat_of_any_of_it_is_o
     assert [pair.version for pair in begun.store.keys("k")] == [2, 2, 2, 3, 3]
 
 
-def test_a_repeat_that_comes_behind_a_new_one_of_its_call_is_known_too(begun: Log) -> None:
+def test_a_duplicate_in_the_middle_of_a_bundle_is_detected(begun: Log) -> None:
     assert begun.entry(request(2, Put("k2", b""))) == [Result(Verdict.DONE, 2)]
     together = [request(serial, Put(f"k{serial}", b"again")) for serial in (1, 2, 3)]
     assert [result.index for result in begun.entry(*together)] == [3, 2, 3]
     assert [pair.version for pair in begun.store.keys("k")] == [3, 2, 3]
 
 
-def test_a_conflict_among_what_one_call_brought_is_kept_as_that_of_one(begun: Log) -> None:
+def test_a_conflict_within_a_bundle_is_stored_with_its_request(begun: Log) -> None:
     asked = [request(1, Put("a", b"")), request(2, Put("b", b"", 9)), request(3, Put("c", b""))]
     first = begun.entry(*asked)
     assert [result.verdict for result in first] == [Verdict.DONE, Verdict.CONFLICT, Verdict.DONE]
@@ -110,7 +110,7 @@ def test_a_conflict_among_what_one_call_brought_is_kept_as_that_of_one(begun: Lo
     assert begun.entry(*asked) == first
 
 
-def test_a_call_whose_results_do_not_fit_loses_the_older_half_as_one_by_one(begun: Log) -> None:
+def test_bundles_beyond_the_result_limit_drop_the_older_half(begun: Log) -> None:
     half = SESSION_RESULTS_MAX // 2
     for first in (1, half + 1, 2 * half + 1):
         begun.entry(*(request(serial, Put(f"{serial}", b"")) for serial in range(first, first + half)))
@@ -120,7 +120,7 @@ def test_a_call_whose_results_do_not_fit_loses_the_older_half_as_one_by_one(begu
     assert begun.entry(request(2 * half + 1))[0].index == 4
 
 
-def test_sessions_do_not_know_of_each_other(begun: Log) -> None:
+def test_sessions_are_independent(begun: Log) -> None:
     begun.entry(request(1, Put("k", b"a"), session=5))
     assert begun.entry(request(1, Put("k", b"b"), session=6)) == [Result(Verdict.DONE, 3)]
 
@@ -143,14 +143,14 @@ def test_an_unknown_session_is_refused_unless_it_may_be_opened(begun: Log) -> No
     assert begun.entry(request(2, since=0))[0].verdict is Verdict.DONE
 
 
-def test_what_the_client_has_its_answer_to_is_discarded_and_refused(begun: Log) -> None:
+def test_a_retry_of_an_acknowledged_request_is_refused(begun: Log) -> None:
     begun.entry(request(1))
     begun.entry(request(2, lowest=2))
     refused(begun, request(1), "was answered before")
     assert begun.entry(request(2))[0].index == 3
 
 
-def test_a_client_that_claims_to_have_answers_of_the_future_harms_only_itself(begun: Log) -> None:
+def test_acknowledging_future_requests_discards_only_earlier_results(begun: Log) -> None:
     begun.entry(request(5, lowest=2**63))
     assert begun.entry(request(5))[0].verdict is Verdict.DONE
     refused(begun, request(4), "was answered before")
@@ -166,7 +166,7 @@ def test_an_idle_session_expires_by_the_time_of_entries_and_never_comes_back(beg
     assert begun.entry(request(1, session=77, since=begun.store.index))[0].verdict is Verdict.DONE
 
 
-def test_a_leader_whose_clock_stands_back_expires_nothing(begun: Log) -> None:
+def test_an_earlier_entry_timestamp_expires_nothing(begun: Log) -> None:
     begun.entry(request(1))
     begun.time -= 10 * SESSION_IDLE_S
     assert begun.entry(request(1))[0].index == 2
@@ -229,7 +229,7 @@ def test_sessions_are_in_the_snapshot(begun: Log) -> None:
     assert after.store.digest() == begun.store.digest()
 
 
-def test_the_digest_knows_sessions(begun: Log) -> None:
+def test_the_digest_includes_sessions(begun: Log) -> None:
     other = restored(begun)
     begun.entry(request(1, Put("k", b"")))
     other.entry(Transaction((Put("k", b""),)))

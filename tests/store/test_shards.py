@@ -36,7 +36,7 @@ def filled(count: int, index: int = 1) -> Shards:
 
 
 @given(steps)
-def test_it_is_a_dictionary_whose_frozen_copies_stay(steps: list[tuple[str, str, int]]) -> None:
+def test_shards_behave_like_a_dict_and_views_never_change(steps: list[tuple[str, str, int]]) -> None:
     shards, model = Shards(), dict[str, KeyValue]()
     frozen: list[tuple[FrozenShards, dict[str, KeyValue]]] = []
     for index, (verb, key, choice) in enumerate(steps):
@@ -62,7 +62,7 @@ def test_it_is_a_dictionary_whose_frozen_copies_stay(steps: list[tuple[str, str,
         assert len(copy) == len(then)
 
 
-def test_the_garbage_collector_knows_neither_rows_nor_what_holds_them() -> None:
+def test_rows_and_their_dicts_are_not_tracked_by_the_garbage_collector() -> None:
     """Scanning a million rows would pause the process for a tenth of a second."""
     shards = filled(2_000)
     frozen = shards.freeze(1)
@@ -79,7 +79,7 @@ def test_the_garbage_collector_knows_neither_rows_nor_what_holds_them() -> None:
         assert not any(map(gc.is_tracked, dictionaries))
 
 
-def test_only_the_first_row_that_was_replaced_is_put_aside_and_only_while_somebody_may_read_it() -> None:
+def test_only_rows_that_a_live_view_includes_are_preserved() -> None:
     shards = filled(3)
     assert not shards.is_viewed
     frozen, other = shards.freeze(1), shards.freeze(1)
@@ -100,7 +100,7 @@ def test_only_the_first_row_that_was_replaced_is_put_aside_and_only_while_somebo
     assert not shards.is_viewed
 
 
-def test_a_view_is_right_at_every_moment_for_a_thread_beside_the_one_that_writes() -> None:
+def test_a_view_stays_correct_while_another_thread_writes() -> None:
     shards = filled(4_000)
     frozen = shards.freeze(1)
     seen: list[KeyValue] = []
@@ -124,7 +124,7 @@ def test_a_view_is_right_at_every_moment_for_a_thread_beside_the_one_that_writes
     assert seen == [row(f"key-{number:05}", 1) for number in range(4_000)] * 3
 
 
-def test_a_row_is_in_its_place_until_it_is_aside(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_row_is_preserved_before_it_is_replaced(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise a concurrent reader could find neither."""
     for key in "abcd":
         log.do(Put(key, b"1"))
@@ -145,7 +145,7 @@ def test_a_row_is_in_its_place_until_it_is_aside(log: Log, monkeypatch: pytest.M
     assert [row.value for row in chain(*frozen.rows())] == [b"1"] * 4
 
 
-def test_a_view_may_be_let_go_at_any_moment_of_a_write(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_view_can_be_released_during_a_write(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
     """A view is released by another thread, which can happen in the middle of an entry with many Puts."""
     names = [f"key-{number}" for number in range(50)]
     log.entry(*[Transaction((Put(name, b"1"),)) for name in names])
@@ -163,7 +163,7 @@ def test_a_view_may_be_let_go_at_any_moment_of_a_write(log: Log, monkeypatch: py
     assert [row.value for row in log.store.keys("key-")] == [b"2"] * 50
 
 
-def test_what_is_let_go_is_still_there_for_the_others() -> None:
+def test_releasing_a_view_does_not_affect_the_map_or_other_views() -> None:
     shards = filled(2_000)
     frozen, other = shards.freeze(1), shards.freeze(1)
     shards.put("key-00007", row("key-00007", 2))
@@ -175,7 +175,7 @@ def test_what_is_let_go_is_still_there_for_the_others() -> None:
     assert shards.with_prefix("key-02") == ["key-02000"]
 
 
-def test_a_million_rows_end_a_few_thousand_at_a_time() -> None:
+def test_a_view_is_released_a_few_thousand_rows_at_a_time() -> None:
     """Freeing them all at once would hold the GIL for a third of a second."""
     shards = filled(20_000)
     frozen = shards.freeze(1)
@@ -189,7 +189,7 @@ def test_a_million_rows_end_a_few_thousand_at_a_time() -> None:
     assert len(left) < 20  # few steps, because the caller sleeps after each
 
 
-def test_what_nobody_writes_is_thawed_without_a_copy_and_only_once() -> None:
+def test_a_finished_map_is_thawed_without_a_copy_only_once() -> None:
     """This lets a follower adopt a snapshot of a million keys without copying it."""
     rows = filled(100)
     frozen = rows.finish(1)
@@ -201,7 +201,7 @@ def test_what_nobody_writes_is_thawed_without_a_copy_and_only_once() -> None:
     assert rows.freeze(2).thaw() is not rows
 
 
-def test_rows_that_are_here_just_the_same_take_the_place_of_others() -> None:
+def test_equal_rows_are_shared_with_the_view() -> None:
     shards = filled(3)
     own = shards.freeze(1)
     theirs = [row("key-00000", 1), row("key-00001", 2), row("key-9", 1)]

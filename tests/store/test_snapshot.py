@@ -32,7 +32,7 @@ def filled(log: Log) -> Log:
     return log
 
 
-def test_a_store_becomes_what_a_snapshot_holds(filled: Log) -> None:
+def test_a_restored_store_equals_the_original(filled: Log) -> None:
     other = Store()
     other.restore(filled.store.freeze().chunks())
     assert other.digest() == filled.store.digest()
@@ -72,7 +72,7 @@ def test_a_frozen_store_does_not_change(filled: Log) -> None:
     assert other.digest() == digest
 
 
-def test_what_is_read_beside_a_store_shares_all_that_is_the_same(filled: Log) -> None:
+def test_reading_a_snapshot_shares_unchanged_rows(filled: Log) -> None:
     """Otherwise a follower that catches up from a snapshot would hold every key twice."""
     before = filled.store.freeze()
     filled.do(Put("a", b"changed"))
@@ -93,7 +93,7 @@ def test_blocks_are_cut_by_size(monkeypatch: pytest.MonkeyPatch, filled: Log) ->
     assert read_snapshot(frozen.chunks()).tables == frozen.tables
 
 
-def test_no_cut_is_taken_for_a_whole_snapshot(filled: Log) -> None:
+def test_a_truncated_snapshot_is_refused(filled: Log) -> None:
     stream = b"".join(filled.store.freeze().chunks())
     for length in [*range(0, len(stream), 97), *range(len(stream) - 40, len(stream))]:
         with pytest.raises(MalformedSnapshot):

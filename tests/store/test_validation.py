@@ -48,7 +48,7 @@ def published(*ports: PortConfig) -> Create:
         Advance("t1", desired_state=TaskState.REMOVE),
     ],
 )
-def test_what_may_be_proposed(operation: Operation) -> None:
+def test_valid_operations_are_accepted(operation: Operation) -> None:
     assert check(Transaction((operation,))) is None
 
 
@@ -89,19 +89,19 @@ def test_what_may_be_proposed(operation: Operation) -> None:
         (Advance("t1", TaskStatus(TaskState.REMOVE)), "`remove` is only valid as a desired state"),
     ],
 )
-def test_what_may_not_be_proposed(operation: Operation, sentence: str) -> None:
+def test_invalid_operations_are_refused_with_a_reason(operation: Operation, sentence: str) -> None:
     fault = check(Transaction((operation,)))
     assert fault is not None
     assert sentence.replace(".auto.", "(auto)") in fault
     assert "\n" not in fault
 
 
-def test_a_transaction_has_operations_and_not_too_many() -> None:
+def test_an_empty_or_overlong_transaction_is_refused() -> None:
     assert check(Transaction(())) == "a transaction must have 1 to 200 operations, not 0"
     assert check(Transaction((Put("k", b""),) * 201)) == "a transaction must have 1 to 200 operations, not 201"
 
 
-def test_a_transaction_is_not_too_large() -> None:
+def test_an_oversized_transaction_is_refused() -> None:
     large = Transaction((Put("a", bytes(1024 * 1024)), Put("b", bytes(1024 * 1024))))
     fault = check(large)
     assert fault is not None

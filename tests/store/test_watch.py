@@ -36,7 +36,7 @@ def test_a_watch_sees_creation_replacement_and_removal_in_order(log: Log) -> Non
     assert taken(watch) == []
 
 
-def test_what_a_put_replaced_is_not_remembered(log: Log) -> None:
+def test_the_history_does_not_retain_replaced_rows(log: Log) -> None:
     log.do(Put("a", b"1"))
     (before,) = log.store.key_rows(["a"])
     held = sys.getrefcount(before)
@@ -65,7 +65,7 @@ def test_the_owner_is_woken_once_and_sees_a_store_that_agrees(log: Log) -> None:
     assert woken == [2, 4]
 
 
-def test_an_owner_that_comes_late_is_woken_at_once(log: Log) -> None:
+def test_a_callback_set_while_changes_are_queued_fires_at_once(log: Log) -> None:
     watch = log.store.watch()
     log.do(Put("a", b"1"))
     woken: list[str] = []
@@ -84,7 +84,7 @@ def test_a_watch_of_some_tables_is_not_woken_by_others(log: Log) -> None:
     assert [change.table for change in taken(watch)] == ["node"]
 
 
-def test_a_watch_begins_behind_the_index_that_was_read(log: Log) -> None:
+def test_a_watch_starts_after_the_given_index(log: Log) -> None:
     for key in "abcd":
         log.do(Put(key, b"1"))
     assert [change.id for change in taken(log.store.watch(after=2))] == ["c", "d"]
@@ -110,7 +110,7 @@ def test_the_history_holds_a_bounded_number_of_changes_however_they_came(
     assert [change.id for change in taken(log.store.watch(after=1))] == ["c", "d", "e", "f"]
 
 
-def test_changes_of_one_entry_are_told_in_the_order_in_which_they_came_about(log: Log) -> None:
+def test_changes_of_one_entry_are_delivered_in_order(log: Log) -> None:
     log.do(Create(Lease(id="l", holder="me", ttl_s=5.0)), Put("leased", b"1", lease="l"))
     watch = log.store.watch()
     log.entry(*[Transaction((Put(key, b"2"),)) for key in ("a", "b", "leased", "c", "a", "d")])

@@ -21,7 +21,7 @@ def test_a_refused_write_changed_nothing(log: Log) -> None:
     assert log.store.without_effect(3, 9) == set()  # entries that are not applied yet are left out
 
 
-def test_of_what_is_forgotten_nothing_is_said(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_entries_before_the_history_are_not_reported(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watch_module, "HISTORY_CHANGES_MAX", 1)
     for version in (None, 7, None, 7):
         log.do(Put("a", b"1", expected=version))

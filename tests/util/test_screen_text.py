@@ -37,7 +37,7 @@ def test_colours_end_with_their_line_and_nothing_else_passes(printed: str, shown
     assert for_terminal(printed) == shown
 
 
-def test_the_words_alone() -> None:
+def test_one_line_removes_sequences_and_control_characters() -> None:
     assert one_line(f"{RED}error{RESET}: \x1b]0;title\x07why\r\nand\twhere") == "error: why  and where"
 
 

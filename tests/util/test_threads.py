@@ -14,7 +14,7 @@ def refuse(self: threading.Thread) -> None:
     raise RuntimeError("can't start new thread")
 
 
-async def test_work_is_done_in_place_where_no_thread_can_be_had(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_work_runs_inline_if_no_thread_can_be_started(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(trio._core._thread_cache, "THREAD_CACHE", trio._core._thread_cache.ThreadCache())
     assert await run_in_thread(threading.get_ident) != threading.get_ident()
     monkeypatch.setattr(trio._core._thread_cache, "THREAD_CACHE", trio._core._thread_cache.ThreadCache())
@@ -22,7 +22,7 @@ async def test_work_is_done_in_place_where_no_thread_can_be_had(monkeypatch: pyt
     assert await run_in_thread(threading.get_ident) == threading.get_ident()
 
 
-async def test_what_the_work_itself_raises_is_raised_and_it_is_done_once() -> None:
+async def test_a_runtime_error_from_the_work_is_raised_without_a_second_run() -> None:
     calls: list[str] = []
 
     def fail(word: str) -> None:

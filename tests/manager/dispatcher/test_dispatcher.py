@@ -49,7 +49,7 @@ class Talker:
         self.step()
 
 
-def test_complete_set_only_after_confirmation() -> None:
+def test_complete_set_is_sent_only_after_leadership_is_confirmed() -> None:
     talker = Talker()
     talker.say(Register("n1", "mine", NodeDescription("n1"), "127.0.0.1:7001"))
     effects = talker.step()
@@ -103,7 +103,7 @@ def test_changes_follow_the_complete_set() -> None:
     assert assignment.removed == (task.id,)
 
 
-def test_a_node_that_reports_how_it_was_stopped_long_ago_is_not_being_stopped_now() -> None:
+def test_a_shutdown_from_before_the_session_does_not_disconnect_the_node() -> None:
     """A node that was stopped while there was no quorum must not stay Disconnected after it returns."""
     talker = Talker()
     talker.register()
@@ -127,7 +127,7 @@ def test_a_node_that_reports_how_it_was_stopped_long_ago_is_not_being_stopped_no
 
 
 @pytest.mark.parametrize("state", [TaskState.PENDING, TaskState.ASSIGNED, TaskState.ORPHANED, TaskState.REMOVE])
-def test_agents_report_only_what_is_theirs_to_say(state: TaskState) -> None:
+def test_states_that_only_the_manager_may_set_are_ignored_in_reports(state: TaskState) -> None:
     talker = Talker()
     talker.register()
     talker.cluster.service(replicas=1, constraints=("node.hostname == n1",))
@@ -152,7 +152,7 @@ def test_a_report_on_another_nodes_task_is_ignored() -> None:
     assert talker.cluster.running() == [task]
 
 
-def test_many_statuses_are_few_transactions_and_acknowledged_when_all_are_written() -> None:
+def test_a_large_report_is_batched_and_acknowledged_once_fully_stored() -> None:
     talker = Talker()
     talker.register()
     talker.cluster.service(replicas=450, constraints=("node.hostname == n1",))
@@ -186,14 +186,14 @@ def test_overlong_texts_are_cut() -> None:
         (Register("n1", "other", NodeDescription(), "a"), "a node can only register under its own ID"),
     ],
 )
-def test_refused_registrations(register: Register, reason: str) -> None:
+def test_registration_under_another_id_is_refused(register: Register, reason: str) -> None:
     talker = Talker()
     talker.say(register)
     assert talker.heard(talker.step(), SessionEnded) == [SessionEnded(register.session, reason)]
     assert any(reason in said.text for said in talker.cluster.manager.take_narrations())
 
 
-def test_stranger_is_refused_and_too_many_registrations_are() -> None:
+def test_unknown_nodes_and_too_frequent_registrations_are_refused() -> None:
     talker = Talker()
     key = SessionKey("nobody", "s", "n2")
     talker.say(Register("nobody", "s", NodeDescription(), "a"), key)
@@ -209,14 +209,14 @@ def test_stranger_is_refused_and_too_many_registrations_are() -> None:
     assert len(talker.heard(talker.step(), Registered)) == 1
 
 
-def test_unknown_sessions_are_told_to_begin_again() -> None:
+def test_a_message_from_an_unknown_session_gets_session_ended() -> None:
     talker = Talker()
     talker.say(Beat("mine"))
     effects = talker.cluster.manager.effects(talker.cluster.moment)
     assert talker.heard(effects, SessionEnded) == [SessionEnded("mine", "the session is unknown to this leader")]
 
 
-def test_beats_are_answered_and_wake_nobody() -> None:
+def test_heartbeats_are_answered_without_waking_the_control_loops() -> None:
     talker = Talker()
     talker.register()
     assert talker.cluster.manager.feed(KEY, Beat("mine"), talker.cluster.moment) is False
@@ -224,7 +224,7 @@ def test_beats_are_answered_and_wake_nobody() -> None:
     assert talker.heard(effects, Beat) == [Beat("mine")]
 
 
-def test_a_broken_session_whose_dial_succeeds_is_no_death(cluster: MiniCluster) -> None:
+def test_a_node_that_accepts_connections_is_not_down_when_its_session_breaks(cluster: MiniCluster) -> None:
     cluster.service(replicas=3)
     cluster.run(1.0)
     before = {task.id for task in cluster.running()}
@@ -245,7 +245,7 @@ def test_a_broken_session_of_a_node_that_hangs_is_unknown_then_down_by_silence(c
     assert cluster.store.get(Node, "n2").status.state is NodeState.DOWN
 
 
-def test_node_that_is_stopped_in_good_order_gets_nothing_new(cluster: MiniCluster) -> None:
+def test_a_gracefully_stopping_node_gets_no_new_tasks(cluster: MiniCluster) -> None:
     """The replacements go elsewhere, although the stopping node is now the emptiest."""
     cluster.service(replicas=6)
     cluster.run(1.0)
@@ -260,7 +260,7 @@ def test_node_that_is_stopped_in_good_order_gets_nothing_new(cluster: MiniCluste
     assert cluster.store.get(Node, "n2").status.state is NodeState.DOWN
 
 
-def test_tasks_that_died_with_a_node_that_came_back_at_once_have_not_failed(cluster: MiniCluster) -> None:
+def test_tasks_lost_in_a_quick_node_restart_are_replaced_at_once(cluster: MiniCluster) -> None:
     cluster.service(replicas=3)
     cluster.run(1.0)
     cluster.edit_cluster(death_is_down=False)
@@ -279,7 +279,7 @@ def test_removed_node_loses_its_session(cluster: MiniCluster) -> None:
     assert cluster.agents["n2"].session == "" or cluster.agents["n2"].beat_at is None
 
 
-def test_watch_that_lost_changes_leads_to_complete_sets_again(cluster: MiniCluster) -> None:
+def test_the_manager_recovers_from_missed_store_changes(cluster: MiniCluster) -> None:
     cluster.programs["web"] = Program(ends=2.0, code=1)
     cluster.service(replicas=5)
     cluster.run(1.0)
@@ -294,7 +294,7 @@ def test_watch_that_lost_changes_leads_to_complete_sets_again(cluster: MiniClust
 # ----------------------------------------------------------------------------------------------------------- silence
 
 
-def test_silence_is_judged_at_the_second_look() -> None:
+def test_a_node_expires_only_at_the_recheck() -> None:
     clock = SilenceClock()
     clock.start("a", 0.0, 3.0)
     clock.reset("a", 1.0)
@@ -306,7 +306,7 @@ def test_silence_is_judged_at_the_second_look() -> None:
     assert clock.deadline is None
 
 
-def test_heard_between_the_looks_is_not_silent() -> None:
+def test_a_heartbeat_before_the_recheck_prevents_expiry() -> None:
     clock = SilenceClock()
     clock.start("a", 0.0, 3.0)
     clock.pop_expired(3.0)
@@ -316,14 +316,14 @@ def test_heard_between_the_looks_is_not_silent() -> None:
 
 
 @pytest.mark.parametrize("late_s", [OVERSLEPT_S + 0.01, 60.0])
-def test_who_overslept_judges_nobody(late_s: float) -> None:
+def test_a_late_check_restarts_all_timeouts(late_s: float) -> None:
     clock = SilenceClock()
     clock.start("a", 0.0, 3.0)
     assert clock.pop_expired(3.0 + late_s) == []
     assert clock.deadline == pytest.approx(6.0 + late_s)
 
 
-def test_gap_gives_a_full_new_period(cluster: MiniCluster) -> None:
+def test_a_reported_suspension_restarts_all_timeouts(cluster: MiniCluster) -> None:
     """All nodes, including the leader, are suspended for a minute."""
     cluster.service(replicas=3)
     cluster.run(1.0)
@@ -340,7 +340,7 @@ def test_gap_gives_a_full_new_period(cluster: MiniCluster) -> None:
     assert not any("down" in text for text in cluster.said)
 
 
-def test_sleep_that_nobody_announced_is_noticed(cluster: MiniCluster) -> None:
+def test_an_unreported_suspension_marks_no_node_down(cluster: MiniCluster) -> None:
     cluster.run(1.0)
     for name in cluster.agents:
         cluster.pause(name)

@@ -9,7 +9,7 @@ from tests.manager.minicluster import MiniCluster
 
 @pytest.mark.parametrize("limit", [{"max_per_node": 1}, {"cpus": 3}])
 @pytest.mark.parametrize("before", [3, 5])
-def test_slots_that_had_no_node_before_hold_up_nothing(cluster: MiniCluster, before: int, limit: dict) -> None:
+def test_slots_that_had_no_node_before_do_not_block_the_update(cluster: MiniCluster, before: int, limit: dict) -> None:
     service = cluster.service(replicas=before, **limit)
     cluster.run(1)
     cluster.respec(replicas=5, force=1, **limit)

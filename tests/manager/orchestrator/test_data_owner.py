@@ -26,7 +26,7 @@ def test_the_owner_follows_replicas_and_update_order(cluster: MiniCluster, repli
     assert {task.data_owner for task in cluster.tasks()} == {owner}
 
 
-def test_no_attempt_of_a_start_first_drain_waits_for_the_task_that_waits_for_it(cluster: MiniCluster) -> None:
+def test_start_first_drain_attempts_do_not_wait_for_the_old_tasks_volumes(cluster: MiniCluster) -> None:
     cluster.service("web", 1)
     cluster.run(5)
     (old,) = cluster.running()

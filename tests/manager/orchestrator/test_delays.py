@@ -26,7 +26,7 @@ def crashing(restart: RestartPolicy | None = None, healthy_s: float = 0.0, **set
     return cluster
 
 
-def test_where_nobody_gave_a_delay_it_doubles_up_to_half_a_minute() -> None:
+def test_the_default_delay_doubles_up_to_its_maximum() -> None:
     cluster = crashing(restart_delay_max_s=30.0)
     cluster.run(60.0)
     cluster.lead()  # a new leader continues the backoff
@@ -37,20 +37,20 @@ def test_where_nobody_gave_a_delay_it_doubles_up_to_half_a_minute() -> None:
     assert max(after - before for before, after in itertools.pairwise(times)) == pytest.approx(30.5, abs=0.2)
 
 
-def test_a_delay_that_was_given_stays() -> None:
+def test_a_configured_delay_does_not_grow() -> None:
     of_file, of_service = crashing(), crashing(RestartPolicy(delay_ns=2 * SECOND_NS), restart_delay_max_s=30.0)
     for cluster, delay in ((of_file, 1), (of_service, 2)):
         cluster.run(20.0)
         assert set(delays(cluster)) == {delay}
 
 
-def test_a_task_that_had_been_healthy_for_a_while_is_replaced_as_soon_as_the_first() -> None:
+def test_a_long_healthy_run_resets_the_backoff() -> None:
     cluster = crashing(healthy_s=12.0, restart_delay_max_s=30.0)
     cluster.run(20.0)
     assert set(delays(cluster)) == {1}
 
 
-def test_a_service_that_was_mended_waits_for_nothing() -> None:
+def test_a_spec_change_resets_the_backoff() -> None:
     cluster = crashing(restart_delay_max_s=30.0)
     cluster.run(40.0)  # the next attempt is half a minute away
     cluster.programs["web"] = Program()
@@ -63,7 +63,7 @@ def test_a_service_that_was_mended_waits_for_nothing() -> None:
     assert delays(cluster) == [1, 2, 4]
 
 
-def test_the_window_of_a_policy_does_not_count_what_was_spent_waiting() -> None:
+def test_delays_do_not_count_towards_the_restart_window() -> None:
     policy = RestartPolicy(max_attempts=4, window_ns=5 * SECOND_NS)
     cluster = crashing(policy, restart_delay_max_s=30.0)
     cluster.run(200.0)

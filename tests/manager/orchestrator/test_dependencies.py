@@ -39,7 +39,7 @@ def test_a_task_starts_as_soon_as_its_condition_is_met(condition, program, expec
     assert len(cluster.running("web")) == 2
 
 
-def test_it_is_prepared_meanwhile_and_a_new_leader_holds_it_back_as_well() -> None:
+def test_a_blocked_task_is_prepared_and_stays_blocked_under_a_new_leader() -> None:
     cluster = MiniCluster()
     cluster.programs["db"] = Program(starts_s=5.0)
     cluster.service("db", health=True)
@@ -53,7 +53,7 @@ def test_it_is_prepared_meanwhile_and_a_new_leader_holds_it_back_as_well() -> No
     assert started_after(cluster) < 1.5
 
 
-def test_what_failed_for_good_holds_back_until_it_is_mended_or_nobody_wants_it() -> None:
+def test_a_failed_dependency_blocks_until_fixed_and_a_missing_one_does_not() -> None:
     cluster = MiniCluster()
     cluster.run(0.5)
     cluster.programs["migrate"] = Program(ends=0.5, code=1)
@@ -102,7 +102,7 @@ def test_start_first_keeps_the_old_task_until_the_new_one_is_healthy() -> None:
     assert new.id != old.id
 
 
-def test_who_restarts_a_service_restarts_those_that_want_it_so_and_they_wait_for_it() -> None:
+def test_an_update_restarts_dependents_that_ask_for_it_once_it_is_healthy() -> None:
     cluster = MiniCluster()
     cluster.run(0.5)
     cluster.programs["db"] = Program(starts_s=2.0)

@@ -18,7 +18,9 @@ from tests.manager.minicluster import MiniCluster
 
 
 @pytest.mark.parametrize("loop", [Enforcer, Orphaner])
-def test_a_task_that_has_just_completed_is_not_given_up(cluster: MiniCluster, loop: type[Reconciler]) -> None:
+def test_a_task_that_has_just_completed_is_neither_rejected_nor_orphaned(
+    cluster: MiniCluster, loop: type[Reconciler]
+) -> None:
     cluster.service("web", 1)
     cluster.run(1.0)
     store = cluster.store

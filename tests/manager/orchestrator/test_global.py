@@ -53,7 +53,7 @@ def test_killed_node_gets_its_task_back_when_it_returns(cluster: MiniCluster) ->
     assert cluster.spread("agent") == {"n1": 1, "n2": 1, "n3": 1}
 
 
-def test_a_task_that_does_without_its_node_says_why_once(cluster: MiniCluster) -> None:
+def test_a_global_task_logs_once_why_it_left_its_node(cluster: MiniCluster) -> None:
     cluster.service("agent", None)
     cluster.run(0.1)
     cluster.kill("n2")
@@ -207,7 +207,7 @@ def test_start_first_with_a_failing_version_keeps_the_old_tasks(cluster: MiniClu
     assert versions(cluster) == ["newer", "newer"]
 
 
-def test_parallelism_and_delay(cluster: MiniCluster) -> None:
+def test_an_update_respects_parallelism_and_delay(cluster: MiniCluster) -> None:
     config = UpdateConfig(parallelism=2, delay_ns=4 * SECOND_NS)
     cluster.service(replicas=6, update=config)
     cluster.run(0.1)
@@ -220,7 +220,7 @@ def test_parallelism_and_delay(cluster: MiniCluster) -> None:
     assert versions(cluster).count("new") == 6
 
 
-def test_an_update_that_is_over_delays_no_other(cluster: MiniCluster) -> None:
+def test_a_completed_update_does_not_delay_the_next(cluster: MiniCluster) -> None:
     config = UpdateConfig(delay_ns=60 * SECOND_NS)
     cluster.service(replicas=1, update=config)
     cluster.run(0.1)

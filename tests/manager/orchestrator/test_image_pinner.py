@@ -44,7 +44,7 @@ def test_a_failed_update_to_a_newer_image_goes_back_to_the_pinned_one(cluster: M
     assert pins(cluster) == {"", "A"}
 
 
-def test_a_pinned_image_that_is_gone_is_replaced_and_the_leader_says_so(cluster: MiniCluster) -> None:
+def test_a_missing_pinned_image_is_replaced_and_logged_once(cluster: MiniCluster) -> None:
     running(cluster)
     give(cluster, lambda service: restarted(attrs.evolve(service, image_id="A")), 10.0)
     report(cluster, "B")

@@ -37,7 +37,7 @@ def test_each_slot_runs_once_and_no_more_at_a_time_than_allowed(max_concurrent, 
     assert ends_of(jobs.job, jobs.tasks("job")) == []  # otherwise it would count as a crash loop
 
 
-def test_more_slots_than_one_transaction_holds():
+def test_a_job_with_more_slots_than_fit_one_transaction_completes():
     jobs = Jobs(ReplicatedJobMode(250))
     jobs.run(3)
     assert (len(jobs.begun), jobs.most, jobs.progress.is_complete) == (250, 250, True)
@@ -54,7 +54,7 @@ def test_every_new_leader_goes_on_with_the_run(history):
     assert (jobs.most, jobs.progress.is_complete) == (2, True)
 
 
-def test_what_was_lost_with_a_node_runs_again_and_what_was_done_there_does_not():
+def test_only_unfinished_slots_of_a_lost_node_run_again():
     jobs = Jobs(ReplicatedJobMode(9, 3))
     jobs.run(1.5)
     (lost,) = jobs.on("n2", "job")
@@ -97,7 +97,7 @@ def test_a_new_run_begins_when_the_tasks_of_the_old_one_have_stopped():
         ({"task_template": OTHER_TASKS}, 2, {1, 2}),
     ],
 )
-def test_which_changes_run_it_again(change, runs, slots):
+def test_a_job_runs_again_only_if_its_template_or_size_changes(change, runs, slots):
     jobs = Jobs(ReplicatedJobMode(2))
     jobs.run(2)
     jobs.edit(**change)
@@ -129,7 +129,7 @@ def test_tasks_that_wait_for_room_get_it_in_turn():
     assert (jobs.most, jobs.progress.is_complete) == (3, True)
 
 
-def test_who_depends_on_a_job_waits_for_all_of_it():
+def test_a_dependent_waits_for_the_whole_job():
     jobs = Jobs(ReplicatedJobMode(3, 1))
     jobs.service("web", depends_on=(Dependency("job", DependencyCondition.COMPLETED),))
     jobs.run(2.5)
@@ -141,7 +141,7 @@ def test_who_depends_on_a_job_waits_for_all_of_it():
 # ---- schedules
 
 
-def test_it_runs_at_its_times_and_its_history_is_pruned():
+def test_a_scheduled_job_runs_on_time_and_its_history_is_pruned():
     jobs = Jobs(OFTEN)
     jobs.run(4.9)
     assert (jobs.begun, status_of(jobs.job).next_at) == ([], THREE)
@@ -150,7 +150,7 @@ def test_it_runs_at_its_times_and_its_history_is_pruned():
     assert len(jobs.tasks("job")) == 5
 
 
-def test_a_time_in_the_midst_of_a_run_is_skipped():
+def test_a_scheduled_time_during_a_run_is_skipped():
     jobs = Jobs(OFTEN, Program(ends=12.0))
     jobs.run(26)
     assert (jobs.runs, jobs.most) == (2, 1)
@@ -159,7 +159,7 @@ def test_a_time_in_the_midst_of_a_run_is_skipped():
 
 
 @pytest.mark.parametrize("rounds", range(4))
-def test_a_leader_that_dies_at_the_time_and_one_whose_clock_is_behind_make_one_run(rounds):
+def test_a_leader_change_at_the_scheduled_time_causes_exactly_one_run(rounds):
     jobs = Jobs(NIGHTLY)
     jobs.run(4.99)
     jobs.now += 0.02
@@ -181,7 +181,7 @@ def test_a_leader_that_dies_at_the_time_and_one_whose_clock_is_behind_make_one_r
         (OFTEN, -HOUR_S + 1, 1, THREE - HOUR_S + 20),
     ],
 )
-def test_clocks_that_jump(mode, jump_s, runs, next_at):
+def test_a_clock_jump_causes_at_most_one_run_and_keeps_a_valid_schedule(mode, jump_s, runs, next_at):
     jobs = Jobs(mode)
     jobs.run(7)
     jobs.ahead_s += jump_s
@@ -189,7 +189,7 @@ def test_clocks_that_jump(mode, jump_s, runs, next_at):
     assert (len(jobs.begun), status_of(jobs.job).next_at) == (runs, next_at)
 
 
-def test_a_change_neither_runs_it_nor_ends_its_run_and_an_order_runs_it_now():
+def test_a_scheduled_job_is_run_by_force_but_not_by_a_spec_change():
     jobs = Jobs(NIGHTLY)
     jobs.run(5.5)
     jobs.edit(task_template=OTHER_TASKS, mode=attrs.evolve(NIGHTLY, schedule="0 4 * * *"))
@@ -204,7 +204,7 @@ def test_a_change_neither_runs_it_nor_ends_its_run_and_an_order_runs_it_now():
     assert (status_of(jobs.job).next_at, jobs.job.update_status) == (THREE + HOUR_S, None)
 
 
-def test_times_that_pass_while_it_is_stopped_are_not_made_up_for():
+def test_times_missed_while_the_job_is_stopped_are_skipped():
     jobs = Jobs(OFTEN, Program(ends=3.0))
     jobs.run(6)
     jobs.order(stopped)
@@ -216,7 +216,7 @@ def test_times_that_pass_while_it_is_stopped_are_not_made_up_for():
     assert (jobs.runs, jobs.progress.is_complete) == (2, True)
 
 
-def test_a_node_that_comes_between_two_times_waits_for_the_next():
+def test_a_new_node_waits_for_the_next_scheduled_run():
     jobs = Jobs(GlobalJobMode(schedule=OFTEN.schedule))
     jobs.run(7)
     jobs.add_node("n4")

@@ -59,7 +59,7 @@ def test_a_drain_has_a_gap_unless_it_starts_first_also_across_a_change_of_leader
 
 
 @pytest.mark.parametrize("attempts", [0, 2])
-def test_the_old_task_stays_while_its_successors_crash_and_goes_once_the_service_is_mended(cluster, attempts):
+def test_the_old_task_keeps_running_until_a_successor_stops_crashing(cluster, attempts):
     old = one_task(cluster, restart=RestartPolicy(max_attempts=attempts))
     cluster.programs["web sleep"] = Program(ends=0.3, code=1)
     cluster.drain(old.node_id, UpdateOrder.START_FIRST)
@@ -150,7 +150,7 @@ def test_a_rebalance_respects_constraints_and_paused_nodes(cluster):
 
 @settings(max_examples=20, deadline=None)
 @given(replicas=st.integers(1, 12), zones=st.text("abc", min_size=2, max_size=5), by_zone=st.booleans())
-def test_tasks_go_where_the_plan_said_and_then_nothing_is_left_to_move(replicas, zones, by_zone):
+def test_a_rebalance_makes_the_planned_moves_and_a_second_makes_none(replicas, zones, by_zone):
     cluster = MiniCluster(len(zones), zones=zones)
     cluster.overlap_allowed = True
     update = UpdateConfig(parallelism=0, order=UpdateOrder.START_FIRST)

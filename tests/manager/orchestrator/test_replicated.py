@@ -50,7 +50,7 @@ def test_a_stopped_service_has_no_task_until_it_is_started(
     assert ran.isdisjoint(task.id for task in cluster.running())
 
 
-def test_what_ended_with_the_cluster_has_not_failed_when_its_agent_tells_of_it_again(cluster: MiniCluster) -> None:
+def test_an_exit_during_cluster_shutdown_is_no_failure_when_reported_again(cluster: MiniCluster) -> None:
     """After `down` and `up`, the agent reports the exit by SIGTERM again."""
     cluster.programs["web"] = Program(ends=0.5, code=143)
     cluster.service(restart=RestartPolicy(RestartCondition.NONE))
@@ -103,7 +103,7 @@ def test_scale_down_takes_from_the_fullest_and_up_reuses_the_lowest_numbers(clus
     assert {task.slot for task in cluster.running()} == {1, 2, 4, 5}
 
 
-def test_at_most_one_undecided_transaction_about_a_service(cluster: MiniCluster) -> None:
+def test_at_most_one_transaction_is_pending_per_service(cluster: MiniCluster) -> None:
     cluster.service(replicas=3)
     cluster.lag = 1.0
     for replicas in (4, 5, 6):
@@ -157,7 +157,7 @@ def test_a_failed_task_is_replaced_in_its_slot_after_the_delay(cluster: MiniClus
     assert [task.id for task in cluster.running()] == [new.id]
 
 
-def test_own_delay_counts_before_the_clusters(cluster: MiniCluster) -> None:
+def test_the_services_restart_delay_overrides_the_clusters(cluster: MiniCluster) -> None:
     cluster.programs["web"] = Program(ends=1.0, code=1)
     cluster.service(restart=RestartPolicy(delay_ns=4 * SECOND_NS))
     cluster.run(4.9)
@@ -194,7 +194,7 @@ NONE, ON_FAILURE, ANY = RestartCondition.NONE, RestartCondition.ON_FAILURE, Rest
         (ANY, 1, 8, 0, 9),  # more than the history limit would keep
     ],
 )
-def test_restart_policy(
+def test_restarts_follow_the_condition_attempts_and_window(
     cluster: MiniCluster, condition: RestartCondition, code: int, attempts: int, window_s: int, started: int | None
 ) -> None:
     cluster.programs["web"] = Program(ends=2.0, code=code)
@@ -212,7 +212,7 @@ def test_restart_policy(
     assert started is None or len(cluster.placed) == started
 
 
-def test_the_delay_between_attempts_is_no_part_of_the_window_whoever_sets_it(cluster: MiniCluster) -> None:
+def test_the_clusters_delay_does_not_count_towards_the_window(cluster: MiniCluster) -> None:
     """With a delay of five seconds, two attempts would never fall within a window of three."""
     cluster.edit_cluster(restart_delay_s=5.0)
     cluster.programs["web"] = Program(ends=0.2, code=1)
@@ -248,7 +248,7 @@ def test_killed_node_is_down_at_once_and_its_tasks_run_elsewhere_without_delay(c
     assert any(text.startswith("n2 down: its session ended") for text in cluster.said)
 
 
-def test_own_restart_delay_does_not_hold_up_what_was_lost_with_its_node(cluster: MiniCluster) -> None:
+def test_the_restart_delay_does_not_apply_to_tasks_lost_with_their_node(cluster: MiniCluster) -> None:
     cluster.service(replicas=3, restart=RestartPolicy(delay_ns=30 * SECOND_NS))
     cluster.run(1.0)
     cluster.kill("n2")
@@ -285,7 +285,7 @@ def test_paused_node_is_down_after_silence_and_its_processes_are_stopped_when_it
     assert cluster.store.get(Node, "n2").status.state is NodeState.READY
 
 
-def test_docker_profile_waits_after_a_death_and_never_dials() -> None:
+def test_docker_profile_waits_for_the_timeout_and_the_delay_after_a_death() -> None:
     cluster = MiniCluster(
         3,
         death_is_down=False,
@@ -353,7 +353,7 @@ def test_new_leader_disturbs_nothing_and_continues(cluster: MiniCluster) -> None
     assert [node.status.state for node in cluster.store.all(Node)] == [NodeState.READY] * 3
 
 
-def test_new_leader_finds_the_killed_one_by_dialling(cluster: MiniCluster) -> None:
+def test_new_leader_detects_a_killed_node_by_probing(cluster: MiniCluster) -> None:
     cluster.service(replicas=6)
     cluster.run(1.0)
     cluster.kill("n1")
@@ -379,7 +379,7 @@ def test_new_leader_counts_silence_from_the_change_and_twice_as_long(cluster: Mi
     assert len(cluster.running()) == 3
 
 
-def test_cluster_just_started_trusts_no_refused_dial_yet(cluster: MiniCluster) -> None:
+def test_refused_connections_are_ignored_just_after_a_cluster_start(cluster: MiniCluster) -> None:
     cluster.service(replicas=3)
     cluster.run(1.0)
     for name in ("n1", "n2", "n3"):
@@ -427,7 +427,7 @@ def test_history_is_kept_to_the_limit_and_lowering_it_prunes_at_once(cluster: Mi
         assert len([task for task in cluster.tasks() if task.slot == slot]) == 2
 
 
-def test_asked_twice_nothing_is_proposed_twice(cluster: MiniCluster) -> None:
+def test_reconciling_again_without_changes_proposes_nothing(cluster: MiniCluster) -> None:
     cluster.programs["flaky"] = Program(ends=3.0, code=1)
     cluster.service(replicas=4)
     cluster.service("flaky", 2)

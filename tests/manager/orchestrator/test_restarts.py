@@ -63,7 +63,7 @@ def test_a_failing_restart_keeps_the_version_and_goes_on_when_its_slot_recovers(
     assert before.isdisjoint(ids(cluster))
 
 
-def test_a_slot_that_failed_for_good_holds_up_the_restart_and_ends_the_wait(cluster: MiniCluster) -> None:
+def test_a_permanently_failed_slot_blocks_the_restart_and_ends_the_wait(cluster: MiniCluster) -> None:
     updated(cluster, restart=NEVER)
     cluster.programs["web new"] = CRASHES
     give(cluster, restarted, 20.0)

@@ -60,7 +60,7 @@ def test_a_failed_update_pauses_and_the_other_slots_run_on(cluster: MiniCluster,
     assert status.message == (f"update paused due to failure or early termination of task {name}: exit status 1")
 
 
-def test_a_paused_update_goes_on_with_other_tasks_and_not_with_another_count(cluster: MiniCluster) -> None:
+def test_a_paused_update_resumes_for_a_new_version_but_not_for_scaling(cluster: MiniCluster) -> None:
     running(cluster)
     deploy(cluster, "bad")
     cluster.run(5.0)
@@ -74,7 +74,7 @@ def test_a_paused_update_goes_on_with_other_tasks_and_not_with_another_count(clu
     assert status_of(cluster).state is UpdateState.COMPLETED
 
 
-def test_a_paused_update_that_is_ordered_again_begins_anew(cluster: MiniCluster) -> None:
+def test_a_paused_update_restarts_when_its_status_is_cleared(cluster: MiniCluster) -> None:
     running(cluster)
     deploy(cluster, "bad")
     cluster.run(5.0)
@@ -87,7 +87,7 @@ def test_a_paused_update_that_is_ordered_again_begins_anew(cluster: MiniCluster)
     assert status_of(cluster).state is UpdateState.COMPLETED
 
 
-def test_a_paused_update_is_over_when_nothing_old_is_left_and_all_runs(cluster: MiniCluster) -> None:
+def test_a_paused_update_completes_when_all_slots_recover(cluster: MiniCluster) -> None:
     cluster.service("web", 1, args=("old",))
     cluster.run(1.0)
     cluster.programs["web new"] = Program(ends=0.5, code=1)
@@ -102,7 +102,7 @@ def test_a_paused_update_is_over_when_nothing_old_is_left_and_all_runs(cluster: 
 
 
 @pytest.mark.parametrize("replicas", [3, None])
-def test_a_failed_update_goes_back(cluster: MiniCluster, replicas: int | None) -> None:
+def test_a_failed_update_is_rolled_back(cluster: MiniCluster, replicas: int | None) -> None:
     running(cluster, replicas)
     deploy(cluster, "bad", replicas, update=BACK)
     cluster.run(0.1)
@@ -124,7 +124,7 @@ def test_a_failing_rollback_pauses_and_is_not_rolled_back(cluster: MiniCluster) 
     assert web(cluster).spec.task_template.container_spec.args == ("old",)
 
 
-def test_without_a_spec_before_there_is_no_way_back(cluster: MiniCluster) -> None:
+def test_a_rollback_without_a_previous_spec_pauses_instead(cluster: MiniCluster) -> None:
     running(cluster)
     cluster.respec(replicas=3, args=("bad",), update=BACK)
     cluster.run(5.0)
@@ -132,7 +132,7 @@ def test_without_a_spec_before_there_is_no_way_back(cluster: MiniCluster) -> Non
     assert status_of(cluster).message.endswith("there is no previous spec to roll back to")
 
 
-def test_continue_replaces_every_task_whatever_becomes_of_it(cluster: MiniCluster) -> None:
+def test_failure_action_continue_replaces_every_task(cluster: MiniCluster) -> None:
     running(cluster)
     deploy(cluster, "bad", update=UpdateConfig(failure_action=FailureAction.CONTINUE))
     cluster.run(5.0)
@@ -142,9 +142,7 @@ def test_continue_replaces_every_task_whatever_becomes_of_it(cluster: MiniCluste
 
 @pytest.mark.parametrize(("ratio", "taken"), [(0.0, 1), (0.2, 1), (0.25, 2), (0.5, 3)])
 @pytest.mark.parametrize("leaders", [1, 9])
-def test_more_than_the_ratio_of_its_slots_must_fail_under_however_many_leaders(
-    ratio: float, taken: int, leaders: int
-) -> None:
+def test_an_update_pauses_above_the_failure_ratio_across_leader_changes(ratio: float, taken: int, leaders: int) -> None:
     """Each slot counts once, even though the history limit is below the number of attempts."""
     cluster = MiniCluster(3, task_history_limit=1)
     config = UpdateConfig(max_failure_ratio=ratio, delay_ns=SECOND_NS)
@@ -162,7 +160,9 @@ def test_more_than_the_ratio_of_its_slots_must_fail_under_however_many_leaders(
 
 
 @pytest.mark.parametrize(("monitor_s", "state"), [(5, UpdateState.PAUSED), (2, UpdateState.COMPLETED)])
-def test_a_task_is_watched_for_the_monitor_time(cluster: MiniCluster, monitor_s: int, state: UpdateState) -> None:
+def test_only_failures_within_the_monitor_period_count(
+    cluster: MiniCluster, monitor_s: int, state: UpdateState
+) -> None:
     running(cluster)
     cluster.programs["web bad"] = Program(ends=3.0, code=1)
     deploy(cluster, "bad", update=UpdateConfig(parallelism=0, monitor_ns=monitor_s * SECOND_NS))
@@ -174,7 +174,7 @@ def test_a_task_is_watched_for_the_monitor_time(cluster: MiniCluster, monitor_s:
 
 
 @pytest.mark.parametrize("bad", [Program(starts_s=9.0, ends=2.0, code=1), Program(ends=0.5, code=1)])
-def test_start_first_takes_no_task_away_for_one_that_fails(cluster: MiniCluster, bad: Program) -> None:
+def test_start_first_keeps_all_old_tasks_when_the_new_version_fails(cluster: MiniCluster, bad: Program) -> None:
     cluster.overlap_allowed = True
     running(cluster)
     cluster.programs["web bad"] = bad  # ends before it is healthy
@@ -186,7 +186,7 @@ def test_start_first_takes_no_task_away_for_one_that_fails(cluster: MiniCluster,
     assert len([task for task in cluster.tasks() if task.desired_state <= TaskState.RUNNING]) == 3
 
 
-def test_tasks_that_are_to_end_do_not_fail_by_completing(cluster: MiniCluster) -> None:
+def test_completing_is_no_failure_with_restart_on_failure(cluster: MiniCluster) -> None:
     running(cluster)
     cluster.programs["web job"] = Program(ends=0.5)
     deploy(cluster, "job", restart=RestartPolicy(RestartCondition.ON_FAILURE))
@@ -194,7 +194,7 @@ def test_tasks_that_are_to_end_do_not_fail_by_completing(cluster: MiniCluster) -
     assert status_of(cluster).state is UpdateState.COMPLETED
 
 
-def test_a_count_that_was_changed_meanwhile_survives_the_way_back(cluster: MiniCluster) -> None:
+def test_scaling_during_an_update_survives_its_rollback(cluster: MiniCluster) -> None:
     running(cluster)
     cluster.programs["web bad"] = Program(ends=3.0, code=1)
     deploy(cluster, "bad", update=BACK)
@@ -218,7 +218,7 @@ def test_an_update_is_rolled_back_by_hand_and_forward_again(cluster: MiniCluster
         assert status_of(cluster).state is UpdateState.ROLLBACK_COMPLETED
 
 
-def test_the_way_back_has_a_policy_of_its_own(cluster: MiniCluster) -> None:
+def test_a_rollback_uses_the_rollback_config(cluster: MiniCluster) -> None:
     at_once = UpdateConfig(parallelism=0)
     spec = attrs.evolve(make_spec("web", 3, args=("old",)), rollback_config=at_once)
     cluster.apply(Create(Service(id="id-web", spec=spec)))
@@ -260,7 +260,7 @@ def test_versions_that_never_come_up_do_not_pile_up_beside_the_old_one(cluster: 
 
 
 @pytest.mark.parametrize("second", ["bad", "worse"])
-def test_a_second_change_before_the_leader_saw_the_first_keeps_the_way_back(cluster: MiniCluster, second: str) -> None:
+def test_two_quick_changes_still_roll_back_to_the_running_version(cluster: MiniCluster, second: str) -> None:
     running(cluster)
     cluster.programs["web worse"] = cluster.programs["web bad"]
     deploy(cluster, "bad", update=BACK)

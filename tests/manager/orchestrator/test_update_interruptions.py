@@ -75,7 +75,7 @@ def one_slot(replicas: int | None) -> MiniCluster:
     ("version", "state", "left"),
     [("bad", UpdateState.ROLLBACK_COMPLETED, "old"), ("good", UpdateState.COMPLETED, "good")],
 )
-def test_the_replacement_of_a_lost_task_decides(
+def test_the_replacement_of_a_lost_task_decides_the_outcome(
     interrupt: Interruption, replicas: int | None, version: str, state: UpdateState, left: str
 ) -> None:
     cluster = one_slot(replicas)

@@ -284,7 +284,7 @@ def ended(service: Service) -> bool:
     config=UpdateConfig(delay_ns=SECOND_NS // 2),
     steps=[("renew_and_wait", 0.05), ("renew",)],
 )
-def test_where_nothing_fails_an_update_keeps_its_word_at_every_transaction(
+def test_without_failures_an_update_respects_its_config_at_every_transaction(
     seed: int,
     replicas: int | None,
     config: UpdateConfig,
@@ -310,7 +310,7 @@ def test_where_nothing_fails_an_update_keeps_its_word_at_every_transaction(
     config=UpdateConfig(parallelism=0, order=UpdateOrder.START_FIRST),
     steps=[("program", Program(rejected=True)), ("renew_and_wait", 0.0)],
 )
-def test_whatever_fails_an_update_is_over_once_nothing_old_is_left(
+def test_despite_failures_an_update_completes_only_without_outdated_tasks(
     seed: int,
     replicas: int | None,
     config: UpdateConfig,
