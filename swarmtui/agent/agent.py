@@ -16,10 +16,10 @@ import attrs
 import psutil
 import trio
 
+from swarmtui.agent.assignment_fence import AssignmentFence, DamagedState
 from swarmtui.agent.launcher.cgroups import enforcement
 from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.leader_session import LeaderSession
-from swarmtui.agent.order_fence import AssignmentFence, DamagedState
 from swarmtui.agent.port_drain import PortDrain
 from swarmtui.agent.reports import Reports
 from swarmtui.agent.session import SessionConnector, SessionLost

@@ -17,10 +17,10 @@ from swarmtui.objects.records import Task
 class TaskExecutor:
     """The `Executor` of a node, which runs both kinds of task."""
 
-    def __init__(self, around: TaskEnvironment, launcher: LauncherLink) -> None:
-        self._around, self._launcher = around, launcher
-        self._ports = Ports(*around.manifest.task_ports)
-        self._processes = ProcessExecutor(around, launcher, self._ports)
+    def __init__(self, env: TaskEnvironment, launcher: LauncherLink) -> None:
+        self._env, self._launcher = env, launcher
+        self._ports = Ports(*env.manifest.task_ports)
+        self._processes = ProcessExecutor(env, launcher, self._ports)
 
     async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> Workload:
         executor = self._containers if task.spec.is_container else self._processes
@@ -32,4 +32,4 @@ class TaskExecutor:
 
     @cached_property
     def _containers(self) -> Executor:
-        return ContainerExecutor(self._around, self._launcher, self._ports)
+        return ContainerExecutor(self._env, self._launcher, self._ports)

@@ -9,9 +9,9 @@ from pathlib import Path
 import trio
 
 from swarmtui.agent.agent import Agent
+from swarmtui.agent.assignment_fence import DamagedState
 from swarmtui.agent.launcher import bundle as launcher_program
 from swarmtui.agent.launcher.client import LauncherLink
-from swarmtui.agent.order_fence import DamagedState
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task_executor import TaskExecutor
 from swarmtui.datadir.output_directory import journal_directory
@@ -85,14 +85,14 @@ async def _run(opened: NodeDirectory, launcher: LauncherLink, handover: Handover
     events = Events(entry.name)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(watch_power, POWER_FD)
-        around = TaskEnvironment(manifest, entry, opened.path, os.environ)
+        env = TaskEnvironment(manifest, entry, opened.path, os.environ)
 
         def make_agent(connector: AgentConnector) -> Agent:
             return Agent(
                 node=entry,
                 cluster_id=manifest.id,
                 directory=opened.path,
-                executor=TaskExecutor(around, launcher),
+                executor=TaskExecutor(env, launcher),
                 connect=connector,
                 narrate=events.tell,
                 launcher=launcher,
@@ -100,7 +100,7 @@ async def _run(opened: NodeDirectory, launcher: LauncherLink, handover: Handover
 
         node = Node(opened, handover, events, make_agent)
         nursery.start_soon(_stop_on_signals, node)
-        journal_path = journal_directory(around.state_directory, entry.name)
+        journal_path = journal_directory(env.state_directory, entry.name)
         journal = NodeJournal(Journal(journal_path, manifest.raft.disk_reserve_bytes), events, node.answers)
         nursery.start_soon(journal.run)
         await node.run()

@@ -13,7 +13,7 @@ import trio
 import trio.testing
 
 from swarmtui.agent.agent import Agent
-from swarmtui.agent.order_fence import AssignmentFence, DamagedState
+from swarmtui.agent.assignment_fence import AssignmentFence, DamagedState
 from swarmtui.agent.reports import REPORTS_IN_FLIGHT_MAX, RESEND_S
 from swarmtui.agent.task.executor import Exit, TaskFailed
 from swarmtui.objects.dispatch import Assignment, Beat, ReportReceived, SessionEnded, StatusReport
@@ -475,7 +475,7 @@ async def test_an_order_of_a_new_term_that_cannot_be_written_is_not_obeyed(
         await w.session.order(make_task("t1"), term=3, index=7)
         await w.session.until_state("t1", TaskState.RUNNING)
         with monkeypatch.context() as patch:
-            patch.setattr("swarmtui.agent.order_fence._store", full)
+            patch.setattr("swarmtui.agent.assignment_fence._store", full)
             for _ in range(2):  # The retry is not applied either.
                 await w.session.order(term=4, index=8, complete=True)
                 with trio.fail_after(5):

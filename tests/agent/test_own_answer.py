@@ -11,8 +11,8 @@ from pathlib import Path
 import attrs
 import pytest
 
-from swarmtui.agent.containers.create import ContainerPlan
 from swarmtui.agent.containers.probe import make_container_probe
+from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.task.executor import TaskAction, Workload
 from swarmtui.agent.task.ports import is_free
 from swarmtui.objects.specs import HealthConfig, PortConfig

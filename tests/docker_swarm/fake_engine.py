@@ -59,7 +59,7 @@ def write_context(config: Path, name: str, host: str) -> None:
     )
 
 
-class FakeEngine(FakeState):
+class FakeSwarmEngine(FakeState):
     """A fake Engine API. `swarm_info` overrides fields of `Swarm` in /info; `intercept` may answer a request first."""
 
     def __init__(self, directory: Path, context: str) -> None:
@@ -234,7 +234,7 @@ class FakeHandler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def handle(self) -> None:
-        self.engine: FakeEngine = self.server.engine
+        self.engine: FakeSwarmEngine = self.server.engine
         with self.engine.changed:
             if self.engine.fault == "disconnected":
                 return
@@ -283,7 +283,7 @@ class FakeHandler(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def serving(server: socketserver.ThreadingTCPServer, engine: FakeEngine) -> Iterator[None]:
+def serving(server: socketserver.ThreadingTCPServer, engine: FakeSwarmEngine) -> Iterator[None]:
     server.engine, server.daemon_threads = engine, True
     threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
     with server:
@@ -295,9 +295,9 @@ def serving(server: socketserver.ThreadingTCPServer, engine: FakeEngine) -> Iter
 
 
 @contextmanager
-def fake_engine(context: str = "prod") -> Iterator[FakeEngine]:
+def fake_engine(context: str = "prod") -> Iterator[FakeSwarmEngine]:
     with tempfile.TemporaryDirectory(prefix="fake-", dir="/tmp") as directory:  # socket paths must be short
-        engine = FakeEngine(Path(directory), context)
+        engine = FakeSwarmEngine(Path(directory), context)
         server = socketserver.ThreadingUnixStreamServer(str(engine.socket), FakeHandler)
         server.socket.listen(socket.SOMAXCONN)
         with serving(server, engine):
@@ -305,7 +305,7 @@ def fake_engine(context: str = "prod") -> Iterator[FakeEngine]:
 
 
 @pytest.fixture
-def fake_swarm(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeEngine]:
+def fake_swarm(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeSwarmEngine]:
     if shutil.which("docker") is None:
         pytest.skip("docker is not installed")
     with fake_engine() as engine:

@@ -66,7 +66,7 @@ def test_without_a_subreaper_an_orphan_needs_the_tasks_session_or_mark(monkeypat
     table = Table({pid: Process(pid, parent, session, session, pid, False) for pid, parent, session, _ in rows})
     monkeypatch.setattr(launcher_trees, "ADOPTS_ORPHANS", False)
     monkeypatch.setattr(launcher_trees, "os", SimpleNamespace(getpid=lambda: 50))
-    monkeypatch.setattr(launcher_trees, "mark_of", {row[0]: row[3] for row in rows}.get)
+    monkeypatch.setattr(launcher_trees, "read_mark", {row[0]: row[3] for row in rows}.get)
     found = launcher_trees.members(launcher_trees.Root(60, "c/n/t", 60), [], 50, table)
     assert sorted(process.pid for process in found) == [60, 61, 62, 63]
 

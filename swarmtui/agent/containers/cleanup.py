@@ -23,22 +23,22 @@ from swarmtui.storage.files import replace_file
 REMOVAL = "swarmtui.engine.removal"
 
 
-async def register_removal(engine: Engine, around: TaskEnvironment, run: str, launcher: LauncherLink) -> None:
+async def register_removal(engine: Engine, env: TaskEnvironment, run: str, launcher: LauncherLink) -> None:
     """Have the launcher remove the containers of this `run` of the node when the node dies.
 
     Call this before creating each container, because the launcher may have been restarted. If it raises LauncherLost or
     LauncherRefused, do not create the container.
     """
-    labels = {CLUSTER: around.manifest.id, NODE: around.node.id, RUN: run}
+    labels = {CLUSTER: env.manifest.id, NODE: env.node.id, RUN: run}
     await launcher.run_at_death(removal_command(engine.address, labels))
 
 
-def record_engine(engine: Engine, around: TaskEnvironment, config: Mapping[str, Any]) -> None:
+def record_engine(engine: Engine, env: TaskEnvironment, config: Mapping[str, Any]) -> None:
     """Record the engine's address for `down`. If this raises OSError, do not create the container."""
-    if read_text_or_empty(around.directory / ENGINE_NAME) != engine.address:
-        replace_file(around.directory / ENGINE_NAME, engine.address.encode(), durable=False)
+    if read_text_or_empty(env.directory / ENGINE_NAME) != engine.address:
+        replace_file(env.directory / ENGINE_NAME, engine.address.encode(), durable=False)
     if any("Labels" in mount.get("VolumeOptions", {}) for mount in config["HostConfig"]["Mounts"]):
-        record_volume_engine(around.state_directory, engine.address)
+        record_volume_engine(env.state_directory, engine.address)
 
 
 def removal_command(address: str, labels: Mapping[str, str]) -> list[str]:

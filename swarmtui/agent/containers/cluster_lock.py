@@ -15,9 +15,9 @@ LOCK_PAUSE_S = 0.01
 
 
 @contextlib.asynccontextmanager
-async def cluster_lock(around: TaskEnvironment) -> AsyncIterator[None]:
+async def cluster_lock(env: TaskEnvironment) -> AsyncIterator[None]:
     """Hold an exclusive lock on the directory that contains all nodes. Raises OSError."""
-    descriptor = os.open(around.directory.parent, os.O_RDONLY | os.O_CLOEXEC)
+    descriptor = os.open(env.directory.parent, os.O_RDONLY | os.O_CLOEXEC)
     try:
         while True:
             try:

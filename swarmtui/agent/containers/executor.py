@@ -13,8 +13,8 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.containers.create import ContainerPlan, add_secrets, make_config, set_image
 from swarmtui.agent.containers.lifecycle import ContainerWorkload, retry_while_engine_down
+from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config, set_image
 from swarmtui.agent.containers.reuse import StoppedContainers
 from swarmtui.agent.containers.volumes import add_slot_volumes, writable_volumes
 from swarmtui.agent.launcher.client import LauncherLink
@@ -38,12 +38,12 @@ from swarmtui.util.threads import run_in_thread
 class ContainerExecutor:
     """The `Executor` for containers. `ports` is the allocator that all tasks of the node share."""
 
-    def __init__(self, around: TaskEnvironment, launcher: LauncherLink, ports: Ports) -> None:
-        self._around, self._launcher, self._ports = around, launcher, ports
+    def __init__(self, env: TaskEnvironment, launcher: LauncherLink, ports: Ports) -> None:
+        self._env, self._launcher, self._ports = env, launcher, ports
         self._run = secrets.token_hex(8)
-        self._tasks = around.directory / "tasks"
+        self._tasks = env.directory / "tasks"
         self._engine: Engine | None = None
-        self._stopped = StoppedContainers(around)
+        self._stopped = StoppedContainers(env)
 
     async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> ContainerWorkload:
         engine = self._find_engine()
@@ -59,16 +59,16 @@ class ContainerExecutor:
         taken: list[int] = []
         try:
             ports = self._choose_ports(task, taken)
-            config = make_config(task, self._around, self._run, ports, image)
+            config = make_config(task, self._env, self._run, ports, image)
             set_image(config, reference)
             add_secrets(config, task, directory.path, image)
-            add_slot_volumes(config, task, self._around, image)
+            add_slot_volumes(config, task, self._env, image)
         except BaseException:
             self._release(taken)
             raise
         plan = ContainerPlan(
             task,
-            container_name(task, self._around.manifest),
+            container_name(task, self._env.manifest),
             config,
             directory.path,
             ports,
@@ -81,7 +81,7 @@ class ContainerExecutor:
             plan,
             engine,
             self._launcher,
-            self._around,
+            self._env,
             on_progress,
             functools.partial(self._release, taken),
             self._stopped,
@@ -102,7 +102,7 @@ class ContainerExecutor:
             and await _find_image_id(engine, task.image_id)
         ):
             spec = attrs.evolve(spec, image=task.image_id)
-        image = await have_images(engine, spec, self._around.environment, on_progress)
+        image = await have_images(engine, spec, self._env.shell_variables, on_progress)
         # The containerd store gives each platform variant its own ID, but cannot look up an image by that ID.
         return (
             spec.image,
@@ -116,13 +116,13 @@ class ContainerExecutor:
         if check is None or check.test[:1] == (Kind.OUTPUT,):
             return check
         return attrs.evolve(
-            check, test=tuple(expand_templates(word, task, self._around.node, 0, str) for word in check.test)
+            check, test=tuple(expand_templates(word, task, self._env.node, 0, str) for word in check.test)
         )
 
     def _find_engine(self) -> Engine:
         if self._engine is None:
             try:
-                self._engine = Engine(find_engine(self._around.environment))
+                self._engine = Engine(find_engine(self._env.shell_variables))
             except NoEngine as error:
                 raise TaskRejected(str(error)) from None
         return self._engine

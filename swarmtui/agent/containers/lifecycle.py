@@ -20,12 +20,12 @@ import attrs
 import trio
 
 from swarmtui.agent.containers.cleanup import record_engine, register_removal
-from swarmtui.agent.containers.create import ContainerPlan
 from swarmtui.agent.containers.hooks import run_hooks
 from swarmtui.agent.containers.naming import take_name
 from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.probe import make_container_probe
+from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.reuse import ReusedContainer, StoppedContainers
 from swarmtui.agent.containers.volumes import check_volumes, kill_abandoned_users
 from swarmtui.agent.launcher.cgroups import out_of_memory
@@ -94,12 +94,12 @@ class ContainerWorkload:
         plan: ContainerPlan,
         engine: Engine,
         launcher: LauncherLink,
-        around: TaskEnvironment,
+        env: TaskEnvironment,
         on_progress: OnProgress,
         release: Callable[[], None],
         stopped: StoppedContainers,
     ) -> None:
-        self._plan, self._engine, self._launcher, self._around = plan, engine, launcher, around
+        self._plan, self._engine, self._launcher, self._env = plan, engine, launcher, env
         self._on_progress, self._release = on_progress, release
         self._stopped = stopped
         self._reused: ReusedContainer | None = None
@@ -150,8 +150,8 @@ class ContainerWorkload:
 
     async def start(self) -> int:
         try:
-            record_engine(self._engine, self._around, self._plan.config)
-            await register_removal(self._engine, self._around, self._plan.config["Labels"][RUN], self._launcher)
+            record_engine(self._engine, self._env, self._plan.config)
+            await register_removal(self._engine, self._env, self._plan.config["Labels"][RUN], self._launcher)
         except (OSError, LauncherLost, LauncherRefused) as error:
             raise TaskFailed(f"cannot create the container: {error}") from None
         try:
@@ -225,7 +225,7 @@ class ContainerWorkload:
 
     async def _copy_synced(self) -> None:
         task = self._plan.task
-        listed = read_synced(self._around.state_directory, task.service_name, self._plan.image_id)
+        listed = read_synced(self._env.state_directory, task.service_name, self._plan.image_id)
         if places := outside_binds(listed, task.spec.container_spec.mounts):
             try:
                 with tempfile.TemporaryFile(dir=self._plan.directory) as archive:
@@ -246,20 +246,20 @@ class ContainerWorkload:
             raise
 
     async def _create(self) -> str:
-        await check_volumes(self._engine, self._plan.task, self._plan.config, self._around)
-        await kill_abandoned_users(self._engine, self._plan.task, self._plan.config, self._around)
-        self._networking = await prepare_networking(self._engine, self._around, self._plan)
+        await check_volumes(self._engine, self._plan.task, self._plan.config, self._env)
+        await kill_abandoned_users(self._engine, self._plan.task, self._plan.config, self._env)
+        self._networking = await prepare_networking(self._engine, self._env, self._plan)
         if self._reused is not None:
             return self._reused.id
         config, spec = self._networking.add_to(self._plan.config), self._plan.task.spec
         try:
-            return await create_container(self._engine, self._plan.name, config, spec, self._around)
+            return await create_container(self._engine, self._plan.name, config, spec, self._env)
         except EngineRefused as error:
             earlier = await self._engine.containers({TASK: self._plan.task.id}) if error.status == 409 else []
             if not earlier:
                 raise
             await self._engine.remove(earlier[0])  # An earlier request succeeded, but its response was lost.
-            return await create_container(self._engine, self._plan.name, config, spec, self._around)
+            return await create_container(self._engine, self._plan.name, config, spec, self._env)
 
     # ---- running ----
 

@@ -11,7 +11,7 @@ import attrs
 import trio
 
 from swarmtui.agent.containers.cluster_lock import cluster_lock
-from swarmtui.agent.containers.create import ContainerPlan
+from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, read_bridges, wait_until_forwarded
@@ -80,7 +80,7 @@ class Networking:
 
 
 async def prepare_networking(
-    engine: Engine, around: TaskEnvironment, plan: ContainerPlan, *, as_service: bool = True, cluster_runs: bool = True
+    engine: Engine, env: TaskEnvironment, plan: ContainerPlan, *, as_service: bool = True, cluster_runs: bool = True
 ) -> Networking:
     """Create the missing networks and return the container's settings. Raises EngineRefused, EngineAway and OSError.
 
@@ -88,24 +88,24 @@ async def prepare_networking(
     """
     spec = plan.task.spec.container_spec
     if service := shared_service(spec.network_mode):
-        peer = await _wait_for_peer(engine, prefix_of(plan.stack) + service, around.manifest.id)
+        peer = await _wait_for_peer(engine, prefix_of(plan.stack) + service, env.manifest.id)
         return Networking(CONTAINER_MODE + peer.id, peer=peer)
     if spec.network_mode:
         return Networking(spec.network_mode)
     if not cluster_runs:
         return await _external_networking(engine, plan)
     endpoints, bridge = {}, ""
-    async with cluster_lock(around):
+    async with cluster_lock(env):
         for one in spec.attachments:
-            network = await ensure_network(engine, one.network, around.manifest, plan.stack)
-            identity = _service_identity(one, plan, around) if as_service else {}
+            network = await ensure_network(engine, one.network, env.manifest, plan.stack)
+            identity = _service_identity(one, plan, env) if as_service else {}
             endpoints[network["Name"]] = _endpoint(one, plan) | identity
             # Keep other projects' containers from reaching our processes, unless the whole project uses their network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge(network)
         if bridge:
-            _register_bridge(bridge, around.state_directory, plan.stack)
-    hosts = await _hosts_file(bridge, around, plan) if bridge else None
+            _register_bridge(bridge, env.state_directory, plan.stack)
+    hosts = await _hosts_file(bridge, env, plan) if bridge else None
     return Networking(next(iter(endpoints)), endpoints, hosts)
 
 
@@ -126,11 +126,11 @@ def _endpoint(one: NetworkAttachment, plan: ContainerPlan) -> dict[str, Any]:
     return without_empty({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
 
 
-def _service_identity(one: NetworkAttachment, plan: ContainerPlan, around: TaskEnvironment) -> dict[str, Any]:
+def _service_identity(one: NetworkAttachment, plan: ContainerPlan, env: TaskEnvironment) -> dict[str, Any]:
     task = plan.task
     names = [*names_within(plan.stack, task.service_name), *plan.config["Labels"].get(ALIASES_LABEL, "").split()]
     if task.slot and not plan.stack:
-        names.append(compose_container_name(task.service_name, task.slot, around.manifest))
+        names.append(compose_container_name(task.service_name, task.slot, env.manifest))
     addresses = {"IPv4Address": one.ipv4_address, "IPv6Address": one.ipv6_address, "LinkLocalIPs": one.link_local_ips}
     aliases = list(dict.fromkeys((*names, *one.aliases)))
     return without_empty({"Aliases": aliases, "IPAMConfig": without_empty(addresses), "MacAddress": one.mac_address})
@@ -143,11 +143,11 @@ def _register_bridge(bridge: str, directory: Path, stack: str) -> None:
         replace_file(file_of(directory, BRIDGE_NAME, stack), " ".join((*known, bridge)).encode(), durable=False)
 
 
-async def _hosts_file(bridge: str, around: TaskEnvironment, plan: ContainerPlan) -> HostsFile:
+async def _hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerPlan) -> HostsFile:
     gateway = bridge.partition("/")[0]
-    await wait_until_forwarded(around.state_directory, gateway, plan.stack)
+    await wait_until_forwarded(env.state_directory, gateway, plan.stack)
     links = plan.task.spec.container_spec.links
-    hosts = HostsFile(plan.directory / "hosts", around.state_directory, gateway, plan.stack, links)
+    hosts = HostsFile(plan.directory / "hosts", env.state_directory, gateway, plan.stack, links)
     hosts.make(plan.config["HostConfig"].get("ExtraHosts") or ())
     return hosts
 

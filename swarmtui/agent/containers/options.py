@@ -33,7 +33,7 @@ ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR, GW_PRIORIT
 
 
 async def create_container(
-    engine: Engine, name: str, config: Mapping[str, Any], task: TaskSpec, around: TaskEnvironment
+    engine: Engine, name: str, config: Mapping[str, Any], task: TaskSpec, env: TaskEnvironment
 ) -> str:
     """Create the container and return its ID. Raises EngineRefused, EngineAway and OSError."""
     spec = task.container_spec
@@ -41,7 +41,7 @@ async def create_container(
     options = {mount.target: mount.engine_options for mount in spec.mounts}
     mounts = [with_options(entry, options.get(entry["Target"], {})) for entry in config["HostConfig"]["Mounts"]]
     body = with_options(await _with_mounts(engine, config, mounts, spec.mounts), _reservation(task))
-    body["Env"] = with_proxies(body["Env"], engine.address, around.environment)
+    body["Env"] = with_proxies(body["Env"], engine.address, env.shell_variables)
     for field, service in shared_namespaces(spec.engine_options).items():
         body = with_options(
             body, {field: f"container:{await _wait_for_container(engine, service, body['Labels'], _RUNNING)}"}
@@ -49,10 +49,10 @@ async def create_container(
     if VOLUMES_FROM in spec.engine_options:
         body, inherited = await _with_volumes_from(engine, body, spec)
         mounts += inherited
-    body = await with_state_hidden(engine, body, mounts, around.state_directory)
+    body = await with_state_hidden(engine, body, mounts, env.state_directory)
     container = await engine.create(name, body, spec.platform)
     try:
-        await confirm_volumes(engine, spec, config, around.manifest)
+        await confirm_volumes(engine, spec, config, env.manifest)
     except (EngineAway, EngineRefused):
         await engine.remove(container)
         raise

@@ -7,7 +7,7 @@ from functools import partial
 
 import trio
 
-from swarmtui.agent.containers.create import ContainerPlan
+from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.processes.probes import Probe, make_builtin_probe
 from swarmtui.agent.task.port_probes import NotConnected, NothingListens
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused

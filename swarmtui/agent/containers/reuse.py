@@ -13,9 +13,9 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.agent.containers.create import ContainerPlan
 from swarmtui.agent.containers.hidden_state import hidden_directories_exist
 from swarmtui.agent.containers.naming import take_name
+from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.ports import is_free
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
@@ -48,9 +48,9 @@ class _StartedTask:
 class StoppedContainers:
     """The stopped containers that one node keeps for reuse."""
 
-    def __init__(self, around: TaskEnvironment) -> None:
-        self._around = around
-        self._links = around.directory / LINKS_NAME
+    def __init__(self, env: TaskEnvironment) -> None:
+        self._env = env
+        self._links = env.directory / LINKS_NAME
         self._started: dict[str, _StartedTask] = {}  # keyed by task ID
         shutil.rmtree(self._links, ignore_errors=True)
 
@@ -101,13 +101,13 @@ class StoppedContainers:
 
     async def _list_slot_containers(self, engine: Engine, task: Task) -> list[Json]:
         """List the slot's containers on all nodes, newest first."""
-        return await engine.list_containers({CLUSTER: self._around.manifest.id, SLOT: slot_key(task)})
+        return await engine.list_containers({CLUSTER: self._env.manifest.id, SLOT: slot_key(task)})
 
     def _settings(self, plan: ContainerPlan) -> object:
         """Return the settings that must be unchanged for a container to be reused."""
         task = plan.task
         templated = [plan.config.get(key) for key in ("Env", "Entrypoint", "Cmd", "WorkingDir")]
-        token = recreate_token(self._around.state_directory, task.service_name)
+        token = recreate_token(self._env.state_directory, task.service_name)
         return (
             without_values(task.spec.container_spec),
             task.spec.resources,

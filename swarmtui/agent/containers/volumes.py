@@ -44,14 +44,12 @@ def is_own_volume(mount: Mount) -> bool:
     return is_named_volume(mount) and not mount.external
 
 
-def engine_mount(mount: Mount, around: TaskEnvironment) -> Json:
+def engine_mount(mount: Mount, env: TaskEnvironment) -> Json:
     """Convert a mount to an entry of `HostConfig.Mounts`. Raises TaskRejected.
 
     `check_volumes` may later change the volume's name in the entry.
     """
-    mount = rewrite_mount(
-        mount, lambda path: os.path.normpath(resolve_path(path, around.state_directory, around.manifest))
-    )
+    mount = rewrite_mount(mount, lambda path: os.path.normpath(resolve_path(path, env.state_directory, env.manifest)))
     if mount.type is MountType.BIND and not os.path.lexists(mount.source):
         if not mount.create_source:
             raise TaskRejected(f"mount source {mount.source} does not exist, and create_host_path is false")
@@ -63,15 +61,15 @@ def engine_mount(mount: Mount, around: TaskEnvironment) -> Json:
         "ReadOnly": mount.read_only,
     }
     if is_own_volume(mount):
-        entry |= _cluster_volume_fields(own_name(mount.source, around.manifest), around)
+        entry |= _cluster_volume_fields(own_name(mount.source, env.manifest), env)
     if mount.driver or mount.driver_opts:
         driver = {"Name": mount.driver or "local", "Options": dict(mount.driver_opts)}
         entry.setdefault("VolumeOptions", {})["DriverConfig"] = driver
     return entry
 
 
-def _cluster_volume_fields(name: str, around: TaskEnvironment) -> Json:
-    return {"Source": name, "VolumeOptions": {"Labels": {CLUSTER: around.manifest.id}}}
+def _cluster_volume_fields(name: str, env: TaskEnvironment) -> Json:
+    return {"Source": name, "VolumeOptions": {"Labels": {CLUSTER: env.manifest.id}}}
 
 
 def _make_directory(path: str) -> None:
@@ -87,7 +85,7 @@ def _make_directory(path: str) -> None:
             raise TaskRejected(f"cannot create mount source {path}: {error.strerror or error}") from None
 
 
-def add_slot_volumes(config: Json, task: Task, around: TaskEnvironment, image: Mapping[str, Any]) -> None:
+def add_slot_volumes(config: Json, task: Task, env: TaskEnvironment, image: Mapping[str, Any]) -> None:
     """Replace the container's anonymous volumes with the slot's volumes. Raises TaskRejected."""
     mounts = config["HostConfig"]["Mounts"]
     taken = {
@@ -96,15 +94,15 @@ def add_slot_volumes(config: Json, task: Task, around: TaskEnvironment, image: M
     of_image = {_normalize_target(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
     mounts += [{"Type": "volume", "Source": "", "Target": target} for target in sorted(of_image - taken)]
     anonymous = [mount for mount in mounts if not mount["Source"]]
-    token = volumes_token(around.state_directory, task.service_name)
+    token = volumes_token(env.state_directory, task.service_name)
     for mount in anonymous:
         key = slot_volume_key(slot_name(task), _normalize_target(mount["Target"]))
-        name = own_name(f"{key}.{task.service_id[:8]}", around.manifest) + (f".{token[:8]}" if token else "")
+        name = own_name(f"{key}.{task.service_id[:8]}", env.manifest) + (f".{token[:8]}" if token else "")
         try:
-            adopted = "" if token else claim_volume(around.state_directory, key, name)
+            adopted = "" if token else claim_volume(env.state_directory, key, name)
         except OSError as error:
             raise TaskRejected(f"cannot look up its volume at {mount['Target']}: {error}") from None
-        mount.update({"Source": adopted} if adopted else _cluster_volume_fields(name, around))
+        mount.update({"Source": adopted} if adopted else _cluster_volume_fields(name, env))
 
 
 def _normalize_target(target: str) -> str:
@@ -125,7 +123,7 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
     )
 
 
-async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, Any], around: TaskEnvironment) -> None:
+async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
     """Kill containers of dead nodes that still write to this task's private volumes.
 
     A dead node's launcher may not have removed them yet, or may have died too. Call this after `check_volumes`. Raises
@@ -134,11 +132,11 @@ async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, 
     private = [one.key for one in writable_volumes(task.spec.container_spec, config) if one.is_private_to(task)]
     if not private:
         return
-    labels = {CLUSTER: around.manifest.id, SERVICE: task.service_name}
+    labels = {CLUSTER: env.manifest.id, SERVICE: task.service_name}
     users = await engine.list_containers(labels, volume=private, status=["running", "paused"])
     # Read the claims after listing the containers: a live task holds its claim for longer than its container runs.
-    claims = await run_in_thread(read_claims, around.directory.parent, task.service_name)
-    living = {around.node.id, *(claim.node_id for claim in claims)}
+    claims = await run_in_thread(read_claims, env.directory.parent, task.service_name)
+    living = {env.node.id, *(claim.node_id for claim in claims)}
     for user in users:
         if (node_id := user["Labels"].get(NODE)) and node_id not in living:  # Containers of `run` have no node.
             with contextlib.suppress(EngineRefused):  # The container has just exited.
@@ -166,25 +164,25 @@ def can_recreate(volume: Json, cluster_id: str) -> bool:
     return is_own and bool(bound_device(_driver_name(volume), volume.get("Options") or {}))
 
 
-async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], around: TaskEnvironment) -> None:
+async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
     """Find or create the named volumes, and write their names into `config`.
 
     A missing external volume is an error, because the engine would create it empty. Raises EngineRefused, EngineAway
     and OSError.
     """
     for mount, entry in _named_entries(task.spec.container_spec, config):
-        volume = await find_volume(engine, mount, around.manifest)
+        volume = await find_volume(engine, mount, env.manifest)
         if volume.owner is None and mount.must_exist:
             raise EngineRefused(404, missing_volume_text(mount.source))
         if volume.owner is Owner.THIS_CLUSTER and mount.external:
-            keep_volume(around.state_directory, volume.name)
-        await refuse_if_in_use(engine, around.manifest, [volume])
-        is_removed = await _remove_if_outdated(engine, volume.name, entry, around.manifest)
+            keep_volume(env.state_directory, volume.name)
+        await refuse_if_in_use(engine, env.manifest, [volume])
+        is_removed = await _remove_if_outdated(engine, volume.name, entry, env.manifest)
         if not mount.external:
             if volume.owner is None or is_removed:
-                volume = await create_volume(engine, mount, entry, around)
+                volume = await create_volume(engine, mount, entry, env)
             entry["Source"] = volume.name
-            entry.setdefault("VolumeOptions", {})["Labels"] = volume_labels(mount, volume.name, around.manifest)
+            entry.setdefault("VolumeOptions", {})["Labels"] = volume_labels(mount, volume.name, env.manifest)
 
 
 async def confirm_volumes(engine: Engine, spec: ContainerSpec, config: Mapping[str, Any], manifest: Manifest) -> None:
@@ -202,19 +200,19 @@ def _named_entries(spec: ContainerSpec, config: Mapping[str, Any]) -> list[tuple
     return [(mount, entries[mount.target]) for mount in spec.mounts if is_named_volume(mount)]
 
 
-async def create_volume(engine: Engine, mount: Mount, entry: Json, around: TaskEnvironment) -> NamedVolume:
+async def create_volume(engine: Engine, mount: Mount, entry: Json, env: TaskEnvironment) -> NamedVolume:
     """Create a named volume unless it exists. Raises EngineRefused, EngineAway and OSError.
 
     The engine reports success even if another client has just taken the name, so the labels are checked after each
     attempt.
     """
-    record_volume_engine(around.state_directory, engine.address)
-    async with cluster_lock(around):
+    record_volume_engine(env.state_directory, engine.address)
+    async with cluster_lock(env):
         for _ in range(CREATE_ATTEMPTS_MAX):
-            volume = await find_volume(engine, mount, around.manifest)
+            volume = await find_volume(engine, mount, env.manifest)
             if volume.owner is not None:
                 return volume
-            options = {**entry.get("VolumeOptions", {}), "Labels": volume_labels(mount, volume.name, around.manifest)}
+            options = {**entry.get("VolumeOptions", {}), "Labels": volume_labels(mount, volume.name, env.manifest)}
             labelled = with_options({"VolumeOptions": options}, mount.engine_options)
             await engine.create_volume(volume.name, labelled["VolumeOptions"])
     raise EngineRefused(409, f"volume {volume.name} was deleted as soon as it was created")

@@ -36,11 +36,11 @@ NO_PROCESS = "cannot start a process: too many are running (see ulimit -u, pids.
 class ProcessExecutor:
     """The `Executor` for processes."""
 
-    def __init__(self, around: TaskEnvironment, launcher: LauncherLink, ports: Ports | None = None) -> None:
-        self._around = around
+    def __init__(self, env: TaskEnvironment, launcher: LauncherLink, ports: Ports | None = None) -> None:
+        self._env = env
         self._launcher = launcher
-        self._ports = ports or Ports(*around.manifest.task_ports)
-        self._tasks = around.directory / "tasks"
+        self._ports = ports or Ports(*env.manifest.task_ports)
+        self._tasks = env.directory / "tasks"
 
     async def prepare(
         self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress = silent
@@ -55,7 +55,7 @@ class ProcessExecutor:
         try:
             directory = TaskDirectory(self._tasks, task.id)
             output = directory.make_with_output()
-            make_task_credentials(self._around, directory.private)
+            make_task_credentials(self._env, directory.private)
             stop_signal = signals.Signals[check_signal(task.spec.container_spec.stop_signal)]
         except ValueError as error:
             raise TaskRejected(str(error)) from None
@@ -64,7 +64,7 @@ class ProcessExecutor:
         port = self._choose_port(task)
         release = functools.partial(self._ports.release, port)
         try:
-            program = make_program(task, self._around, port, directory.private, addresses)
+            program = make_program(task, self._env, port, directory.private, addresses)
         except BaseException:
             release()
             raise

@@ -27,7 +27,7 @@ def credentials_directory(private: Path) -> Path:
     return private / CREDENTIALS_NAME
 
 
-def make_task_credentials(around: TaskEnvironment, private: Path) -> None:
+def make_task_credentials(env: TaskEnvironment, private: Path) -> None:
     """Create or refresh the credentials directory. It is not synced, since no task survives a reboot. Raises OSError.
 
     The certificate is omitted if the node has none, as in an older version's cluster before its next `up`.
@@ -35,10 +35,10 @@ def make_task_credentials(around: TaskEnvironment, private: Path) -> None:
     task_credentials = credentials_directory(private)
     for directory in (task_credentials, task_credentials / "ca"):
         directory.mkdir(mode=0o700, exist_ok=True)
-    if not _link(task_credentials / MANIFEST_NAME, around.state_directory / MANIFEST_NAME):
-        replace_file(task_credentials / MANIFEST_NAME, encode_json(around.manifest).encode(), durable=False)
-    _link(task_credentials / CERTIFICATE_NAME, around.directory / CERTIFICATE_NAME)
-    authority = around.directory / AUTHORITY_NAME
+    if not _link(task_credentials / MANIFEST_NAME, env.state_directory / MANIFEST_NAME):
+        replace_file(task_credentials / MANIFEST_NAME, encode_json(env.manifest).encode(), durable=False)
+    _link(task_credentials / CERTIFICATE_NAME, env.directory / CERTIFICATE_NAME)
+    authority = env.directory / AUTHORITY_NAME
     if authority.is_file():
         replace_file(task_credentials / "ca" / AUTHORITY_NAME, authority.read_bytes(), durable=False)
 

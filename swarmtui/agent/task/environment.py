@@ -48,7 +48,7 @@ class TaskEnvironment:
     manifest: Manifest
     node: NodeEntry
     directory: Path  # the node's directory, .swarmtui/nodes/NAME
-    environment: Mapping[str, str]
+    shell_variables: Mapping[str, str]
 
     @property
     def state_directory(self) -> Path:
@@ -87,16 +87,14 @@ class Program:
     volumes: tuple[WritableVolume, ...] = ()
 
 
-def make_program(
-    task: Task, around: TaskEnvironment, port: int, private: Path, addresses: Mapping[str, str]
-) -> Program:
+def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, addresses: Mapping[str, str]) -> Program:
     """Expand templates, merge the environment and locate the executable. Raises TaskRejected."""
     container = task.spec.container_spec
     if not container.args:
         raise TaskRejected("the service has no command")
 
     account = find_account(container.user) if container.user and can_switch_user() else None
-    volumes = Volumes(around.state_directory, container.labels)
+    volumes = Volumes(env.state_directory, container.labels)
     try:
         own = volumes.make(container)
         if account is not None:
@@ -106,25 +104,25 @@ def make_program(
         raise TaskRejected(f"cannot create the task's volumes: {error.strerror or error}") from None
 
     def fill(text: str) -> str:
-        return expand_templates(text, task, around.node, port, volumes.path)
+        return expand_templates(text, task, env.node, port, volumes.path)
 
-    shell = _inheritable_variables(with_saved_shell(around.state_directory, around.environment))
-    dotenv = _read_default_env(around.env_file, shell)
-    hidden = {SECRETS_VARIABLE, *withheld(around.state_directory)}
+    shell = _inheritable_variables(with_saved_shell(env.state_directory, env.shell_variables))
+    dotenv = _read_default_env(env.env_file, shell)
+    hidden = {SECRETS_VARIABLE, *withheld(env.state_directory)}
     environ = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden}
     secrets = private.with_name(SECRETS_NAME)
     if container.secrets or container.configs:
         environ[SECRETS_VARIABLE] = str(secrets)
         if account is not None:
-            chown_secrets(account, secrets, around.state_directory)
-    environ.update(_swarmtui_variables(task, around, port, private, addresses) | volume_variables)
+            chown_secrets(account, secrets, env.state_directory)
+    environ.update(_swarmtui_variables(task, env, port, private, addresses) | volume_variables)
     environ.update(account_variables(account) if account is not None else {})
     for entry in container.env:
         key, _, value = entry.partition("=")
         environ[key] = with_real_paths(fill(value), container, secrets)
-    environ[MARK] = mark_for(around.manifest.id, around.node.id, task.id)
+    environ[MARK] = mark_for(env.manifest.id, env.node.id, task.id)
     environ["PATH"] = _with_interpreter_directory(environ.get("PATH", os.defpath))
-    cwd = resolve_path(fill(container.dir), around.state_directory, around.manifest)
+    cwd = resolve_path(fill(container.dir), env.state_directory, env.manifest)
     if not os.path.isdir(cwd):
         raise TaskRejected(f"working directory {cwd} does not exist")
     argv = [fill(argument) for argument in container.args]
@@ -208,16 +206,16 @@ def _read_default_env(path: Path, shell: Mapping[str, str]) -> EnvFile:
 
 
 def _swarmtui_variables(
-    task: Task, around: TaskEnvironment, port: int, private: Path, addresses: Mapping[str, str]
+    task: Task, env: TaskEnvironment, port: int, private: Path, addresses: Mapping[str, str]
 ) -> dict[str, str]:
     """Return the variables that swarmtui sets for a task."""
     own = {
-        "SWARMTUI_NODE": around.node.name,
+        "SWARMTUI_NODE": env.node.name,
         "SWARMTUI_SERVICE": task.service_name,
         "SWARMTUI_SLOT": str(task.slot),
         "SWARMTUI_TASK_DIR": str(private),
         "SWARMTUI_CLUSTER": str(private / CREDENTIALS_NAME),
-        "SWARMTUI_NODE_STATE": str(around.node_state),
+        "SWARMTUI_NODE_STATE": str(env.node_state),
         "PYTHONUNBUFFERED": "1",
     }
     if task.ports:

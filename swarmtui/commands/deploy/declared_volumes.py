@@ -18,22 +18,22 @@ from swarmtui.objects.specs import Mount
 CHECK_LIMIT_S = 10.0
 
 
-async def compare_volumes(mounts: Iterable[Mount], around: TaskEnvironment) -> tuple[list[str], list[str]]:
+async def compare_volumes(mounts: Iterable[Mount], env: TaskEnvironment) -> tuple[list[str], list[str]]:
     """Return errors and warnings. Both are empty if the engine is unreachable; each task checks again when it
     starts.
     """
     errors, warnings = [], []
     with trio.move_on_after(CHECK_LIMIT_S), contextlib.suppress(NoEngine, NotReached):
-        async with engine_at(find_engine(around.environment)) as engine:
+        async with engine_at(find_engine(env.shell_variables)) as engine:
             for mount in mounts:
-                entry = engine_mount(mount, around)
-                name = (await find_volume(engine, mount, around.manifest)).name
+                entry = engine_mount(mount, env)
+                name = (await find_volume(engine, mount, env.manifest)).name
                 volume = await engine.volume(name)
                 if volume is None and mount.must_exist:
                     errors.append(missing_volume_text(name))
                 if volume is None or not has_other_driver(volume, entry):
                     continue
-                if can_recreate(volume, around.manifest.id):
+                if can_recreate(volume, env.manifest.id):
                     warnings.append(
                         f"volume {name} will get its new driver options at the next start when it is not in use"
                     )

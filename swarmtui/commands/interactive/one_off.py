@@ -78,19 +78,19 @@ def one_off(
     service: ServiceSpec, command: Sequence[str], project: Project, shell: Mapping[str, str]
 ) -> Iterator[Program]:
     """Yield the program to start: `command`, or the service's own if that is empty. Raises CannotRun."""
-    around = project.surroundings(shell)
+    env = project.surroundings(shell)
     private = Path(tempfile.mkdtemp(prefix="swarmtui-run-"), PRIVATE_NAME)
     try:
         private.mkdir(mode=0o700)
         write_files(private.with_name(SECRETS_NAME), project.files)
         task = _make_task(service, command)
         if project.manifest is not None:
-            make_task_credentials(around, private)
-        program = make_program(task, around, _choose_port(service, around.manifest), private, project.addresses)
+            make_task_credentials(env, private)
+        program = make_program(task, env, _choose_port(service, env.manifest), private, project.addresses)
         left_out = {MARK, *(() if project.manifest is not None else CLUSTER_VARIABLES)}
-        env = {key: value for key, value in program.env.items() if key not in left_out}
+        variables = {key: value for key, value in program.env.items() if key not in left_out}
         argv = (*program.argv[:-1], *command) if command else program.argv  # keep any wrapper that switches the user
-        yield attrs.evolve(program, argv=argv, env=env)
+        yield attrs.evolve(program, argv=argv, env=variables)
     except TaskRejected as error:
         raise CannotRun(str(error)) from None
     finally:

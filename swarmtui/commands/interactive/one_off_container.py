@@ -18,11 +18,11 @@ import attrs
 import trio
 
 from swarmtui.agent.containers.cleanup import record_engine, removal_command
-from swarmtui.agent.containers.create import ContainerPlan, add_secrets, make_config
 from swarmtui.agent.containers.executor import have_images
 from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
 from swarmtui.agent.containers.networks import prepare_networking
 from swarmtui.agent.containers.options import create_container
+from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config
 from swarmtui.agent.containers.volumes import check_volumes
 from swarmtui.agent.task.executor import OnProgress, TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
@@ -57,9 +57,9 @@ async def one_off_container(
     service: ServiceSpec, request: Request, project: Project, shell: Mapping[str, str], tell: OnProgress
 ) -> AsyncIterator[tuple[Engine, str]]:
     """Create the container without starting it, and yield its engine and ID. Raises CannotRun."""
-    around = project.surroundings(shell)
+    env = project.surroundings(shell)
     task = Task(id=new_id(), service_id=new_id(), service_name=service.name, spec=service.task_template)
-    labels = {CLUSTER: around.manifest.id or task.id, TASK: task.id}
+    labels = {CLUSTER: env.manifest.id or task.id, TASK: task.id}
     ports = (
         () if not request.publishes_ports else tuple(one for one in service.endpoint_spec.ports if _can_publish(one))
     )
@@ -67,23 +67,23 @@ async def one_off_container(
         with scratch_directory(project.base, "run") as private:
             async with engine_at(find_engine(shell)) as engine:
                 image = await have_images(engine, task.spec.container_spec, shell, tell)
-                config = _apply_request(make_config(task, around, "", ports, image), request, labels)
+                config = _apply_request(make_config(task, env, "", ports, image), request, labels)
                 write_files(Path(private, SECRETS_NAME), project.files)
                 add_secrets(config, task, Path(private), image)
-                name = f"{around.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"
+                name = f"{env.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"
                 if project.manifest is not None:
-                    record_engine(engine, around, config)
-                await check_volumes(engine, task, config, around)
+                    record_engine(engine, env, config)
+                await check_volumes(engine, task, config, env)
                 networking = await prepare_networking(
                     engine,
-                    around,
+                    env,
                     ContainerPlan(task, name, config, Path(private), ports, None),
                     as_service=bool(ports),
-                    cluster_runs=running_host(around.state_directory) is not None,
+                    cluster_runs=running_host(env.state_directory) is not None,
                 )
                 config = networking.added_to(config)
                 async with _removed_afterwards(engine.address, labels, private):
-                    container = await create_container(engine, name, config, task.spec, around)
+                    container = await create_container(engine, name, config, task.spec, env)
                     await networking.connect(engine, container)
                     yield engine, container
     except (NoEngine, NotReached, TaskRejected, OSError) as error:

@@ -30,31 +30,31 @@ async def report_taken_names(context: Context, deployment: Deployment) -> None:
     manifest = deployment.manifest
     services = [one for one in deployment.plan.services.values() if one.task_template.is_container]
     node = manifest.nodes[0]
-    around = TaskEnvironment(manifest, node, Layout(deployment.plan.directory).node(node.name).directory, {})
+    env = TaskEnvironment(manifest, node, Layout(deployment.plan.directory).node(node.name).directory, {})
     notes = []
     with trio.move_on_after(CHECK_LIMIT_S), suppress(NoEngine, EngineAway, EngineRefused, OSError):
         async with aclosing(Engine(find_engine(context.place.environment))) as engine:
             for mount in named_mounts(services):
                 if manifest.uses_compose_names and not mount.external:
-                    notes += await _volume_notes(engine, mount, around, running=deployment.was_running)
+                    notes += await _volume_notes(engine, mount, env, running=deployment.was_running)
             notes += await _network_name_notes(engine, manifest, services)
             notes += await _container_name_notes(engine, manifest, services)
     for note in notes:
         context.out.show(Note(note))
 
 
-async def _volume_notes(engine: Engine, mount: Mount, around: TaskEnvironment, *, running: bool) -> list[str]:
+async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, running: bool) -> list[str]:
     """Report a volume with an unusual name. This repeats at each start, or a backup script would save the wrong
     volume.
     """
-    volume, usual = await find_volume(engine, mount, around.manifest), compose_name(mount.source, around.manifest)
+    volume, usual = await find_volume(engine, mount, env.manifest), compose_name(mount.source, env.manifest)
     if running and volume.owner is not None:
         return []
     if not running and volume.owner is None:  # two new clusters may compete for the name, so create the volume now
-        volume = await create_volume(engine, mount, engine_mount(mount, around), around)
+        volume = await create_volume(engine, mount, engine_mount(mount, env), env)
     if volume.name == usual:
         return []
-    if (owner := await volume_owner(engine, usual, around.manifest)) is None:
+    if (owner := await volume_owner(engine, usual, env.manifest)) is None:
         return [f"volume {mount.source} is named {volume.name}, because {usual} was taken when it was created"]
     taken = f"volume {usual} was created by {owner.value}, so this cluster uses {volume.name}"
     return [f"{taken}; to use {usual}, set it as the `name` of {mount.source} under the top-level `volumes`"]

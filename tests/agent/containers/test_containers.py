@@ -67,11 +67,11 @@ async def executor(root: Path, engine: OwnEngine) -> AsyncIterator[ContainerExec
     directory = root / ".swarmtui" / "nodes" / NODE.name
     directory.mkdir(parents=True, exist_ok=True)
     manifest = Manifest(id=f"{zlib.crc32(bytes(root)):08x}", name="dev", profile="fast", created_at=0.0, nodes=(NODE,))
-    around = TaskEnvironment(manifest, NODE, directory, {**os.environ, "DOCKER_HOST": engine.address})
+    task_env = TaskEnvironment(manifest, NODE, directory, {**os.environ, "DOCKER_HOST": engine.address})
     link = start_launcher("test")
     async with trio.open_nursery() as nursery:
         await nursery.start(link.run, nothing)
-        yield ContainerExecutor(around, link, Ports(*manifest.task_ports))
+        yield ContainerExecutor(task_env, link, Ports(*manifest.task_ports))
         nursery.cancel_scope.cancel()
     if not engine.names(f"label=swarmtui.cluster={manifest.id}"):
         await remove_all_containers([directory], manifest.id, print)

@@ -30,12 +30,12 @@ def engine() -> AsyncMock:
 async def create(engine: AsyncMock, directory: Path, keys: str) -> Json:
     """Return the HostConfig that is sent for a service with these keys."""
     task = project(f"services: {{web: {{image: web, {keys}}}}}").services["web"].task_template
-    around = Mock(
-        manifest=MANIFEST, state_directory=directory / ".swarmtui", environment={"DOCKER_CONFIG": str(directory)}
+    task_env = Mock(
+        manifest=MANIFEST, state_directory=directory / ".swarmtui", shell_variables={"DOCKER_CONFIG": str(directory)}
     )
-    mounts = [engine_mount(mount, around) for mount in task.container_spec.mounts]
+    mounts = [engine_mount(mount, task_env) for mount in task.container_spec.mounts]
     config = {"Env": [], "HostConfig": {"Mounts": mounts, "Tmpfs": {}}}
-    await create_container(engine, "web", config, task, around)
+    await create_container(engine, "web", config, task, task_env)
     return engine.create.call_args.args[1]["HostConfig"]
 
 

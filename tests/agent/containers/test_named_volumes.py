@@ -90,11 +90,11 @@ async def mounted(
     engine: Any, root: Path, manifest: Manifest, mount: Mount = DATA, meanwhile: Callable[[], object] = lambda: None
 ) -> str:
     """Return the name of the volume that a container gets. `meanwhile` runs while the container is being created."""
-    around = TaskEnvironment(manifest, NODE, root / manifest.id / "nodes" / "n1", {})
-    around.directory.mkdir(parents=True, exist_ok=True)
+    task_env = TaskEnvironment(manifest, NODE, root / manifest.id / "nodes" / "n1", {})
+    task_env.directory.mkdir(parents=True, exist_ok=True)
     task = make_task("t1", spec=TaskSpec(ContainerSpec("db", mounts=(mount,)), runtime=Runtime.CONTAINER))
-    config = {"HostConfig": {"Mounts": [engine_mount(mount, around)]}}
-    await check_volumes(engine, task, config, around)
+    config = {"HostConfig": {"Mounts": [engine_mount(mount, task_env)]}}
+    await check_volumes(engine, task, config, task_env)
     meanwhile()
     await confirm_volumes(engine, task.spec.container_spec, config, manifest)
     return str(config["HostConfig"]["Mounts"][0]["Source"])

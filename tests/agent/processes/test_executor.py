@@ -153,13 +153,13 @@ async def test_a_fixed_target_port_is_the_tasks_port(tmp_path: Path) -> None:
 @asynccontextmanager
 async def node(root: Path) -> AsyncIterator[tuple[Agent, LauncherLink, FakeSession]]:
     """Run an agent with a real launcher. The test plays the leader."""
-    around, connector = surroundings(root), FakeConnector()
+    task_env, connector = surroundings(root), FakeConnector()
     link = start_launcher("test")
     agent = Agent(
         node=NODE,
-        cluster_id=around.manifest.id,
-        directory=around.directory,
-        executor=ProcessExecutor(around, link),
+        cluster_id=task_env.manifest.id,
+        directory=task_env.directory,
+        executor=ProcessExecutor(task_env, link),
         connect=connector,
         narrate=Stories(),
         launcher=link,

@@ -28,24 +28,24 @@ def private(root: Path) -> tuple[TaskEnvironment, Path]:
 
 
 def test_a_task_finds_the_managers_and_the_certificate_for_tasks(tmp_path: Path) -> None:
-    around, place = private(tmp_path)
+    task_env, place = private(tmp_path)
     (tmp_path / ".swarmtui" / "cluster.json").write_text(encode_json(MANIFEST))
-    make_task_credentials(around, place)
+    make_task_credentials(task_env, place)
     found = find_cluster(str(place / "cluster"))
     assert read_manifest(found) == MANIFEST
     assert (found / "task.pem").read_text() == "for tasks"
     assert (found / "ca" / "ca.pem").read_text() == "the authority"
     assert sorted(path.name for path in found.iterdir()) == ["ca", "cluster.json", "task.pem"]
-    (around.directory / "task.pem").write_text("renewed")
+    (task_env.directory / "task.pem").write_text("renewed")
     assert (found / "task.pem").read_text() == "renewed"  # A running task sees the renewal.
     assert found.stat().st_mode & 0o777 == 0o700
 
 
 def test_managers_that_join_later_are_found_too(tmp_path: Path) -> None:
-    around, place = private(tmp_path)
+    task_env, place = private(tmp_path)
     manifest = tmp_path / ".swarmtui" / "cluster.json"
     manifest.write_text(encode_json(MANIFEST))
-    make_task_credentials(around, place)
+    make_task_credentials(task_env, place)
     later = attrs.evolve(MANIFEST, nodes=(NODE, attrs.evolve(NODE, id="x" * 25, name="n9")))
     manifest.write_text(encode_json(later))
     assert read_manifest(place / "cluster") == later
@@ -53,13 +53,13 @@ def test_managers_that_join_later_are_found_too(tmp_path: Path) -> None:
 
 
 def test_it_is_made_anew_with_a_renewed_certificate_and_without_any_if_there_is_none(tmp_path: Path) -> None:
-    around, place = private(tmp_path)
-    make_task_credentials(around, place)
+    task_env, place = private(tmp_path)
+    make_task_credentials(task_env, place)
     assert read_manifest(place / "cluster") == MANIFEST, "what the node was born with, where there is nothing newer"
-    (around.directory / "task.pem").write_text("renewed")
-    make_task_credentials(around, place)
+    (task_env.directory / "task.pem").write_text("renewed")
+    make_task_credentials(task_env, place)
     assert (place / "cluster" / "task.pem").read_text() == "renewed"
-    (around.directory / "task.pem").unlink()
+    (task_env.directory / "task.pem").unlink()
     (place / "cluster" / "task.pem").unlink()
-    make_task_credentials(around, place)
+    make_task_credentials(task_env, place)
     assert not (place / "cluster" / "task.pem").exists()

@@ -34,32 +34,32 @@ def task_of(*args: str, env: tuple[str, ...] = (), **more: Any) -> Task:
     return make_task("t1", spec=TaskSpec(container_spec=container), **more)
 
 
-def make(task: Task, around: TaskEnvironment, port: int = 0, addresses: dict[str, str] | None = None) -> Program:
-    return make_program(task, around, port, around.directory / "tasks/t1/private", addresses or {})
+def make(task: Task, task_env: TaskEnvironment, port: int = 0, addresses: dict[str, str] | None = None) -> Program:
+    return make_program(task, task_env, port, task_env.directory / "tasks/t1/private", addresses or {})
 
 
 def test_later_wins(tmp_path: Path) -> None:
     (tmp_path / ".env").write_text("A=env file\nB=env file\nPORT=1\n")
-    around = surroundings(tmp_path, A="shell", B="shell", C="shell", PORT="0", SWARMTUI_SLOT="9")
-    env = make(task_of(env=("B=service", "GREETING=slot {{.Task.Slot}}")), around, port=20_001).env
+    task_env = surroundings(tmp_path, A="shell", B="shell", C="shell", PORT="0", SWARMTUI_SLOT="9")
+    env = make(task_of(env=("B=service", "GREETING=slot {{.Task.Slot}}")), task_env, port=20_001).env
     assert (env["A"], env["B"], env["C"]) == ("env file", "service", "shell")
     assert (env["PORT"], env["SWARMTUI_SLOT"], env["GREETING"]) == ("20001", "1", "slot 1")
-    assert make(task_of(env=("PORT=7",)), around, port=20_001).env["PORT"] == "7"
+    assert make(task_of(env=("PORT=7",)), task_env, port=20_001).env["PORT"] == "7"
 
 
 def test_swarmtuis_own(tmp_path: Path) -> None:
-    around = surroundings(tmp_path, SWARMTUI_TASK="outer", SWARMTUI_OLD_ADDR="outer")
+    task_env = surroundings(tmp_path, SWARMTUI_TASK="outer", SWARMTUI_OLD_ADDR="outer")
     task = task_of(ports=(PortConfig(8080),))
-    env = make(task, around, addresses={"web": "127.0.0.1:8080", "my-api": "127.0.0.1:9090"}).env
+    env = make(task, task_env, addresses={"web": "127.0.0.1:8080", "my-api": "127.0.0.1:9090"}).env
     own = {key: value for key, value in env.items() if key.startswith("SWARMTUI_")}
     assert own == {
         "SWARMTUI_NODE": "n1",
         "SWARMTUI_SERVICE": "web",
         "SWARMTUI_SLOT": "1",
         "SWARMTUI_TASK": "c1/node1/t1",
-        "SWARMTUI_TASK_DIR": str(around.directory / "tasks/t1/private"),
-        "SWARMTUI_CLUSTER": str(around.directory / "tasks/t1/private/cluster"),
-        "SWARMTUI_NODE_STATE": str(around.directory / "agent.json"),
+        "SWARMTUI_TASK_DIR": str(task_env.directory / "tasks/t1/private"),
+        "SWARMTUI_CLUSTER": str(task_env.directory / "tasks/t1/private/cluster"),
+        "SWARMTUI_NODE_STATE": str(task_env.directory / "agent.json"),
         "SWARMTUI_WEB_ADDR": "127.0.0.1:8080",
         "SWARMTUI_MY_API_ADDR": "127.0.0.1:9090",
     }
@@ -96,17 +96,17 @@ def test_an_unknown_template_is_refused(tmp_path: Path, text: str) -> None:
 
 
 def test_programs_are_found_in_the_tasks_own_path_and_directory(tmp_path: Path) -> None:
-    around = surroundings(tmp_path)
+    task_env = surroundings(tmp_path)
     tool = tmp_path / "bin" / "tool"
     tool.parent.mkdir()
     tool.write_text("#!/bin/sh\n")
     tool.chmod(0o755)
     (tmp_path / "sub").mkdir()
-    assert make(task_of("tool", env=(f"PATH={tmp_path}/bin",)), around).argv[0] == str(tool)
-    assert make(task_of("./bin/tool"), around).argv[0] == f"{tmp_path}/./bin/tool"
-    program = make(task_of("../bin/tool", dir="sub"), around)
+    assert make(task_of("tool", env=(f"PATH={tmp_path}/bin",)), task_env).argv[0] == str(tool)
+    assert make(task_of("./bin/tool"), task_env).argv[0] == f"{tmp_path}/./bin/tool"
+    program = make(task_of("../bin/tool", dir="sub"), task_env)
     assert (program.cwd, program.argv[0]) == (f"{tmp_path}/sub", f"{tmp_path}/sub/../bin/tool")
-    assert make(task_of(), around).cwd == str(tmp_path)
+    assert make(task_of(), task_env).cwd == str(tmp_path)
 
 
 @pytest.mark.parametrize(
@@ -135,8 +135,8 @@ def test_a_bad_line_of_env_is_left_out_and_named(tmp_path: Path) -> None:
 
 
 def test_programs_of_swarmtui_run_under_its_own_interpreter(tmp_path: Path) -> None:
-    around = surroundings(tmp_path)
-    program = make(task_of("python", "-m", "swarmtui.demo.web"), around)
+    task_env = surroundings(tmp_path)
+    program = make(task_of("python", "-m", "swarmtui.demo.web"), task_env)
     assert program.argv == (
         sys.executable,
         "-P",
@@ -144,7 +144,7 @@ def test_programs_of_swarmtui_run_under_its_own_interpreter(tmp_path: Path) -> N
         "swarmtui.demo.web",
     )
     assert "PYTHONPATH" not in program.env  # `swarmtui lock` would pass it on to the user's program.
-    other = make(task_of("python3", "-m", "swarmtuition"), around)
+    other = make(task_of("python3", "-m", "swarmtuition"), task_env)
     assert other.argv[1:] == ("-m", "swarmtuition")
     assert "PYTHONPATH" not in other.env
 
@@ -173,14 +173,14 @@ def test_the_slots_last_port_is_taken_again_if_it_is_free() -> None:
 
 
 def test_a_volume_is_there_once_a_service_names_it(tmp_path: Path) -> None:
-    around = surroundings(tmp_path)
+    task_env = surroundings(tmp_path)
     volumes = tmp_path / ".swarmtui" / "volumes"
-    program = make(task_of("true", '--data={{.Volume "pg-data"}}', env=("LOGS=$SWARMTUI_VOLUME_LOGS",)), around)
+    program = make(task_of("true", '--data={{.Volume "pg-data"}}', env=("LOGS=$SWARMTUI_VOLUME_LOGS",)), task_env)
     assert program.argv[1] == f"--data={volumes}/pg-data"
     assert program.env["SWARMTUI_VOLUME_PG_DATA"] == f"{volumes}/pg-data"
     assert program.env["SWARMTUI_VOLUME_LOGS"] == f"{volumes}/logs"
     assert sorted(path.name for path in volumes.iterdir()) == ["logs", "pg-data"]
-    again = make(task_of("sh", "-c", "ls $SWARMTUI_VOLUME_PG_DATA"), around)
+    again = make(task_of("sh", "-c", "ls $SWARMTUI_VOLUME_PG_DATA"), task_env)
     assert again.env["SWARMTUI_VOLUME_PG_DATA"] == f"{volumes}/pg-data"
     assert len(list(volumes.iterdir())) == 2
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.agent.order_fence import AssignmentFence
+from swarmtui.agent.assignment_fence import AssignmentFence
 
 
 async def test_orders_of_new_terms_while_the_last_one_is_being_written(tmp_path: Path) -> None:

@@ -56,13 +56,13 @@ class ContainerPlan:
 
 
 def make_config(
-    task: Task, around: TaskEnvironment, run: str, ports: Iterable[PortConfig], image: Mapping[str, Any]
+    task: Task, env: TaskEnvironment, run: str, ports: Iterable[PortConfig], image: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Build the request body. `run` identifies this run of the node; `ports` are host bindings. Raises TaskRejected."""
     spec = task.spec.container_spec
 
     def fill(text: str) -> str:
-        return expand_templates(text, task, around.node, 0, lambda name: own_name(name, around.manifest))
+        return expand_templates(text, task, env.node, 0, lambda name: own_name(name, env.manifest))
 
     bindings: dict[str, list[dict[str, str]]] = {}
     for port in (*ports, *(port for port in task.ports if port.publish_mode is PublishMode.HOST)):
@@ -77,10 +77,10 @@ def make_config(
         "User": spec.user,
         "WorkingDir": fill(spec.dir),
         "Labels": {
-            **_default_name(task, around),
+            **_default_name(task, env),
             **spec.labels,
-            CLUSTER: around.manifest.id,
-            NODE: around.node.id,
+            CLUSTER: env.manifest.id,
+            NODE: env.node.id,
             RUN: run,
             TASK: task.id,
             SERVICE: task.service_name,
@@ -93,7 +93,7 @@ def make_config(
         "ExposedPorts": {key: {} for key in bindings},
         "HostConfig": {
             "PortBindings": bindings,
-            "Mounts": [engine_mount(mount, around) for mount in mounts],
+            "Mounts": [engine_mount(mount, env) for mount in mounts],
             "Tmpfs": {mount.target: _tmpfs_options(mount) for mount in spec.mounts if mount.type is MountType.TMPFS},
             # The task's output is stored by the launcher. The engine's log driver is only needed for `docker logs`.
             "LogConfig": {} if follows_compose(task.spec) else {"Type": "none"},
@@ -110,10 +110,10 @@ def make_config(
     return {**config, "Hostname": fill(config["Hostname"])}
 
 
-def _default_name(task: Task, around: TaskEnvironment) -> dict[str, str]:
+def _default_name(task: Task, env: TaskEnvironment) -> dict[str, str]:
     """Return the label that gives the container Compose's default name. A `container_name` overrides it."""
-    if around.manifest.uses_compose_names and follows_compose(task.spec):
-        return {NAME_LABEL: compose_container_name(task.service_name, task.slot, around.manifest)}
+    if env.manifest.uses_compose_names and follows_compose(task.spec):
+        return {NAME_LABEL: compose_container_name(task.service_name, task.slot, env.manifest)}
     return {}
 
 
