@@ -19,7 +19,7 @@ from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, accepts, silent_tasks
 from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
-from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, is_unhealthy
+from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.jobs import run_of
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.records import Node, Service, Task
@@ -65,7 +65,9 @@ def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
 
 def _is_healthy(task: Task, snapshot: Snapshot) -> bool:
     runs = task.status.state is task.desired_state is TaskState.RUNNING and task.node_id not in snapshot.off
-    is_steady = check_of(task.spec.container_spec) is not None or not _is_younger(task, HEALTHY_AFTER_S, snapshot)
+    is_steady = enabled_health_check(task.spec.container_spec) is not None or not _is_younger(
+        task, HEALTHY_AFTER_S, snapshot
+    )
     return runs and is_steady and not is_unhealthy(task)
 
 

@@ -10,7 +10,7 @@ from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import fault_between
 from swarmtui.explain.services import HEADINGS, node_rows, placement_counts
-from swarmtui.objects.dependencies import known_from, why_not_running
+from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.dispatch import NEW_LEADER_PATIENCE
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
@@ -80,7 +80,7 @@ def _why_waiting(task: Task, slot: Sequence[Task], facts: Facts) -> str:
         return "there is no leader"
     if state <= TaskState.PENDING:
         return task.status.error or "a node is being chosen"
-    known = known_from(facts.services.values(), facts.tasks.values(), facts.nodes.values(), facts.now)
+    known = make_lookup(facts.services.values(), facts.tasks.values(), facts.nodes.values(), facts.now)
     if why := why_not_running(task, known):
         return why
     if task.desired_state is not TaskState.READY:

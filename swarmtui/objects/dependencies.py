@@ -15,7 +15,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 
 import attrs
 
-from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, is_unhealthy
+from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.jobs import run_of
 from swarmtui.objects.matching import is_clean, is_revived
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
@@ -59,7 +59,7 @@ def seconds_until_met(dependency: Dependency, known: RecordLookup) -> float:
             return 0.0 if _is_complete(service, own) else math.inf
 
 
-def unmet(depends_on: Iterable[Dependency], known: RecordLookup) -> tuple[Dependency, ...]:
+def unmet_dependencies(depends_on: Iterable[Dependency], known: RecordLookup) -> tuple[Dependency, ...]:
     """Return the dependencies that are not met yet.
 
     The dependencies of a completed service are checked too: yesterday's migration does not show that the database is up
@@ -82,7 +82,7 @@ def describe_waiting(dependencies: Iterable[Dependency]) -> str:
     return "waits for " + " and ".join(f"{one.service} {CONDITION_TEXTS[one.condition]}" for one in dependencies)
 
 
-def known_from(
+def make_lookup(
     services: Iterable[Service], tasks: Collection[Task], nodes: Iterable[Node], wall: float
 ) -> RecordLookup:
     """Build the lookups from lists of records."""
@@ -103,11 +103,11 @@ def why_not_running(task: Task, known: RecordLookup) -> str:
     """Return what a task is waiting for, such as `waits for db to be healthy`, or "" if there is nothing to report."""
     if task.desired_state is TaskState.READY and task.status.state <= TaskState.READY:
         service = known.service(task.service_name)
-        missing = unmet(service.spec.depends_on, known) if service is not None else ()
+        missing = unmet_dependencies(service.spec.depends_on, known) if service is not None else ()
         return describe_waiting(missing) if missing else ""
     if waits_for_volume(task):
         return task.status.error
-    is_watched = task.status.state is TaskState.STARTING and check_of(task.spec.container_spec) is not None
+    is_watched = task.status.state is TaskState.STARTING and enabled_health_check(task.spec.container_spec) is not None
     is_watched |= task.status.state is TaskState.PREPARING and task.spec.is_container  # an image pull
     return task.status.message if is_watched and task.desired_state is TaskState.RUNNING else ""
 
@@ -136,7 +136,7 @@ def _has_started(task: Task, known: RecordLookup) -> bool:
 def _healthy_in_s(task: Task, known: RecordLookup) -> float:
     if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or not _is_alive(task, known):
         return math.inf
-    if check_of(task.spec.container_spec) is not None:
+    if enabled_health_check(task.spec.container_spec) is not None:
         return 0.0  # A task with a health check becomes RUNNING only once it is healthy.
     age_s = known.wall - task.status.timestamp
     return max(0.0, HEALTHY_AFTER_S - age_s) if age_s >= 0 else 0.0  # A negative age means that the clock was set back.

@@ -55,7 +55,7 @@ def health_timing(health: HealthConfig) -> HealthTiming:
     )
 
 
-def check_of(container: ContainerSpec) -> HealthConfig | None:
+def enabled_health_check(container: ContainerSpec) -> HealthConfig | None:
     """Return the spec's health check, or None if it has none or it is disabled."""
     health = container.healthcheck
     return health if health is not None and health.test and health.test[0] != Kind.NONE else None

@@ -29,7 +29,7 @@ def work_digest(spec: ServiceSpec) -> str:
     return f"{tasks_digest(spec)}/{replicas_of(spec.mode) or 0}"
 
 
-def is_run_ordered(service: Service) -> bool:
+def is_run_requested(service: Service) -> bool:
     """Whether the spec requests a run that the leader has not started yet."""
     status = status_of(service)
     if service.schedule:
@@ -40,7 +40,7 @@ def is_run_ordered(service: Service) -> bool:
 
 
 def is_of_current_run(task: Task, service: Service) -> bool:
-    return task.job_iteration == status_of(service).iteration > 0 and not is_run_ordered(service)
+    return task.job_iteration == status_of(service).iteration > 0 and not is_run_requested(service)
 
 
 @attrs.frozen
@@ -77,7 +77,7 @@ class Run:
 def run_of(service: Service, tasks: Iterable[Task]) -> Run:
     """Return the progress of the job's current or last run. `tasks` may include other services and earlier runs."""
     status, replicas = status_of(service), replicas_of(service.mode)
-    if is_run_ordered(service):
+    if is_run_requested(service):
         return Run(replicas or 0)
     if not status.is_running:
         return Run(status.total, status.completed, status.failed, status.error, is_over=True)

@@ -35,7 +35,7 @@ from swarmtui.objects.states import UpdateOrder, UpdateState
 DIGEST_LENGTH = 12
 
 IN_PROGRESS = "update in progress"
-BY_HAND = "rollback requested"
+MANUAL_ROLLBACK = "rollback requested"
 """The status message of a manual rollback."""
 ROLLBACK_COMPLETED = "rollback completed"
 """The status message of a finished manual rollback. An automatic rollback appends the failure to it."""
@@ -108,7 +108,7 @@ def awaits_update(service: Service) -> bool:
 
 
 def is_automatic_rollback(status: UpdateStatus) -> bool:
-    return status.state.is_rollback and status.message not in (BY_HAND, ROLLBACK_COMPLETED)
+    return status.state.is_rollback and status.message not in (MANUAL_ROLLBACK, ROLLBACK_COMPLETED)
 
 
 def is_only_restarted(service: Service) -> bool:
@@ -152,7 +152,11 @@ def resumed(service: Service, since: int = 0) -> Service:
     status = service.update_status
     if status is None or not status.state.is_paused:
         return service
-    again = _with_rollback(service, BY_HAND) if phase_of(service) is Phase.ROLLBACK_PAUSED else _with_update(service)
+    again = (
+        _with_rollback(service, MANUAL_ROLLBACK)
+        if phase_of(service) is Phase.ROLLBACK_PAUSED
+        else _with_update(service)
+    )
     assert again.update_status is not None
     return attrs.evolve(again, update_status=attrs.evolve(again.update_status, since=max(since, service.version)))
 
@@ -183,7 +187,7 @@ def rolled_back(service: Service, wall: float, why: str = "") -> Service:
     if why and service.file_spec is not None:
         # Revert `file_spec` too, so that the next `up` retries the change and does not see a manual override.
         back = attrs.evolve(back, file_spec=merge_specs(service.spec, service.file_spec, before)[0])
-    return _with_rollback(back, why or BY_HAND, wall)
+    return _with_rollback(back, why or MANUAL_ROLLBACK, wall)
 
 
 def forced(service: Service, spec: ServiceSpec) -> Service:

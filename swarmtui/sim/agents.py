@@ -22,7 +22,7 @@ from swarmtui.objects.dispatch import (
     SessionEnded,
     StatusReport,
 )
-from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY, check_of
+from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY, enabled_health_check
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NodeDescription, Task, TaskStatus
 from swarmtui.objects.specs import Resources
 from swarmtui.objects.states import RestartCondition, TaskState
@@ -240,7 +240,7 @@ class SimulatedAgent:
         elif state < TaskState.READY:
             self._set_state(process, TaskState.READY)
         elif state is TaskState.READY and desired >= TaskState.RUNNING:
-            watched = check_of(process.task.spec.container_spec) is not None
+            watched = enabled_health_check(process.task.spec.container_spec) is not None
             self._set_state(process, TaskState.STARTING if watched else TaskState.RUNNING)
             self.cluster.counts["tasks started"] += 1
             process.execution = Execution(process.task, self.cluster.now)

@@ -6,7 +6,7 @@ from collections import Counter
 
 import attrs
 
-from swarmtui.objects.jobs import NEVER_RUN, is_run_ordered, status_of
+from swarmtui.objects.jobs import NEVER_RUN, is_run_requested, status_of
 from swarmtui.objects.records import JobStatus, Service, Task
 from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode, ServiceMode, with_tasks_anew
 from swarmtui.objects.states import TaskState
@@ -99,5 +99,5 @@ def why_unfinished(job: Service, places: int) -> str:
     """Describe what the job has yet to do, or return "". `places` is the number of nodes that accept tasks."""
     status = status_of(job)
     wanted = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else places
-    is_over = not (job.stopped or job.schedule or status.is_running or is_run_ordered(job))
+    is_over = not (job.stopped or job.schedule or status.is_running or is_run_requested(job))
     return "" if is_over and status.completed >= wanted else f"{job.name}: {wanted} completed, not {status}"

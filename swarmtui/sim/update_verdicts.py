@@ -15,7 +15,7 @@ from swarmtui.manager.tasks import SlotKey, slot_key
 from swarmtui.objects.records import Node, Service, UpdateStatus
 from swarmtui.objects.specs import GlobalMode, TaskSpec
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState, UpdateState
-from swarmtui.objects.updates import BY_HAND
+from swarmtui.objects.updates import MANUAL_ROLLBACK
 from swarmtui.raft.errors import require
 from swarmtui.sim.programs import Program, program_of
 from swarmtui.sim.scheduling_state import SchedulingState
@@ -50,7 +50,7 @@ class UpdateVerdicts:
                 self._deployments[service.id] = _deployment(store, service, has_completed=True)
                 continue
             is_news = status is not None and status.state is not self._states.get(service.id)
-            is_by_hand = is_news and status is not None and status.message == BY_HAND
+            is_by_hand = is_news and status is not None and status.message == MANUAL_ROLLBACK
             if is_news and status is not None:
                 self.scheduling.cluster.counts[f"updates {status.state}"] += 1
                 deployment = self._check(store, service, status, deployment)
@@ -70,7 +70,7 @@ class UpdateVerdicts:
             was_settled = deployment.has_completed and _keeps_version(service, deployment)
             is_resumed = self._states.get(service.id) is UpdateState.PAUSED
             require(is_forced or is_resumed or not was_settled, "a restart is no update", status=status)
-        elif status.message != BY_HAND:
+        elif status.message != MANUAL_ROLLBACK:
             may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
             is_bad = program_of(deployment.spec) is not Program.GOOD
             require(is_bad or may_be_lost, "an interruption fails no good update", status=status)

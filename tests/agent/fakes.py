@@ -9,10 +9,10 @@ import attrs
 import trio
 
 from swarmtui.agent.session import SessionLost
-from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskRejected, silent
+from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskRejected, ignore_progress
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.dispatch import Assignment, DispatchMessage, Register, Registered, ReportReceived, StatusReport
-from swarmtui.objects.health import check_of
+from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
@@ -45,7 +45,7 @@ class FakeWorkload:
     def __init__(self, executor: FakeExecutor, task: Task) -> None:
         self.task, self.port, self.notes = task, 20_000, executor.notes
         self.ports: tuple[PortConfig, ...] = ()
-        self.check = check_of(task.spec.container_spec)
+        self.check = enabled_health_check(task.spec.container_spec)
         self.container, self.image_id = ("", ""), ""
         self.volumes = executor.volumes
         self.acts: list[str] = []
@@ -101,7 +101,9 @@ class FakeExecutor:
         self.gate: trio.Event | None = None
         self.addresses: Mapping[str, str] = {}
 
-    async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress = silent) -> FakeWorkload:
+    async def prepare(
+        self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress = ignore_progress
+    ) -> FakeWorkload:
         if self.gate is not None:
             await self.gate.wait()
         if self.prepare_error is not None:

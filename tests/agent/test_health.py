@@ -18,7 +18,7 @@ from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.agent.processes.probes import ProcessPorts, make_builtin_probe
 from swarmtui.agent.task.executor import Exit, TaskAction
 from swarmtui.agent.task_runner import TaskRunner
-from swarmtui.objects.health import HealthTiming, check_of, health_timing
+from swarmtui.objects.health import HealthTiming, enabled_health_check, health_timing
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, RestartPolicy, TaskSpec
 from swarmtui.objects.states import RestartCondition, TaskState
@@ -75,7 +75,7 @@ def test_a_probe_that_nobody_watched_says_nothing() -> None:
 def test_what_is_not_said_has_the_engines_defaults() -> None:
     assert health_timing(HealthConfig(("CMD", "true"))) == HealthTiming(30, 30, 3, 0, 1)
     assert health_timing(HealthConfig(("CMD", "true"), interval_ns=200_000_000)).start_interval_s == 0.2
-    assert check_of(ContainerSpec(healthcheck=HealthConfig(("NONE",)))) is None
+    assert enabled_health_check(ContainerSpec(healthcheck=HealthConfig(("NONE",)))) is None
 
 
 # ---- the runner ----

@@ -9,8 +9,8 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from swarmtui.agent.containers.executor import have_images
-from swarmtui.agent.task.executor import silent
+from swarmtui.agent.containers.executor import ensure_images
+from swarmtui.agent.task.executor import ignore_progress
 from swarmtui.engine.api import Engine
 from swarmtui.engine.image_platform import parse_platform
 from swarmtui.objects.specs import ContainerSpec
@@ -35,7 +35,7 @@ async def test_the_platform_is_sent_to_an_engine_that_knows_it(tmp_path: Path, v
     async with fake_engine(tmp_path) as (fake, address), aclosing(Engine(address)) as engine:
         fake.answers["GET /version"] = said({"ApiVersion": version})
         fake.answers[f"GET {prefix}/images/db:1/json"] = said({"Id": "variant", "Architecture": "amd64"})
-        image = await have_images(engine, ContainerSpec("db:1", platform="linux/amd64"), {}, silent)
+        image = await ensure_images(engine, ContainerSpec("db:1", platform="linux/amd64"), {}, ignore_progress)
     assert image["Id"] == "variant"
     sent = parse_qs(urlsplit(fake.asked[-1].split()[1]).query).get("platform", [])
     assert list(map(json.loads, sent)) == ([{"os": "linux", "architecture": "amd64"}] if prefix else [])

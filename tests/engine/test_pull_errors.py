@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.agent.containers.executor import have_images
+from swarmtui.agent.containers.executor import ensure_images
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine
@@ -31,7 +31,7 @@ async def test_a_failed_pull_names_a_failed_credential_helper(tmp_path: Path, sc
     async with fake_engine(tmp_path) as (fake, address):
         fake.answers["POST /images/create"] = said({"errorDetail": {"message": "denied"}})
         with pytest.raises(TaskRejected) as rejected:
-            await have_images(Engine(address), ContainerSpec("private"), environment, lambda *_: None)
+            await ensure_images(Engine(address), ContainerSpec("private"), environment, lambda *_: None)
     assert str(rejected.value) == f"cannot pull image private: {cause}"
 
 

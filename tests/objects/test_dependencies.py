@@ -12,10 +12,10 @@ from swarmtui.objects.dependencies import (
     RecordLookup,
     describe_waiting,
     find_cycle,
-    known_from,
+    make_lookup,
     seconds_until_met,
     topological_groups,
-    unmet,
+    unmet_dependencies,
     why_not_running,
 )
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, NodeStatus, Service, Task, TaskStatus
@@ -114,7 +114,9 @@ def test_what_is_not_required_may_fail() -> None:
 
 
 def test_the_reason_is_said_in_plain_words() -> None:
-    missing = unmet((Dependency("db", HEALTHY), Dependency("migrate", COMPLETED)), known(db(), task(TaskState.READY)))
+    missing = unmet_dependencies(
+        (Dependency("db", HEALTHY), Dependency("migrate", COMPLETED)), known(db(), task(TaskState.READY))
+    )
     assert describe_waiting(missing) == "waits for db to be healthy and migrate to complete"
     web = Service(id="s2", spec=ServiceSpec("web", depends_on=(Dependency("db", HEALTHY),)))
     held = task(TaskState.READY, desired_state=TaskState.READY, service_id="s2", service_name="web")
@@ -123,9 +125,9 @@ def test_the_reason_is_said_in_plain_words() -> None:
     begun = attrs.evolve(
         begun, status=attrs.evolve(begun.status, message="not healthy yet: nothing listens on port 5432")
     )
-    assert why_not_running(held, known_from([db(), web], [begun, held], nodes, NOW)) == "waits for db to be healthy"
-    assert why_not_running(held, known_from([db(), web], [runs, held], nodes, NOW)) == ""
-    assert why_not_running(begun, known_from([db(), web], [begun], nodes, NOW)) == begun.status.message
+    assert why_not_running(held, make_lookup([db(), web], [begun, held], nodes, NOW)) == "waits for db to be healthy"
+    assert why_not_running(held, make_lookup([db(), web], [runs, held], nodes, NOW)) == ""
+    assert why_not_running(begun, make_lookup([db(), web], [begun], nodes, NOW)) == begun.status.message
 
 
 def test_circles_are_found_and_the_rest_is_in_order() -> None:

@@ -102,7 +102,7 @@ class ContainerExecutor:
             and await _find_image_id(engine, task.image_id)
         ):
             spec = attrs.evolve(spec, image=task.image_id)
-        image = await have_images(engine, spec, self._env.shell_variables, on_progress)
+        image = await ensure_images(engine, spec, self._env.shell_variables, on_progress)
         # The containerd store gives each platform variant its own ID, but cannot look up an image by that ID.
         return (
             spec.image,
@@ -148,7 +148,7 @@ class ContainerExecutor:
             await self._stopped.discard(self._engine, task_id)
 
 
-async def have_images(
+async def ensure_images(
     engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], on_progress: OnProgress
 ) -> dict[str, Any]:
     """Pull the container's image and its mounted images if they are missing, and return the former's details.

@@ -18,11 +18,11 @@ from swarmtui.agent.processes.probes import Probe, ProcessPorts, make_probe
 from swarmtui.agent.task.credentials import make_task_credentials
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
-from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed, TaskRejected, silent
+from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed, TaskRejected, ignore_progress
 from swarmtui.agent.task.ports import Ports
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.agent.task.volume_claims import WritableVolume
-from swarmtui.objects.health import check_of, has_own_port
+from swarmtui.objects.health import enabled_health_check, has_own_port
 from swarmtui.objects.notations import check_signal
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
@@ -43,7 +43,7 @@ class ProcessExecutor:
         self._tasks = env.directory / "tasks"
 
     async def prepare(
-        self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress = silent
+        self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress = ignore_progress
     ) -> ProcessWorkload:
         try:
             return await run_in_thread(self._prepare, task, addresses)
@@ -70,7 +70,7 @@ class ProcessExecutor:
             raise
         grace_s = min(task.spec.container_spec.stop_grace_period_ns / SECOND_NS, GRACE_S_MAX)
         stop = StopSettings(stop_signal, grace_s)
-        check = check_of(task.spec.container_spec)
+        check = enabled_health_check(task.spec.container_spec)
         return ProcessWorkload(
             task.id, program, output, port, task.ports, check, stop, _limits(task), self._launcher, release
         )

@@ -23,7 +23,7 @@ from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.agent.task.volumes import Volumes, writable_volumes
-from swarmtui.objects.health import Kind, check_of
+from swarmtui.objects.health import Kind, enabled_health_check
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_VARIABLE
@@ -132,7 +132,7 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
         argv[0] = _find_executable(argv[0], cwd, environ["PATH"])
     if container.tty:
         environ.setdefault("TERM", "xterm")
-    check = check_of(container)
+    check = enabled_health_check(container)
     test = _resolve_health_check([fill(word) for word in check.test], cwd, environ["PATH"]) if check is not None else ()
     if account is not None:
         argv = list(run_as(account, argv))

@@ -86,7 +86,7 @@ class OnProgress(Protocol):
     def __call__(self, text: str, trouble: str = "") -> None: ...
 
 
-def silent(text: str, trouble: str = "") -> None:
+def ignore_progress(text: str, trouble: str = "") -> None:
     """Discard a progress message."""
 
 

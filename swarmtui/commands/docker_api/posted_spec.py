@@ -14,7 +14,7 @@ from swarmtui.commands.docker_api.networks import Network, find_network
 from swarmtui.commands.docker_api.service_json import LOG_OPTIONS
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.fixed_ports import why_one_task
-from swarmtui.objects.health import Kind, check_of
+from swarmtui.objects.health import Kind, enabled_health_check
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS
 from swarmtui.objects.notations import check_name, check_signal
@@ -150,7 +150,7 @@ def _check_program(program: ContainerSpec, is_container: bool) -> None:
     if program.stop_signal:
         (check_container_signal if is_container else check_signal)(program.stop_signal)
     if (
-        (check := check_of(program))
+        (check := enabled_health_check(program))
         and check.test != (Kind.TCP,)
         and (check.test[0] not in tuple(Kind) or not check.test[1:])
     ):

@@ -18,7 +18,7 @@ import attrs
 import trio
 
 from swarmtui.agent.containers.cleanup import record_engine, removal_command
-from swarmtui.agent.containers.executor import have_images
+from swarmtui.agent.containers.executor import ensure_images
 from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
 from swarmtui.agent.containers.networks import prepare_networking
 from swarmtui.agent.containers.options import create_container
@@ -66,7 +66,7 @@ async def one_off_container(
     try:
         with scratch_directory(project.base, "run") as private:
             async with engine_at(find_engine(shell)) as engine:
-                image = await have_images(engine, task.spec.container_spec, shell, tell)
+                image = await ensure_images(engine, task.spec.container_spec, shell, tell)
                 config = _apply_request(make_config(task, env, "", ports, image), request, labels)
                 write_files(Path(private, SECRETS_NAME), project.files)
                 add_secrets(config, task, Path(private), image)

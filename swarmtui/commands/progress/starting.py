@@ -12,7 +12,7 @@ from swarmtui.commands.query.convergence import Convergence
 from swarmtui.commands.query.service_health import Trouble
 from swarmtui.engine.image_pull import PULLING
 from swarmtui.objects.dependencies import waits_for_volume
-from swarmtui.objects.health import check_of
+from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 
@@ -71,7 +71,7 @@ def service_line(
     if standing.running and standing.is_settled:
         if must_complete:
             return ProgressLine(name, SlotMark.MOVING, "running", "waiting for it to complete")
-        is_checked = check_of(service.spec.task_template.container_spec) is not None
+        is_checked = enabled_health_check(service.spec.task_template.container_spec) is not None
         return ProgressLine(name, SlotMark.RUNNING, "healthy" if is_checked else "running", count)
     wanted = [task for task in own if task.desired_state <= TaskState.RUNNING]
     if not quiet_pull and (pull := next(filter(_is_pulling, wanted), None)):

@@ -14,7 +14,7 @@ from swarmtui.commands.query.listings import task_display_name, task_listing
 from swarmtui.commands.query.service_health import crash_loop_of
 from swarmtui.commands.query.views import Tables
 from swarmtui.objects.counting import down_nodes
-from swarmtui.objects.dependencies import known_from, why_not_running
+from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.records import Task
 
 T = TypeVar("T")
@@ -54,7 +54,7 @@ def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: It
         for service in tables.services
         if (loop := crash_loop_of(service, by_service[service.id], now)) is not None
     }
-    known = known_from(tables.services, tables.tasks, tables.nodes, now)
+    known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     reasons = {task.id: why_not_running(task, known) or crashing.get(task.service_id, "") for task in wanted}
     shown = tables.shown(context, arguments)
     context.out.show(task_listing(wanted, tables.nodes, shown, resolve=resolve, reasons=reasons))

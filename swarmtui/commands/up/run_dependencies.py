@@ -34,7 +34,7 @@ from swarmtui.commands.up.prepare import prepare_project
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import say_stopped
 from swarmtui.datadir.layout import Layout
-from swarmtui.objects.dependencies import describe_waiting, known_from, unmet
+from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Dependency
 from swarmtui.project.selection import chosen
@@ -166,7 +166,9 @@ class _Dependencies:
         return set(chosen(self._services, [one.service for one in dependencies]))
 
     def _unmet(self, tables: Tables) -> tuple[Dependency, ...]:
-        return unmet(self._direct, known_from(tables.services, tables.tasks, tables.nodes, self._context.wall()))
+        return unmet_dependencies(
+            self._direct, make_lookup(tables.services, tables.tasks, tables.nodes, self._context.wall())
+        )
 
     def _find_trouble(self, tables: Tables, dependencies: tuple[Dependency, ...]) -> str:
         """Return why one of the dependencies cannot become ready, or "" if all still can."""

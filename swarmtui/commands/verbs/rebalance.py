@@ -17,7 +17,7 @@ from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.verbs.members import DETACH
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.objects.counting import down_nodes
-from swarmtui.objects.dependencies import known_from, why_not_running
+from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.fixed_ports import why_stop_first
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS, parse_duration_s
@@ -170,7 +170,7 @@ def _move_progress(old: Task, in_slot: Sequence[Task], tables: Tables, now: floa
     if new.status.state is TaskState.RUNNING and not stays and not new.status.error:
         return SlotProgress(old.name, SlotMark.RUNNING, text)
     errors = [task.status.error for task in in_slot if task.spec_version > old.spec_version and task.status.error]
-    why = errors[-1] if errors else why_not_running(new, known_from(tables.services, tables.tasks, tables.nodes, now))
+    why = errors[-1] if errors else why_not_running(new, make_lookup(tables.services, tables.tasks, tables.nodes, now))
     text += (f": {why}" if why else "") + (f"; the old task still runs on {source}" if stays else "")
     return SlotProgress(old.name, SlotMark.FAILED if errors else SlotMark.MOVING, text, trouble=bool(errors))
 

@@ -10,7 +10,7 @@ from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.service_health import troubles_in
 from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.commands.query.views import Tables, tables_of
-from swarmtui.objects.dependencies import known_from, why_not_running
+from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.version import FIRST_RELEASE, __version__, rank
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ def _upgrade_note(host: HostReport | None) -> str:
 
 def _describe_waiting(tables: Tables, now: float) -> tuple[str, ...]:
     """Describe what each service's tasks are waiting for, as in `api waits for db to be healthy`."""
-    known = known_from(tables.services, tables.tasks, tables.nodes, now)
+    known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     found = ((task.service_name, why_not_running(task, known)) for task in tables.tasks)
     return tuple(sorted({f"{name} {'is ' if why.startswith('not') else ''}{why}" for name, why in found if why}))
 

@@ -44,8 +44,8 @@ from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import STEADY_S
 from swarmtui.commands.waiting.startup import OFF, is_temporary, try_status, why_node_is_lost
 from swarmtui.objects.crashing import ends_of
-from swarmtui.objects.dependencies import RecordLookup, known_from, why_not_running
-from swarmtui.objects.health import check_of
+from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
+from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.jobs import status_of
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.shell_variables import withheld
@@ -172,7 +172,7 @@ class HealthWait:
         ]
         by_service = tables.tasks_by_service()
         now, unready = context.wall(), {node.name for node in status.nodes if not _is_ready(node)}
-        known = known_from(tables.services, tables.tasks, tables.nodes, now)
+        known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
         one_shots = unfinished_one_shots(filter(self._is_awaited, tables.services), known)
         every = [_service_state(one, by_service[one.id], tables, known, one_shots) for one in tables.services]
         states = [one for one in every if self._is_awaited(one.service)]
@@ -313,7 +313,7 @@ class HealthWait:
             task.status
             for one in states
             for task in one.tasks
-            if task.status.state is TaskState.RUNNING and check_of(task.spec.container_spec) is None
+            if task.status.state is TaskState.RUNNING and enabled_health_check(task.spec.container_spec) is None
         ]
         ages = [wall - status.timestamp for status in runs]
         return now - self._healthy_since >= STEADY_S or all(age >= STEADY_S for age in ages)

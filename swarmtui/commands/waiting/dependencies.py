@@ -12,7 +12,7 @@ from swarmtui.commands.query.service_health import Kind, trouble_of
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
 from swarmtui.objects.crashing import EXITS_MIN
-from swarmtui.objects.dependencies import Condition, RecordLookup, known_from, seconds_until_met, unmet
+from swarmtui.objects.dependencies import Condition, RecordLookup, make_lookup, seconds_until_met, unmet_dependencies
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 
@@ -26,7 +26,7 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
     poller = Poller()
     async for _ in poller:
         tables = await fetch(context, "service", "task", "node")
-        known = known_from(tables.services, tables.tasks, tables.nodes, context.wall())
+        known = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
         services = [one for one in tables.services if one.id in service_ids]
         names = unfinished_one_shots(services, known) & {one.name for one in services}
         if not names:
@@ -81,7 +81,7 @@ def _unmet_dependencies(service: Service, known: RecordLookup) -> list[Service]:
         return []
     found = [service]
     for dependent in found:  # the list grows during the loop
-        for dependency in unmet(dependent.spec.depends_on, known):
+        for dependency in unmet_dependencies(dependent.spec.depends_on, known):
             if (other := known.service(dependency.service)) is not None and other not in found:
                 found.append(other)
     return found[1:]

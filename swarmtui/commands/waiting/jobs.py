@@ -11,8 +11,8 @@ from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, ends_of, failure_hint
-from swarmtui.objects.dependencies import known_from, why_not_running
-from swarmtui.objects.jobs import Run, is_run_ordered, run_of, status_of
+from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.jobs import Run, is_run_requested, run_of, status_of
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.schedules import format_local_time
 from swarmtui.objects.states import TaskState
@@ -30,7 +30,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
         if service.stopped:
             context.out.show(Note(f"{name} is stopped; start it with: swarmtui start {name}"))
             return
-        is_seen = status.spec_version == service.spec_version and not is_run_ordered(service)
+        is_seen = status.spec_version == service.spec_version and not is_run_requested(service)
         if service.schedule and is_seen and status.next_at and status.ordered_by != service.spec_version:
             context.out.show(Note(next_run_text(service)))
             return
@@ -77,7 +77,7 @@ def _raise_if_failed(service: Service, run: Run, tables: Tables, wall: float, do
 def _why_waiting(run: Run, tables: Tables, wall: float) -> str:
     if tables.stale:
         return "no quorum: nothing changes until more managers come back"
-    known = known_from(tables.services, tables.tasks, tables.nodes, wall)
+    known = make_lookup(tables.services, tables.tasks, tables.nodes, wall)
     return next(filter(None, (*run.stuck, *(why_not_running(task, known) for task in run.active))), "")
 
 

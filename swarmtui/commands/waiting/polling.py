@@ -9,7 +9,7 @@ from collections.abc import Hashable, Iterable
 
 import trio
 
-from swarmtui.objects.health import HealthTiming, check_of, health_timing, is_unhealthy
+from swarmtui.objects.health import HealthTiming, enabled_health_check, health_timing, is_unhealthy
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
@@ -75,7 +75,7 @@ def _start_allowance_s(task: Task) -> float:
     container = task.spec.container_spec
     if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
         return 0.0
-    if (check := check_of(container)) is not None:
+    if (check := enabled_health_check(container)) is not None:
         return _unhealthy_after_s(health_timing(check))
     own = container.healthcheck
     if not task.spec.is_container or (own is not None and own.test):  # the task has no health check

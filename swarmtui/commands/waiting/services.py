@@ -22,8 +22,8 @@ from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wa
 from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, ends_of, failure_hint
-from swarmtui.objects.dependencies import known_from, why_not_running
-from swarmtui.objects.health import check_of, fails_health_check
+from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.health import enabled_health_check, fails_health_check
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
@@ -81,7 +81,7 @@ async def wait_for_service(
         outcome.observe(service, own, standing)
         wait.fail_if_tasks_failed(service, own, standing, context.wall())
         done = wait.is_done(service, standing, tables.stale)
-        known = known_from(tables.services, tables.tasks, tables.nodes, context.wall())
+        known = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
         waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
         progress = _progress(service, standing, done, wait.is_reached, tables.stale, waits)
         if not quiet:
@@ -166,7 +166,9 @@ class _ServiceWait:
             self._steady_since = None
             return False
         self._steady_since = self._steady_since or now
-        is_checked = check_of(service.spec.task_template.container_spec) is not None  # a passed check needs no wait
+        is_checked = (
+            enabled_health_check(service.spec.task_template.container_spec) is not None
+        )  # a passed check needs no wait
         steady_s = 0.0 if is_checked or not standing.wanted else STEADY_S
         return now - self._steady_since >= steady_s and not self._awaits_update
 

@@ -24,7 +24,7 @@ from swarmtui.console.model.services import (
 )
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
 from swarmtui.objects.crashing import TaskExit, crash_loop, ends_of
-from swarmtui.objects.dependencies import known_from, why_not_running
+from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.jobs import Run, describe_job, run_of
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.wire.host_calls import HostReport
@@ -114,7 +114,7 @@ class ServiceTable:
     ) -> None:
         self.context = context
         services = {service.name: service for service in records.stored(Service)}
-        known = known_from(services.values(), records.stored(Task), context.nodes, changed_at)
+        known = make_lookup(services.values(), records.stored(Task), context.nodes, changed_at)
         tasks: dict[str, list[Task]] = defaultdict(list)
         for task in records.stored(Task):
             tasks[task.service_name].append(task)

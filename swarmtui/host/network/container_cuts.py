@@ -18,8 +18,8 @@ from contextlib import aclosing
 
 import trio
 
-from swarmtui.agent.containers.executor import have_images
-from swarmtui.agent.task.executor import TaskRejected, silent
+from swarmtui.agent.containers.executor import ensure_images
+from swarmtui.agent.task.executor import TaskRejected, ignore_progress
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.blocked_peers import HELPER_IMAGE, set_blocked_peers
 from swarmtui.host.faults import InvalidFault
@@ -204,7 +204,7 @@ class ContainerCuts:
         try:
             with trio.fail_after(PULL_TIMEOUT_S):
                 async with aclosing(Engine(address)) as engine:
-                    await have_images(engine, spec, os.environ, silent)
+                    await ensure_images(engine, spec, os.environ, ignore_progress)
         except EngineAway as error:
             raise _CutFailed(str(error)) from None
         except (TaskRejected, trio.TooSlowError):

@@ -25,7 +25,7 @@ from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Decision, IncrementalDecision, Moment, Narration, cluster_of
 from swarmtui.manager.tasks import is_runnable, is_stopped, set_desired
-from swarmtui.objects.jobs import is_run_ordered, run_of, status_of, work_digest
+from swarmtui.objects.jobs import is_run_requested, run_of, status_of, work_digest
 from swarmtui.objects.operations import OPERATIONS_MAX, Create
 from swarmtui.objects.records import JobStatus, Node, Service, Task
 from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode
@@ -57,7 +57,7 @@ class JobOrchestrator(Orchestrator):
         if service.stopped:
             halted = self._final_status(service, moment) if status.is_running else status
             return self._write_status(service, timetable.unplanned(halted)) or self.stop_all(service)
-        if is_run_ordered(service):
+        if is_run_requested(service):
             return self._begin_run(service, mode, moment, ordered_by=service.spec_version)
         steps, is_busy = yield from self._plan_steps(service, moment)
         if status.is_running and not is_busy:

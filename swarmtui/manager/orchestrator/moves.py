@@ -20,7 +20,7 @@ from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import ended_by_itself, set_all_desired, set_desired, why_ended
 from swarmtui.objects.fixed_ports import why_stop_first
-from swarmtui.objects.health import HEALTHY_AFTER_S, check_of, is_unhealthy
+from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.operations import Create
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Move, Task
@@ -70,7 +70,7 @@ def _wait_until_healthy(slots: Slots, task: Task, delay_s: float = 0.0) -> Step 
     """Return a step that only waits, or None once the task is healthy and has run for `delay_s`."""
     if task.status.state is not TaskState.RUNNING or is_unhealthy(task):
         return NO_STEP
-    needed_s = delay_s if check_of(task.spec.container_spec) is not None else max(delay_s, HEALTHY_AFTER_S)
+    needed_s = delay_s if enabled_health_check(task.spec.container_spec) is not None else max(delay_s, HEALTHY_AFTER_S)
     age_s = slots.moment.wall - task.status.timestamp
     if abs(age_s) >= needed_s:  # a large negative age means that the clock was set back since the task started
         return None

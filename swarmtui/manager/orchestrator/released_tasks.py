@@ -19,7 +19,7 @@ from swarmtui.manager.nodes import is_down
 from swarmtui.manager.orchestrator.restart import Cause, delay_s, restart_cause
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, is_stopped, slot_key, slot_tasks
-from swarmtui.objects.dependencies import RecordLookup, seconds_until_met, unmet
+from swarmtui.objects.dependencies import RecordLookup, seconds_until_met, unmet_dependencies
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.quantities import SECOND_NS
@@ -122,7 +122,7 @@ class Releaser(Reconciler):
         """Whether an unmet dependency blocks the task. If so, arrange to recheck it when a dependency changes."""
         service = self.store.get(Service, task.service_id)
         blocked_s, known = 0.0, self._dependency_view(moment)
-        missing = unmet(service.spec.depends_on, known) if service is not None else ()
+        missing = unmet_dependencies(service.spec.depends_on, known) if service is not None else ()
         if service is not None and missing:
             blocked_s = max(seconds_until_met(dependency, known) for dependency in missing)
             for dependency in (*service.spec.depends_on, *missing):

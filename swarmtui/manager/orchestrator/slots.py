@@ -26,7 +26,7 @@ from swarmtui.manager.tasks import (
     why_ended,
 )
 from swarmtui.objects.fixed_ports import has_one_task
-from swarmtui.objects.health import HEALTHY_AFTER_S, check_of
+from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.quantities import SECOND_NS
@@ -257,7 +257,9 @@ class Slots:
 
     @cached_property
     def _monitor_s(self) -> float:
-        least_s = MONITOR_MIN_S if check_of(self.service.spec.task_template.container_spec) else HEALTHY_AFTER_S
+        least_s = (
+            MONITOR_MIN_S if enabled_health_check(self.service.spec.task_template.container_spec) else HEALTHY_AFTER_S
+        )
         return max(least_s, active_update_config(self.service).monitor_ns / SECOND_NS)
 
     def vacate(self, slot: Slot) -> Step:

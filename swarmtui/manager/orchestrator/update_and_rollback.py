@@ -46,7 +46,7 @@ from swarmtui.manager.orchestrator.update_status import (
     start_version,
 )
 from swarmtui.manager.tasks import has_ended, set_all_desired
-from swarmtui.objects.health import HEALTHY_AFTER_S, check_of
+from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.specs import UpdateConfig
@@ -241,12 +241,15 @@ class _Rollout:
 
     def _proves_version(self, task: Task, finished_at: float) -> bool:
         slots = self._slots
-        is_healthy = check_of(task.spec.container_spec) is not None or finished_at + HEALTHY_AFTER_S <= slots.moment.now
+        is_healthy = (
+            enabled_health_check(task.spec.container_spec) is not None
+            or finished_at + HEALTHY_AFTER_S <= slots.moment.now
+        )
         return is_healthy and is_up(task) and not slots.is_lost(task) and slots.is_clean(task)
 
     def _healthy_at(self, task: Task) -> float:
         """Return when a running task without a health check counts as healthy, or 0 for any other task."""
-        if task.status.state is not TaskState.RUNNING or check_of(task.spec.container_spec):
+        if task.status.state is not TaskState.RUNNING or enabled_health_check(task.spec.container_spec):
             return 0.0
         return self._finish_time(task) + HEALTHY_AFTER_S
 

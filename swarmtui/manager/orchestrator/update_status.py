@@ -14,8 +14,8 @@ from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.specs import UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateState
 from swarmtui.objects.updates import (
-    BY_HAND,
     IN_PROGRESS,
+    MANUAL_ROLLBACK,
     ROLLBACK_COMPLETED,
     current_update,
     has_open_update,
@@ -77,7 +77,7 @@ def complete_update(slots: Slots) -> Service | None:
         return None
     rolling_back = status.state.is_rollback and current_update(service) is not None
     state, message = COMPLETED[UpdateState.ROLLBACK_STARTED if rolling_back else UpdateState.UPDATING]
-    if status.state is UpdateState.ROLLBACK_STARTED and status.message != BY_HAND:
+    if status.state is UpdateState.ROLLBACK_STARTED and status.message != MANUAL_ROLLBACK:
         message += f": {status.message}"
     over = attrs.evolve(
         status, state=state, completed_at=slots.moment.wall, message=message, tasks=tasks_digest(service.spec)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.agent.task.executor import silent
+from swarmtui.agent.task.executor import ignore_progress
 from swarmtui.engine.api import Engine, EngineAway
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
@@ -37,7 +37,7 @@ async def test_a_migration_runs_once_with_a_late_engine_clock_and_a_lost_answer(
     monkeypatch.setattr(time, "time", lambda: now() + 300)
     task = container("echo ran >> /out/log", mounts=(Mount(MountType.BIND, "out", "/out"),))
     async with executor(tmp_path, engine) as runner:
-        workload = await runner.prepare(task, {}, silent)
+        workload = await runner.prepare(task, {}, ignore_progress)
         with trio.fail_after(50):
             await workload.start()
             assert (await workload.wait()).code == 0

@@ -16,7 +16,7 @@ import trio
 from swarmtui.agent.containers.executor import ContainerExecutor
 from swarmtui.agent.launcher.client import start_launcher
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, silent
+from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, ignore_progress
 from swarmtui.agent.task.output import OutputReader
 from swarmtui.agent.task.ports import Ports
 from swarmtui.engine.leftovers import remove_all_containers
@@ -104,7 +104,7 @@ async def test_a_container_runs_with_what_its_service_names_and_leaves_nothing(
         mounts=(Mount(MountType.BIND, "data", "/data", read_only=True),),
     )
     async with executor(tmp_path, engine) as runner:
-        workload = await runner.prepare(task, {}, silent)
+        workload = await runner.prepare(task, {}, ignore_progress)
         await workload.start()
         assert await workload.wait() == Exit(7, "oops")
         assert engine.names() == []
@@ -125,7 +125,9 @@ async def test_a_container_runs_with_what_its_service_names_and_leaves_nothing(
 async def test_the_engine_holds_it_to_its_limits(tmp_path: Path, engine: OwnEngine, program: str, error: str) -> None:
     task, limits = container(program), ResourceRequirements(Resources(memory_bytes=2**25, pids=20))
     async with executor(tmp_path, engine) as runner:
-        workload = await runner.prepare(attrs.evolve(task, spec=attrs.evolve(task.spec, resources=limits)), {}, silent)
+        workload = await runner.prepare(
+            attrs.evolve(task, spec=attrs.evolve(task.spec, resources=limits)), {}, ignore_progress
+        )
         await workload.start()
         assert error in (await workload.wait()).error
 
@@ -135,7 +137,7 @@ async def test_stop_is_the_stop_signal_and_then_after_the_grace_a_kill(tmp_path:
     deaf = container("trap '' TERM; echo up; while :; do sleep 1; done", id="t2", stop_grace_period_ns=300_000_000)
     async with executor(tmp_path, engine) as runner:
         for task, code in ((polite, 3), (deaf, 137)):
-            workload = await runner.prepare(task, {}, silent)
+            workload = await runner.prepare(task, {}, ignore_progress)
             await workload.start()
             async with trio.open_nursery() as nursery:
 
@@ -156,7 +158,7 @@ async def test_ports_of_this_machine_lead_to_those_of_the_container(tmp_path: Pa
     program = "(echo one | nc -l -p 81) & echo zero | nc -l -p 80; wait"
     check = HealthConfig(("TCP", "81"))
     async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
-        workload = await runner.prepare(container(program, ports=published, healthcheck=check), {}, silent)
+        workload = await runner.prepare(container(program, ports=published, healthcheck=check), {}, ignore_progress)
         assert workload.port == workload.ports[0].published_port
         assert [port.target_port for port in workload.ports] == [80, 81]
         await workload.start()
@@ -178,7 +180,7 @@ async def test_a_program_inside_says_whether_it_is_healthy(tmp_path: Path, engin
     bind = Mount(MountType.BIND, "data", "/data")
     async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
         task = container(program, healthcheck=check, mounts=(bind,), stop_grace_period_ns=1)
-        workload = await runner.prepare(task, {}, silent)
+        workload = await runner.prepare(task, {}, ignore_progress)
         assert workload.check == check
         await workload.start()
         nursery.start_soon(workload.wait)
@@ -250,7 +252,7 @@ async def test_a_program_that_is_not_in_the_image_fails_the_task_and_leaves_noth
 ) -> None:
     spec = TaskSpec(container_spec=ContainerSpec(image=IMAGE, command=("/nosuch",)), runtime=Runtime.CONTAINER)
     async with executor(tmp_path, engine) as runner:
-        workload = await runner.prepare(make_task("t1", spec=spec), {}, silent)
+        workload = await runner.prepare(make_task("t1", spec=spec), {}, ignore_progress)
         with pytest.raises(TaskFailed, match=r"/nosuch.*no such file"):
             await workload.start()
     assert engine.names() == []
@@ -258,7 +260,7 @@ async def test_a_program_that_is_not_in_the_image_fails_the_task_and_leaves_noth
 
 async def test_without_its_launcher_a_container_ends(tmp_path: Path, engine: OwnEngine) -> None:
     async with executor(tmp_path, engine) as runner:
-        workload = await runner.prepare(container("exec sleep 100"), {}, silent)
+        workload = await runner.prepare(container("exec sleep 100"), {}, ignore_progress)
         await workload.start()
         os.kill(runner._launcher.pid, signal.SIGKILL)  # type: ignore[attr-defined]
         assert (await workload.wait()).lost
@@ -267,7 +269,7 @@ async def test_without_its_launcher_a_container_ends(tmp_path: Path, engine: Own
 
 async def test_a_container_can_be_paused_and_killed(tmp_path: Path, engine: OwnEngine) -> None:
     async with executor(tmp_path, engine) as runner:
-        workload = await runner.prepare(container("exec sleep 100"), {}, silent)
+        workload = await runner.prepare(container("exec sleep 100"), {}, ignore_progress)
         await workload.start()
         await workload.apply_action(TaskAction.PAUSE)
         assert engine.names("status=paused")
@@ -282,8 +284,8 @@ async def test_containers_end_with_their_node_and_no_others(tmp_path: Path, engi
     engine.docker("run", "--detach", "--name", "stranger", "--network", "none", IMAGE, "sleep", "100")
     async with executor(tmp_path, engine) as later:
         async with executor(tmp_path, engine) as runner:
-            left = await runner.prepare(container("exec sleep 100"), {}, silent)
-            spared = await later.prepare(container("exec sleep 100", id="t2"), {}, silent)
+            left = await runner.prepare(container("exec sleep 100"), {}, ignore_progress)
+            spared = await later.prepare(container("exec sleep 100", id="t2"), {}, ignore_progress)
             await left.start()
             await spared.start()
             assert len(engine.names()) == 3
@@ -298,7 +300,7 @@ async def test_a_name_that_no_image_can_have_rejects_the_task(tmp_path: Path, en
     task = attrs.evolve(container(""), spec=TaskSpec(ContainerSpec(image=image), runtime=Runtime.CONTAINER))
     async with executor(tmp_path, engine) as runner:
         with pytest.raises(TaskRejected, match="invalid reference format"):
-            await runner.prepare(task, {}, silent)
+            await runner.prepare(task, {}, ignore_progress)
 
 
 @pytest.mark.slow
@@ -312,7 +314,7 @@ async def test_an_images_stop_signal_holds_and_its_entrypoint_can_be_left_out(
     file = project(f'services: {{db: {{image: "db:1", entrypoint: [], command: [sh, -c, "{script}"]}}}}')
     task = attrs.evolve(container(""), spec=file.services["db"].task_template)
     async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
-        workload = await runner.prepare(task, {}, silent)
+        workload = await runner.prepare(task, {}, ignore_progress)
         await workload.start()
 
         async def stop() -> None:

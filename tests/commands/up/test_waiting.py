@@ -11,7 +11,7 @@ import trio
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, ProjectProgress
-from swarmtui.objects.dependencies import known_from, unmet
+from swarmtui.objects.dependencies import make_lookup, unmet_dependencies
 from swarmtui.objects.health import UNHEALTHY
 from swarmtui.objects.operations import Advance, Create, Remove
 from swarmtui.objects.records import Node, Service, Task, TaskStatus
@@ -94,8 +94,8 @@ class Tasks:
             )
             cluster.write(Create(new))
         (task,) = store.tasks(service_id=service.id)
-        known = known_from(store.all(Service), store.all(Task), store.all(Node), NOW)
-        if task.id in self._started_at or not unmet(service.spec.depends_on, known):
+        known = make_lookup(store.all(Service), store.all(Task), store.all(Node), NOW)
+        if task.id in self._started_at or not unmet_dependencies(service.spec.depends_on, known):
             age_s = trio.current_time() - self._started_at.setdefault(task.id, trio.current_time())
             status = self.plans.get(service.name, Plan()).status(age_s)
             if status != task.status and not task.status.state.is_terminal:

@@ -14,7 +14,7 @@ from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode, UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateOrder, UpdateState
-from swarmtui.objects.updates import BY_HAND, respecified, rolled_back, tasks_digest
+from swarmtui.objects.updates import MANUAL_ROLLBACK, respecified, rolled_back, tasks_digest
 from tests.commands.fakes import FakeCluster
 
 FAILED = "due to failure or early termination of task web.1: exit status 1"
@@ -60,7 +60,10 @@ async def test_rollback_changes_places_with_the_spec_before(run_command, cluster
     service = web(cluster)
     assert (service.spec.mode, service.spec.task_template.container_spec.env) == (ReplicatedMode(2), ())
     assert service.previous_spec == changed
-    assert (service.update_status.state, service.update_status.message) == (UpdateState.ROLLBACK_STARTED, BY_HAND)
+    assert (service.update_status.state, service.update_status.message) == (
+        UpdateState.ROLLBACK_STARTED,
+        MANUAL_ROLLBACK,
+    )
     await run_command(words)
     assert web(cluster).spec == changed
 
