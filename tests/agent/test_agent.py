@@ -58,14 +58,14 @@ async def test_a_task_runs_through_to_running_with_pid_and_port(tmp_path: Path) 
         assert w.stories.of("task") == ["web.1 started on n1 (pid 4242, port 20000)"]
 
 
-async def test_a_task_of_a_global_service_is_told_of_by_its_nodes_name(tmp_path: Path) -> None:
+async def test_a_global_task_is_logged_with_its_nodes_name(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         await w.session.order(make_task("t1", slot=0, service_name="agent"), complete=True)
         await w.session.until_state("t1", TaskState.RUNNING)
         assert w.stories.of("task") == ["agent.n1 started on n1 (pid 4242, port 20000)"]
 
 
-async def test_what_is_wrong_around_several_tasks_is_said_once(tmp_path: Path) -> None:
+async def test_a_warning_shared_by_several_tasks_is_logged_once(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         w.executor.notes = (".env: line 3 has no =",)
         await w.session.order(make_task("t1"), make_task("t2"), complete=True)
@@ -74,7 +74,7 @@ async def test_what_is_wrong_around_several_tasks_is_said_once(tmp_path: Path) -
         assert [text for text in w.stories.of("task") if ".env" in text] == ["web.1 on n1: .env: line 3 has no ="]
 
 
-async def test_states_that_follow_at_once_are_one_report(tmp_path: Path) -> None:
+async def test_rapid_state_changes_are_batched_into_few_reports(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         await w.session.order(make_task("t1"), make_task("t2"), complete=True)
         await w.session.until_state("t1", TaskState.RUNNING)
@@ -107,7 +107,7 @@ async def test_a_running_task_is_stopped_when_no_longer_wanted(tmp_path: Path, d
         assert w.agent.statuses == {}
 
 
-async def test_a_lower_desired_state_is_passed_over(tmp_path: Path) -> None:
+async def test_an_earlier_desired_state_is_ignored(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         w.executor.stubborn = True
         await w.session.order(make_task("t1"))
@@ -150,7 +150,9 @@ async def test_a_task_that_is_held_or_prepared_can_be_shut_down(tmp_path: Path) 
         (Exit(137, lost=True), TaskState.FAILED, "task: the launcher of its node was killed, and the task with it"),
     ],
 )
-async def test_how_it_ended_is_reported(tmp_path: Path, ended: Exit, state: TaskState, error: str) -> None:
+async def test_an_exit_is_reported_with_its_state_code_and_error(
+    tmp_path: Path, ended: Exit, state: TaskState, error: str
+) -> None:
     async with world(tmp_path) as w:
         await w.session.order(make_task("t1"))
         await w.session.until_state("t1", TaskState.RUNNING)
@@ -161,7 +163,7 @@ async def test_how_it_ended_is_reported(tmp_path: Path, ended: Exit, state: Task
         assert w.agent.pids() == {}
 
 
-async def test_an_error_before_the_start_is_rejected_and_after_it_failed(tmp_path: Path) -> None:
+async def test_a_prepare_error_rejects_the_task_and_a_start_error_fails_it(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         w.executor.prepare_error = rejected("no such program")
         await w.session.order(make_task("t1"))
@@ -183,7 +185,7 @@ async def test_a_defect_of_the_executor_fails_the_task_and_not_the_node(tmp_path
         await w.session.until_state("t2", TaskState.RUNNING)
 
 
-async def test_a_complete_order_stops_what_it_does_not_name(tmp_path: Path) -> None:
+async def test_a_complete_assignment_stops_unlisted_tasks(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         await w.session.order(make_task("t1"), make_task("t2"), complete=True)
         await w.session.until_state("t1", TaskState.RUNNING)
@@ -197,7 +199,7 @@ async def test_a_complete_order_stops_what_it_does_not_name(tmp_path: Path) -> N
         assert set(w.agent.statuses) == {"t2"}
 
 
-async def test_orders_of_a_deposed_leader_are_ignored(tmp_path: Path) -> None:
+async def test_assignments_of_a_deposed_leader_are_ignored(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         await w.session.order(make_task("t1"), term=5, index=100, complete=True)
         await w.session.until_state("t1", TaskState.RUNNING)
@@ -212,7 +214,7 @@ async def test_orders_of_a_deposed_leader_are_ignored(tmp_path: Path) -> None:
         ]
 
 
-async def test_the_order_fence_survives_a_restart(tmp_path: Path) -> None:
+async def test_the_assignment_fence_survives_a_restart(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         await w.session.order(make_task("t1"), term=5, index=100, complete=True)
         await w.session.until_state("t1", TaskState.RUNNING)
@@ -224,7 +226,7 @@ async def test_the_order_fence_survives_a_restart(tmp_path: Path) -> None:
         assert set(w.agent.pids()) == {"t3"}
 
 
-async def test_an_order_of_another_session_is_ignored(tmp_path: Path) -> None:
+async def test_an_assignment_of_another_session_is_ignored(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         w.session.say(Assignment("another session", 9, 9, False, (make_task("t1"),)))
         await w.session.order(make_task("t2"))
@@ -232,7 +234,7 @@ async def test_an_order_of_another_session_is_ignored(tmp_path: Path) -> None:
         assert set(w.agent.pids()) == {"t2"}
 
 
-async def test_tasks_run_on_without_a_leader_and_everything_is_told_again(tmp_path: Path) -> None:
+async def test_tasks_keep_running_without_a_leader_and_are_reported_on_reconnecting(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         await w.session.order(make_task("t1"), make_task("t2"))
         await w.session.until_state("t1", TaskState.RUNNING)
@@ -269,7 +271,9 @@ async def test_the_next_session_is_opened_within_a_quarter_of_a_second(tmp_path:
         assert len(w.session.name) > 20
 
 
-async def test_a_registration_without_an_answer_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_unanswered_registration_times_out_and_is_retried(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("swarmtui.agent.leader_session.REGISTER_LIMIT_S", 0.05)
     async with world(tmp_path, accept=False) as w:
         with trio.fail_after(5):
@@ -291,7 +295,7 @@ async def test_an_unacknowledged_report_is_sent_again(tmp_path: Path, monkeypatc
         await w.session.until_state("t1", TaskState.RUNNING)
 
 
-async def test_what_had_to_wait_for_an_acknowledgement_is_told_when_it_comes(tmp_path: Path) -> None:
+async def test_an_acknowledgement_releases_the_next_report_at_once(tmp_path: Path) -> None:
     """Otherwise tasks would appear to be starting for two seconds, until the earlier reports time out."""
     async with world(tmp_path) as w:
         w.session.acknowledging = False
@@ -307,7 +311,7 @@ async def test_what_had_to_wait_for_an_acknowledgement_is_told_when_it_comes(tmp
             await w.session.until_state("last", TaskState.RUNNING)
 
 
-async def test_a_leader_that_answers_beats_and_falls_silent_is_left(tmp_path: Path) -> None:
+async def test_the_agent_reconnects_when_the_leader_stops_echoing_heartbeats(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         with trio.fail_after(5):
             while not isinstance(await w.session.receive(), Beat):
@@ -317,7 +321,7 @@ async def test_a_leader_that_answers_beats_and_falls_silent_is_left(tmp_path: Pa
         assert any("silent" in text for text in w.stories.of("node"))
 
 
-async def test_a_silent_way_to_the_leader_is_left_while_there_is_time_to_come_by_another(tmp_path: Path) -> None:
+async def test_a_silent_session_is_dropped_before_the_node_timeout(tmp_path: Path) -> None:
     """Otherwise a worker that connects through a partitioned manager would be marked down, with all its tasks."""
     async with world(tmp_path) as w:
         beats = 0
@@ -330,7 +334,7 @@ async def test_a_silent_way_to_the_leader_is_left_while_there_is_time_to_come_by
         assert beats - 1 <= 3, "five beats make the node's timeout"
 
 
-async def test_a_leader_that_never_answers_beats_is_kept(tmp_path: Path) -> None:
+async def test_the_session_stays_open_with_a_leader_that_never_echoes_heartbeats(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         beats = 0
         with trio.fail_after(5):
@@ -371,7 +375,7 @@ async def test_after_a_restart_of_the_node_its_tasks_have_failed_unless_they_had
         assert w.executor.workloads == {}
 
 
-async def test_a_task_that_failed_with_its_node_does_not_fail_anew_with_the_next_restart(tmp_path: Path) -> None:
+async def test_a_second_node_restart_keeps_a_tasks_failed_status(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         await w.session.order(make_task("t1"))
         await w.session.until_state("t1", TaskState.RUNNING)
@@ -381,7 +385,7 @@ async def test_a_task_that_failed_with_its_node_does_not_fail_anew_with_the_next
         assert await w.session.until_state("t1", TaskState.FAILED) == first
 
 
-async def test_a_task_that_ran_here_and_is_not_remembered_has_failed(tmp_path: Path) -> None:
+async def test_a_running_task_without_a_saved_status_is_reported_as_failed(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         await w.session.order(make_task("t1", TaskState.RUNNING), make_task("t2", TaskState.COMPLETE), complete=True)
         assert (await w.session.until_state("t1", TaskState.FAILED)).error == NODE_WAS_RESTARTED
@@ -389,7 +393,7 @@ async def test_a_task_that_ran_here_and_is_not_remembered_has_failed(tmp_path: P
         assert w.executor.workloads == {}
 
 
-async def test_what_tasks_left_that_the_leader_forgot_meanwhile_is_deleted(tmp_path: Path) -> None:
+async def test_directories_of_tasks_that_are_no_longer_assigned_are_deleted(tmp_path: Path) -> None:
     for id in ("stray", "named"):
         (tmp_path / "tasks" / id / "private").mkdir(parents=True)
     async with world(tmp_path) as w:
@@ -437,7 +441,7 @@ async def test_a_node_stops_without_a_leader_too(tmp_path: Path, monkeypatch: py
             await w.agent.stop()
 
 
-async def test_people_can_kill_stop_pause_and_resume_a_task(tmp_path: Path) -> None:
+async def test_signal_task_pauses_resumes_and_kills_a_task(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         await w.session.order(make_task("t1"))
         await w.session.until_state("t1", TaskState.RUNNING)
@@ -451,13 +455,13 @@ async def test_people_can_kill_stop_pause_and_resume_a_task(tmp_path: Path) -> N
         assert status.error == "task: non-zero exit (137): killed by SIGKILL"
 
 
-def test_a_damaged_state_file_is_named(tmp_path: Path) -> None:
+def test_a_damaged_fence_file_gives_an_error_with_its_path(tmp_path: Path) -> None:
     (tmp_path / "agent.json").write_text("{")
     with pytest.raises(DamagedState, match=r"agent\.json cannot be read"):
         AssignmentFence(tmp_path / "agent.json")
 
 
-async def test_a_new_term_is_on_disk_before_its_first_order_is_obeyed(tmp_path: Path) -> None:
+async def test_a_new_term_is_on_disk_before_its_first_assignment_is_applied(tmp_path: Path) -> None:
     async with world(tmp_path) as w:
         w.executor.gate = trio.Event()
         await w.session.order(make_task("t1"), term=3, index=7)
@@ -465,7 +469,7 @@ async def test_a_new_term_is_on_disk_before_its_first_order_is_obeyed(tmp_path: 
         assert AssignmentFence(tmp_path / "agent.json").term == 3
 
 
-async def test_an_order_of_a_new_term_that_cannot_be_written_is_not_obeyed(
+async def test_an_assignment_is_not_applied_if_its_term_cannot_be_saved(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def full(*_: object) -> None:
@@ -487,7 +491,9 @@ async def test_an_order_of_a_new_term_that_cannot_be_written_is_not_obeyed(
         await until(lambda: not w.agent.pids(), "it to be obeyed")
 
 
-async def test_the_index_of_the_last_order_is_written_behind(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_the_index_of_the_last_assignment_is_saved_in_the_background(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("swarmtui.agent.agent.WRITE_BEHIND_S", 0.01)
     async with world(tmp_path) as w:
         for index in (7, 8, 9):

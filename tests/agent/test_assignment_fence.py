@@ -9,7 +9,7 @@ import trio
 from swarmtui.agent.assignment_fence import AssignmentFence
 
 
-async def test_orders_of_new_terms_while_the_last_one_is_being_written(tmp_path: Path) -> None:
+async def test_concurrent_writes_leave_the_highest_term_on_disk(tmp_path: Path) -> None:
     fence = AssignmentFence(tmp_path / "agent.json")
     async with trio.open_nursery() as nursery:
         for term in range(1, 30):

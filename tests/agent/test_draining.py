@@ -51,7 +51,7 @@ async def test_a_kill_ends_the_drain(autojump_clock) -> None:
     assert (watched.state, trio.current_time()) == (TaskState.SHUTDOWN, 1.5)
 
 
-async def test_without_a_host_nothing_is_waited_for(autojump_clock, tmp_path: Path) -> None:
+async def test_draining_returns_at_once_without_a_host(autojump_clock, tmp_path: Path) -> None:
     async with trio.open_nursery() as nursery:
         await PortDrain(tmp_path / "nodes/n1", nursery).drain(make_task("t1", ports=(PortConfig(8080),)))
     assert trio.current_time() == 0

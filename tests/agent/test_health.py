@@ -38,7 +38,7 @@ def feed(health: TaskHealth, now: float, failure: str, took_s: float = 0.0) -> H
 # ---- the state machine ----
 
 
-def test_a_starting_task_is_looked_at_quickly_and_then_less_often() -> None:
+def test_probes_of_a_starting_task_back_off_to_the_start_interval() -> None:
     health, looks = TaskHealth(PACE, 0.0), []
     while len(looks) < 6:
         looks.append(round(health.next_probe_at, 1))
@@ -46,14 +46,14 @@ def test_a_starting_task_is_looked_at_quickly_and_then_less_often() -> None:
     assert looks == [0.0, 0.1, 0.3, 0.7, 1.5, 2.5]
 
 
-def test_it_has_as_long_to_become_healthy_as_docker_gives_it() -> None:
+def test_a_task_has_the_start_period_plus_its_retries_to_become_healthy() -> None:
     health = TaskHealth(attrs.evolve(PACE, start_period_s=60), 0.0)
     assert feed(health, 89.0, SICK) is HealthState.STARTING  # 60 s plus three intervals
     assert feed(health, 90.0, SICK) is HealthState.UNHEALTHY
     assert health.failure == SICK
 
 
-def test_a_healthy_task_may_fail_but_not_so_often_in_a_row() -> None:
+def test_only_consecutive_failures_make_a_task_unhealthy() -> None:
     health = TaskHealth(PACE, 0.0)
     assert feed(health, 1.0, "") is HealthState.HEALTHY
     assert [
@@ -63,7 +63,7 @@ def test_a_healthy_task_may_fail_but_not_so_often_in_a_row() -> None:
     assert feed(health, 61, SICK) is HealthState.UNHEALTHY
 
 
-def test_a_probe_that_nobody_watched_says_nothing() -> None:
+def test_a_probe_that_spans_a_suspend_is_ignored() -> None:
     """The machine was suspended, or the node was paused."""
     health = TaskHealth(attrs.evolve(PACE, retries=1), 0.0)
     assert feed(health, 3600.0, SICK, took_s=3600.0) is HealthState.STARTING
@@ -72,7 +72,7 @@ def test_a_probe_that_nobody_watched_says_nothing() -> None:
     assert feed(health, 7200.0, SICK) is HealthState.UNHEALTHY
 
 
-def test_what_is_not_said_has_the_engines_defaults() -> None:
+def test_unset_timings_get_their_defaults() -> None:
     assert health_timing(HealthConfig(("CMD", "true"))) == HealthTiming(30, 30, 3, 0, 1)
     assert health_timing(HealthConfig(("CMD", "true"), interval_ns=200_000_000)).start_interval_s == 0.2
     assert enabled_health_check(ContainerSpec(healthcheck=HealthConfig(("NONE",)))) is None
@@ -125,7 +125,7 @@ async def test_a_task_is_starting_until_it_is_healthy(autojump_clock: trio.testi
     assert watched.state is TaskState.SHUTDOWN
 
 
-async def test_a_task_that_is_healthy_no_more_is_stopped_and_has_failed(autojump_clock: trio.testing.MockClock) -> None:
+async def test_a_task_that_becomes_unhealthy_is_stopped_and_fails(autojump_clock: trio.testing.MockClock) -> None:
     watched = Watched(interval_ns=1_000_000_000, retries=2)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(watched.runner.run)
@@ -150,7 +150,7 @@ async def test_how_long_a_task_had_been_healthy_is_known_when_it_ends(autojump_c
     assert watched.reports[-1].healthy_s == 4.0  # The first second does not count.
 
 
-async def test_a_task_that_no_other_would_replace_goes_on_and_says_that_it_is_unhealthy(
+async def test_an_unhealthy_task_without_a_restart_policy_keeps_running(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
     """Otherwise a brief failure would end a task without a restart policy for good."""
@@ -187,7 +187,7 @@ async def test_a_stopped_task_keeps_its_health_check_error(
     assert (watched.state, watched.reports[-1].error) == (TaskState.SHUTDOWN, error)
 
 
-async def test_without_a_leader_an_unhealthy_task_goes_on(autojump_clock: trio.testing.MockClock) -> None:
+async def test_an_unhealthy_task_keeps_running_without_a_leader(autojump_clock: trio.testing.MockClock) -> None:
     """Without a leader, the task would not be replaced."""
     watched = Watched(interval_ns=1_000_000_000, retries=2)
     leaders: list[str] = []
@@ -210,7 +210,7 @@ async def test_without_a_leader_an_unhealthy_task_goes_on(autojump_clock: trio.t
     assert watched.state is TaskState.FAILED
 
 
-async def test_a_paused_task_is_not_judged(autojump_clock: trio.testing.MockClock) -> None:
+async def test_a_paused_task_is_not_probed(autojump_clock: trio.testing.MockClock) -> None:
     watched = Watched(interval_ns=1_000_000_000, retries=1)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(watched.runner.run)
@@ -271,7 +271,7 @@ async def test_http_is_healthy_below_400(answer: bytes, found: str) -> None:
 
 
 @pytest.mark.cluster
-async def test_a_line_of_output_says_that_it_is_ready(tmp_path: Path) -> None:
+async def test_an_output_check_passes_once_the_text_is_printed(tmp_path: Path) -> None:
     async with executor(tmp_path) as runner:
         task = with_check(
             shell("echo begins; read line < go; echo it is ready now; exec sleep 60"), ("OUTPUT", "ready")
@@ -287,7 +287,7 @@ async def test_a_line_of_output_says_that_it_is_ready(tmp_path: Path) -> None:
 
 
 @pytest.mark.cluster
-async def test_a_command_has_the_tasks_environment_and_leaves_nothing(tmp_path: Path, herd: Herd) -> None:
+async def test_a_check_command_has_the_tasks_environment_and_is_killed_on_cancel(tmp_path: Path, herd: Herd) -> None:
     async with executor(tmp_path) as runner:
         sick = with_check(shell("exec sleep 60"), ("CMD-SHELL", 'echo "port $PORT is sick" >&2; exit 3'))
         workload = await runner.prepare(sick, {})

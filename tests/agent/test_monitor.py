@@ -27,7 +27,7 @@ async def has_passed_after(watched: Watched, seconds: float) -> bool:
     return watched.reports[-1].passed_monitor
 
 
-async def test_it_passes_after_the_period_and_stays_so(
+async def test_passed_monitor_is_set_after_the_period_and_never_reset(
     watched: Watched, autojump_clock: trio.testing.MockClock
 ) -> None:
     assert not await has_passed_after(watched, 2.4)

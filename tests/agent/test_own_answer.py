@@ -97,7 +97,7 @@ async def test_a_check_of_the_published_port_goes_to_the_task(tmp_path: Path) ->
 
 
 @needs_ipv6
-async def test_another_program_on_the_other_loopback_address_is_not_asked(tmp_path: Path) -> None:
+async def test_a_check_skips_another_program_on_the_other_loopback_address(tmp_path: Path) -> None:
     async with (
         server(b"HTTP/1.1 500 Error\r\n\r\n") as port,
         running(tmp_path, f"{SERVE} ::1 $PORT", ("HTTP", "/"), PortConfig(port, port)) as task,
@@ -120,7 +120,7 @@ async def test_an_engine_may_listen_for_a_task_that_runs_its_client(tmp_path: Pa
         assert await task.probe() == ""
 
 
-async def test_a_containers_check_goes_only_to_ports_that_lead_into_it(tmp_path: Path) -> None:
+async def test_a_containers_check_uses_only_ports_mapped_to_it(tmp_path: Path) -> None:
     async def check(address: str, published: PortConfig, *bound: PortConfig) -> str:
         plan = ContainerPlan(
             make_task("t1", ports=(published,)), "web", {}, tmp_path, bound, HealthConfig(("HTTP", address))

@@ -10,7 +10,7 @@ READY = TaskStatus(TaskState.READY, 1.0)
 RUNNING = TaskStatus(TaskState.RUNNING, 2.0)
 
 
-def test_only_the_last_status_of_a_task_is_told() -> None:
+def test_only_the_latest_status_of_a_task_is_sent() -> None:
     reports = Reports()
     reports.put("a", READY)
     reports.put("b", READY)
@@ -22,7 +22,7 @@ def test_only_the_last_status_of_a_task_is_told() -> None:
     assert reports.is_settled
 
 
-def test_an_unacknowledged_report_is_told_again_unless_there_is_newer() -> None:
+def test_an_unacknowledged_status_is_resent_unless_superseded() -> None:
     reports = Reports()
     reports.put("a", READY)
     reports.put("b", READY)
@@ -34,7 +34,7 @@ def test_an_unacknowledged_report_is_told_again_unless_there_is_newer() -> None:
     assert reports.next_report(13.0) == (3, (("b", READY),))
 
 
-def test_a_new_session_is_told_everything() -> None:
+def test_a_new_session_gets_all_statuses() -> None:
     reports = Reports()
     reports.put("a", RUNNING)
     reports.put("b", READY)
@@ -53,7 +53,7 @@ def test_an_acknowledgement_of_an_earlier_session_settles_nothing() -> None:
     assert reports.next_report(0.0) == (2, (("a", RUNNING),))
 
 
-def test_forgotten_tasks_are_not_told() -> None:
+def test_forgotten_tasks_are_not_reported() -> None:
     reports = Reports()
     reports.put("a", RUNNING)
     reports.next_report(0.0)
@@ -64,7 +64,7 @@ def test_forgotten_tasks_are_not_told() -> None:
     assert reports.next_report(100.0) is None
 
 
-def test_reports_and_flights_are_bounded() -> None:
+def test_report_size_and_reports_in_flight_are_bounded() -> None:
     reports = Reports()
     for number in range(STATUSES_PER_REPORT_MAX + 1):
         reports.put(str(number), READY)
@@ -79,7 +79,7 @@ def test_reports_and_flights_are_bounded() -> None:
     assert reports.next_report(0.0) is None
 
 
-def test_news_of_running_and_ended_tasks_is_urgent() -> None:
+def test_a_running_status_is_urgent_and_a_ready_one_is_not() -> None:
     reports = Reports()
     assert not reports.is_urgent
     reports.put("a", READY)

@@ -40,7 +40,7 @@ def inputs(target: Target) -> st.SearchStrategy[bytes]:
 
 @pytest.mark.parametrize("target", TARGETS.values(), ids=lambda target: target.name)
 @pytest.mark.parametrize("examples", [EXAMPLES // 4, pytest.param(EXAMPLES, marks=pytest.mark.soak)])
-def test_any_bytes(target, examples):
+def test_a_target_handles_random_and_mutated_input(target, examples):
     @settings(max_examples=examples, deadline=None, suppress_health_check=list(HealthCheck))
     @given(inputs(target))
     def run(data):
@@ -50,11 +50,11 @@ def test_any_bytes(target, examples):
 
 
 @pytest.mark.parametrize("target", TARGETS.values(), ids=lambda target: target.name)
-def test_good_inputs_are_taken(target):
+def test_a_target_accepts_its_seeds(target):
     for data in target.seeds():
         target.run(data)
 
 
 @pytest.mark.parametrize("path", sorted(FOUND.glob("*")), ids=lambda path: path.name)
-def test_what_was_found_once(path):
+def test_past_failures_stay_fixed(path):
     TARGETS[path.name.split("-", 1)[0]].run(path.read_bytes())

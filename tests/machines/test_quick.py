@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 @pytest.mark.parametrize("name", [name for name, machine in MACHINES.items() if machine.quick])
-def test_a_clusters_day_on_another_machine(name: str, tmp_path: Path) -> None:
+def test_everyday_commands_work_in_a_simulated_environment(name: str, tmp_path: Path) -> None:
     try:
         MACHINES[name].live(tmp_path)
     except Skipped as why:

@@ -20,7 +20,7 @@ SECONDS = float(os.environ.get("SWARMTUI_NEMESIS_SECONDS", "60"))
 @pytest.mark.soak
 @pytest.mark.cluster
 @pytest.mark.timeout(SECONDS + 400)
-def test_history_of_a_tormented_cluster_is_linearizable(tmp_path: Path):
+def test_the_history_is_linearizable_under_random_faults(tmp_path: Path):
     seed = int(os.environ.get("SWARMTUI_NEMESIS_SEED", random.SystemRandom().randrange(10**6)))
     print(f"\nnemesis seed {seed}; again: python -m tests.nemesis --seed {seed} --seconds {SECONDS:g}")
     summary = run(StormPlan(seed=seed, seconds=SECONDS), tmp_path)

@@ -32,7 +32,7 @@ UNIONS = {AnyRecord, Operation, ServiceMode, DispatchMessage}
 @pytest.mark.parametrize(
     "cls", [AnyRecord, Operation, ServiceMode, DispatchMessage, Transaction, Result, NodeBirth], ids=codec._name
 )
-def test_what_is_written_comes_back(cls: type) -> None:
+def test_objects_survive_a_round_trip(cls: type) -> None:
     @given(stored(cls))
     def check(value: object) -> None:
         assert codec.decode(codec.encode(value), cls) == value
@@ -41,12 +41,12 @@ def test_what_is_written_comes_back(cls: type) -> None:
     check()
 
 
-def test_an_event_comes_back_with_its_free_data() -> None:
+def test_an_events_data_survives_a_round_trip() -> None:
     event = Event(1.5, "n1", 7, "election", "n1 leads", data={"votes": [1, 2], "cause": {"ms": 812}})
     assert codec.decode(codec.encode(event), Event) == event
 
 
-def test_defaults_are_left_out_and_members_of_unions_are_named() -> None:
+def test_defaults_are_omitted_and_union_members_are_tagged() -> None:
     service = Service(id="s1", spec=ServiceSpec("web", mode=GlobalMode()))
     assert codec.plain(service) == {
         "id": "s1",
@@ -55,7 +55,7 @@ def test_defaults_are_left_out_and_members_of_unions_are_named() -> None:
     }
 
 
-def test_the_name_in_is_is_no_field_of_any_class() -> None:
+def test_the_union_tag_collides_with_no_field() -> None:
     for union in UNIONS:
         for member in union.__args__:
             assert codec.TAG not in fields_of(member)
@@ -70,7 +70,7 @@ times = st.floats(allow_nan=False)
 
 
 @given(st.builds(KeyValue, st.text(), st.integers(0, 2**63), times, times, st.binary(max_size=5), st.text(max_size=3)))
-def test_a_key_is_a_map_by_itself_and_a_row_among_many(key: KeyValue) -> None:
+def test_a_key_is_encoded_as_a_map_alone_and_as_an_array_in_bulk(key: KeyValue) -> None:
     alone = codec.encode(key)
     assert msgspec.msgpack.decode(alone)["is"] == "KeyValue"
     assert codec.decode(alone, AnyRecord) == codec.decode(alone, KeyValue) == key
@@ -111,7 +111,7 @@ def test_a_key_whose_fields_are_of_another_type_is_refused(fields: Any) -> None:
         (None, "not a Transaction"),
     ],
 )
-def test_a_fault_is_named_with_its_path(body: object, sentence: str) -> None:
+def test_a_decoding_error_names_its_path(body: object, sentence: str) -> None:
     with pytest.raises(MalformedObject, match=sentence):
         codec.decode(msgspec.msgpack.encode(body), Transaction)
 
@@ -125,7 +125,7 @@ def test_a_state_that_does_not_exist_is_refused() -> None:
 @pytest.mark.parametrize(
     "word", ["updating", "paused", "completed", "rollback_started", "rollback_paused", "rollback_completed"]
 )
-def test_the_state_of_an_update_is_stored_as_the_word_that_docker_has_for_it(word: str) -> None:
+def test_an_update_state_is_stored_as_dockers_string(word: str) -> None:
     """Older logs and snapshots store the state as a plain string."""
     stored = {"is": "Service", "id": "s1", "spec": {"name": "web"}, "update_status": {"state": word, "started_at": 5.0}}
     service = codec.decode(msgspec.msgpack.encode(stored), Service)
@@ -140,7 +140,7 @@ puts = st.builds(Put, st.text(), st.binary(), st.none() | st.integers(0, 2**64 -
 
 
 @given(st.builds(Transaction, st.tuples(puts), *requests))
-def test_a_transaction_of_one_put_is_read_the_same_however_it_was_written(transaction: Transaction) -> None:
+def test_both_encodings_of_a_single_put_decode_alike(transaction: Transaction) -> None:
     short, long = codec.encode(transaction), msgspec.msgpack.encode(codec.plain(transaction))
     (put,) = transaction.operations
     assert isinstance(put, Put)
@@ -151,7 +151,7 @@ def test_a_transaction_of_one_put_is_read_the_same_however_it_was_written(transa
 
 
 @given(st.tuples(stored(Put) | st.just(Remove("kv", "a"))), st.tuples(*requests))
-def test_a_request_is_the_transaction_with_its_numbers(
+def test_encode_request_fills_in_the_session_fields(
     operations: tuple[Operation], numbers: tuple[int, int, int, int]
 ) -> None:
     request = codec.encode_request(Transaction(operations), *numbers)
@@ -159,14 +159,14 @@ def test_a_request_is_the_transaction_with_its_numbers(
 
 
 @given(st.text(), st.binary(max_size=20), st.none() | st.integers(0, 2**63), st.tuples(*requests))
-def test_a_plain_put_is_written_as_the_transaction_of_that_put(
+def test_one_put_and_its_transaction_encode_alike(
     key: str, value: bytes, expected: int | None, numbers: tuple[int, int, int, int]
 ) -> None:
     request = codec.encode_request(codec.OnePut(key, value, expected), *numbers)
     assert request == codec.encode_request(Transaction((Put(key, value, expected),)), *numbers)
 
 
-def test_a_request_that_bytes_cannot_hold_is_malformed() -> None:
+def test_an_unencodable_request_raises_malformed_object() -> None:
     for operation in (Put("a", b"", 2**70), Remove("kv", "a", 2**70)):
         with pytest.raises(MalformedObject):
             codec.encode_request(Transaction((operation,)), 1, 1, 1, 1)
@@ -176,7 +176,7 @@ def test_a_request_that_bytes_cannot_hold_is_malformed() -> None:
 
 
 @given(st.tuples(puts, puts) | st.tuples(st.just(Put("a", b"", lease="l"))) | st.tuples(st.just(Remove("kv", "a"))))
-def test_what_is_more_than_one_plain_put_is_written_as_a_map(operations: tuple[Operation, ...]) -> None:
+def test_other_transactions_are_encoded_as_maps(operations: tuple[Operation, ...]) -> None:
     data = codec.encode(Transaction(operations))
     assert data == msgspec.msgpack.encode(codec.plain(Transaction(operations)))
     assert codec.decode_one_put(data) is None
@@ -197,7 +197,7 @@ def test_what_is_more_than_one_plain_put_is_written_as_a_map(operations: tuple[O
         [["a", b""]],
     ],
 )
-def test_what_is_no_array_of_one_put_is_malformed(said: list[object]) -> None:
+def test_an_invalid_one_put_array_is_rejected(said: list[object]) -> None:
     data = msgspec.msgpack.encode(said)
     assert codec.decode_one_put(data) is None
     assert Bundle.of([codec.encode(Transaction((Put("a", b""),))), data]).puts() is None
@@ -206,7 +206,7 @@ def test_what_is_no_array_of_one_put_is_malformed(said: list[object]) -> None:
 
 
 @given(st.binary(max_size=64))
-def test_any_bytes_are_an_object_or_refused(rubbish: bytes) -> None:
+def test_random_bytes_decode_or_raise_malformed_object(rubbish: bytes) -> None:
     for cls in (Transaction, AnyRecord, DispatchMessage):
         try:
             codec.decode(rubbish, cls)
@@ -215,7 +215,7 @@ def test_any_bytes_are_an_object_or_refused(rubbish: bytes) -> None:
 
 
 @given(stored(Transaction), st.data())
-def test_a_damaged_object_is_an_object_or_refused(transaction: Transaction, data: st.DataObject) -> None:
+def test_corrupted_data_decodes_or_raises_malformed_object(transaction: Transaction, data: st.DataObject) -> None:
     damaged = bytearray(codec.encode(transaction))
     damaged[data.draw(st.integers(0, len(damaged) - 1))] ^= data.draw(st.integers(1, 255))
     try:
@@ -230,12 +230,12 @@ def test_deep_nesting_is_refused_and_does_not_end_the_process() -> None:
 
 
 @pytest.mark.parametrize("put", [Put("\udcff", b""), Put("a", b"", expected=2**64)])
-def test_what_bytes_cannot_hold_is_refused_where_it_is_written(put: Put) -> None:
+def test_encoding_rejects_lone_surrogates_and_huge_integers(put: Put) -> None:
     with pytest.raises(MalformedObject, match="cannot encode Transaction"):
         codec.encode(Transaction((put,)))
 
 
-def test_equal_specs_are_one_object_and_read_as_strictly_as_the_first():
+def test_the_spec_cache_shares_objects_and_stays_strict():
     """A replica's cache must not affect which data it accepts."""
     assert codec.from_plain({"force_update": 1}, TaskSpec) is codec.from_plain({"force_update": 1}, TaskSpec)
     for alike in (True, 1.0):

@@ -40,12 +40,12 @@ def ends(*times: float) -> list[TaskExit]:
         ((1, 4, 8, 3600, 3604, 3608), 10, (3, 1)),
     ],
 )
-def test_crashing_from_the_third_end_until_all_was_quiet(times, now, found) -> None:
+def test_a_crash_loop_lasts_from_the_third_exit_until_a_quiet_minute(times, now, found) -> None:
     loop = crash_loop(ends(*times), now)
     assert (None if loop is None else (loop.restarts, loop.since)) == found
 
 
-def test_what_was_never_healthy_crashes_however_long_it_waits_between_two_attempts() -> None:
+def test_restart_delays_do_not_hide_a_crash_loop() -> None:
     slow = [attrs.evolve(end, healthy_s=0.0) for end in ends(0, 30, 62, 95)]
     loop = crash_loop(slow, 120)
     assert loop is not None
@@ -53,7 +53,7 @@ def test_what_was_never_healthy_crashes_however_long_it_waits_between_two_attemp
     assert crash_loop([attrs.evolve(end, healthy_s=16.0) for end in slow], 120) is None
 
 
-def test_the_line_says_how_often_and_why() -> None:
+def test_a_crash_loops_text_has_the_count_and_the_error() -> None:
     loop = crash_loop(ends(*range(0, 36, 4)), 40)
     assert loop is not None
     assert loop.text(40) == "crashing: 9 restarts in 40 s: KeyError: 'database'"
@@ -64,7 +64,7 @@ def test_the_line_says_how_often_and_why() -> None:
     assert silent.why == "exit 3"
 
 
-def test_what_is_not_restarted_makes_no_loop() -> None:
+def test_tasks_that_are_not_restarted_form_no_loop() -> None:
     """Five replicas that each fail once are not five restarts."""
     template = TaskSpec(ContainerSpec(args=("x",)), restart_policy=RestartPolicy(RestartCondition.NONE))
     service = Service(id="s", spec=ServiceSpec("web", task_template=template))
@@ -79,7 +79,7 @@ def test_what_is_not_restarted_makes_no_loop() -> None:
 
 
 @given(st.lists(st.floats(0, 300), max_size=12), st.floats(0, 400))
-def test_any_three_ends_of_a_loop_lie_within_half_a_minute_of_health(times: list[float], now: float) -> None:
+def test_any_three_exits_of_a_loop_are_within_30_healthy_seconds(times: list[float], now: float) -> None:
     loop = crash_loop(ends(*sorted(times)), now)
     row = sorted(at for at in times if at - now <= 30)
     if loop is None:
@@ -91,7 +91,7 @@ def test_any_three_ends_of_a_loop_lie_within_half_a_minute_of_health(times: list
         assert all(third - first <= 30 for first, third in zip(part, part[2:], strict=False))
 
 
-def test_only_what_failed_by_itself_and_as_what_the_service_is_now_counts() -> None:
+def test_only_unrequested_exits_of_the_current_spec_count() -> None:
     template = TaskSpec(ContainerSpec(args=("x",)))
     service = Service(id="s", spec=ServiceSpec("web", task_template=template), spec_version=9)
 

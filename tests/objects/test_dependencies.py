@@ -79,7 +79,7 @@ def test_without_a_health_check_a_task_is_healthy_once_it_has_run_for_a_second()
     assert seconds_until_met(healthy, known(db(template=CHECKED), checked)) == 0
 
 
-def test_what_runs_on_a_dead_node_or_is_to_stop_is_not_there() -> None:
+def test_a_lost_or_stopping_task_meets_no_condition() -> None:
     healthy = Dependency("db", HEALTHY)
     assert seconds_until_met(healthy, known(db(), task(TaskState.RUNNING), node=NodeState.DOWN)) == math.inf
     assert (
@@ -89,7 +89,7 @@ def test_what_runs_on_a_dead_node_or_is_to_stop_is_not_there() -> None:
     assert seconds_until_met(Dependency("db", STARTED), known(db(), lost)) == math.inf
 
 
-def test_tasks_of_what_the_service_was_before_do_not_count() -> None:
+def test_tasks_of_an_older_spec_do_not_count() -> None:
     old = task(TaskState.RUNNING, service_spec_version=1)
     assert seconds_until_met(Dependency("db", HEALTHY), known(db(template=CHECKED), old)) == math.inf
 
@@ -100,12 +100,12 @@ def test_a_job_of_several_tasks_is_complete_when_all_are() -> None:
     assert seconds_until_met(completed, known(db(2), first, second)) == 0
 
 
-def test_nothing_waits_for_a_service_that_is_not_there_or_wants_no_tasks() -> None:
+def test_a_missing_or_scaled_to_0_dependency_counts_as_met() -> None:
     assert seconds_until_met(Dependency("db", HEALTHY), known(None)) == 0
     assert seconds_until_met(Dependency("db", HEALTHY), known(db(0))) == 0
 
 
-def test_what_is_not_required_may_fail() -> None:
+def test_an_optional_dependency_counts_as_met_once_it_fails() -> None:
     failed = task(TaskState.FAILED)
     assert seconds_until_met(Dependency("db", HEALTHY, required=False), known(db(), failed)) == 0
     assert (
@@ -113,7 +113,7 @@ def test_what_is_not_required_may_fail() -> None:
     )
 
 
-def test_the_reason_is_said_in_plain_words() -> None:
+def test_a_waiting_task_gets_a_readable_reason() -> None:
     missing = unmet_dependencies(
         (Dependency("db", HEALTHY), Dependency("migrate", COMPLETED)), known(db(), task(TaskState.READY))
     )
@@ -130,7 +130,7 @@ def test_the_reason_is_said_in_plain_words() -> None:
     assert why_not_running(begun, make_lookup([db(), web], [begun], nodes, NOW)) == begun.status.message
 
 
-def test_circles_are_found_and_the_rest_is_in_order() -> None:
+def test_cycles_are_found_and_services_are_sorted_topologically() -> None:
     graph = {"a": ["b", "c"], "b": ["c"], "c": [], "x": ["y"], "y": ["z"], "z": ["y"], "own": ["own"]}
     assert find_cycle("a", graph) == []
     assert find_cycle("x", graph) == []  # x only leads into a cycle.

@@ -45,13 +45,13 @@ def refusal(text: str) -> str:
         ('{ output = "ready to accept connections" }', ("OUTPUT", "ready to accept connections")),
     ],
 )
-def test_every_way_to_write_a_health_check(body: str, test: tuple[str, ...]) -> None:
+def test_each_health_check_syntax_is_parsed(body: str, test: tuple[str, ...]) -> None:
     found = health(body)
     assert found is not None
     assert found.test == test
 
 
-def test_the_times_of_a_health_check() -> None:
+def test_health_check_timings_are_parsed() -> None:
     times = 'interval = "5s", timeout = "1s", retries = 5, start_period = "1m", start_interval = "500ms"'
     assert health(f"{{ tcp = true, {times} }}") == HealthConfig(
         ("TCP",), 5_000_000_000, 1_000_000_000, 5, 60_000_000_000, 500_000_000
@@ -77,11 +77,11 @@ def test_the_times_of_a_health_check() -> None:
         ("{ tpc = true }", "did you mean tcp?"),
     ],
 )
-def test_a_wrong_health_check_is_refused_with_what_would_be_right(body: str, said: str) -> None:
+def test_an_invalid_health_check_is_rejected_with_a_hint(body: str, said: str) -> None:
     assert said in refusal(f'[services.web]\ncommand = "app"\nports = ["8080:auto"]\nhealthcheck = {body}\n')
 
 
-def test_a_check_of_the_tasks_port_needs_one() -> None:
+def test_a_check_of_the_tasks_port_is_rejected_without_a_port() -> None:
     assert "the service has none; publish one with ports, or specify it" in refusal(
         f"{DB}healthcheck = {{ tcp = true }}\n"
     )
@@ -90,7 +90,7 @@ def test_a_check_of_the_tasks_port_needs_one() -> None:
     services('[services.db]\ncommand = "postgres -p {{.Task.Port}}"\nhealthcheck = { tcp = true }\n')
 
 
-def test_dependencies_as_a_list_and_as_a_table() -> None:
+def test_depends_on_accepts_a_list_or_a_table() -> None:
     web = '[services.web]\ncommand = "app"\n'
     assert services(f'{DB}{web}depends_on = ["db"]')["web"].depends_on == (Dependency("db"),)
     table = 'depends_on = { db = { condition = "service_healthy", restart = true, required = false } }'
@@ -99,7 +99,7 @@ def test_dependencies_as_a_list_and_as_a_table() -> None:
     assert services(f"{DB}{web}{short}")["web"].depends_on == (Dependency("db", HEALTHY),)
 
 
-def test_what_others_wait_for_to_complete_is_not_run_again() -> None:
+def test_a_service_that_must_complete_restarts_only_on_failure() -> None:
     found = services(
         '[services.migrate]\ncommand = "migrate"\n[services.web]\ncommand = "app"\n'
         'depends_on.migrate.condition = "service_completed_successfully"\n'
@@ -108,7 +108,7 @@ def test_what_others_wait_for_to_complete_is_not_run_again() -> None:
     assert found["web"].task_template.restart_policy.condition is RestartCondition.ANY
 
 
-def test_unknown_services_and_circles_are_told_all_at_once() -> None:
+def test_unknown_services_and_cycles_are_reported_together() -> None:
     said = refusal(
         f'{DB}depends_on = ["web"]\n[services.web]\ncommand = "app"\ndepends_on = ["cache", "db"]\n'
         '[services.cash]\ncommand = "redis"\ndepends_on.nobody = { required = false }\n'

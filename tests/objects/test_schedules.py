@@ -34,7 +34,7 @@ def read(keys: str):
         ("*/30 * * * *", "2026-10-25 02:30+02:00", "2026-10-25 02:00+01:00"),
     ],
 )
-def test_the_next_time_in_a_named_zone_and_in_the_machines(schedule, after, then, monkeypatch):
+def test_next_time_handles_dst_in_named_and_local_zones(schedule, after, then, monkeypatch):
     assert next_time(schedule, "Europe/Berlin", at(after)) == at(then)
     monkeypatch.setenv("TZ", "Europe/Berlin")
     assert next_time(schedule, "", at(after)) == at(then)
@@ -52,7 +52,7 @@ def test_the_next_time_in_a_named_zone_and_in_the_machines(schedule, after, then
         ("deploy: {mode: global}, x-swarmtui: {schedule: '@daily'}", GlobalJobMode(schedule="@daily")),
     ],
 )
-def test_a_job_is_read_and_written_again(keys, mode):
+def test_a_job_survives_conversion_to_toml(keys, mode):
     file = read(keys)
     assert file.services["job"].mode == mode
     assert parse_cluster_file(as_toml(file), environment={}, name="test").services == file.services
@@ -75,7 +75,7 @@ def test_a_job_is_read_and_written_again(keys, mode):
         ),
     ],
 )
-def test_what_no_job_can_be_is_refused_with_its_line(keys, sentence):
+def test_an_invalid_job_is_rejected_with_its_line(keys, sentence):
     with pytest.raises(InvalidClusterFile, match=r"^line 2: ") as refused:
         read(keys)
     assert sentence in str(refused.value)

@@ -17,7 +17,7 @@ def program(directory: Path, name: str) -> str:
     return str(path)
 
 
-def test_tasks_have_the_path_of_the_last_up_and_all_else_of_the_first(tmp_path: Path) -> None:
+def test_only_path_and_virtual_env_come_from_the_last_up(tmp_path: Path) -> None:
     first = {"PATH": "/bin", "VIRTUAL_ENV": "/old", "TOKEN": "1"}
     assert with_saved_shell(tmp_path, first) == first
     save_shell(tmp_path, {"PATH": "/venv/b\udcffn:/bin", "TOKEN": "2"})
@@ -41,7 +41,7 @@ def test_tasks_have_the_path_of_the_last_up_and_all_else_of_the_first(tmp_path: 
         ((), False),
     ],
 )
-def test_an_activated_environment_means_another_program(
+def test_a_program_that_a_virtualenv_shadows_is_detected(
     tmp_path: Path, command: tuple[str, ...], is_other: bool
 ) -> None:
     system, venv = tmp_path / "system", tmp_path / "venv"

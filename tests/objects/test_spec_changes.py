@@ -56,11 +56,13 @@ def web(
         (web(), web(replicas=3), []),
     ],
 )
-def test_what_contradicts(ours: ServiceSpec, theirs: ServiceSpec, found: list[str]) -> None:
+def test_only_different_changes_to_one_setting_conflict(
+    ours: ServiceSpec, theirs: ServiceSpec, found: list[str]
+) -> None:
     assert find_conflicts(web(), ours, theirs) == found
 
 
-def test_of_a_node() -> None:
+def test_conflicts_are_found_in_node_specs() -> None:
     drained, labelled = NodeSpec("n1", availability=Availability.DRAIN), NodeSpec("n1", {"zone": "a"})
     assert find_conflicts(NodeSpec("n1"), drained, labelled) == []
     paused = NodeSpec("n1", availability=Availability.PAUSE)

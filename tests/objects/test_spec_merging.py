@@ -53,7 +53,9 @@ def web(
         ({"health": HealthConfig(("TCP",))}, {"args": ("b",)}, {"health": HealthConfig(("TCP",)), "args": ("b",)}, ()),
     ],
 )
-def test_who_changed_what(file: dict, by_hand: dict, both: dict, overridden: tuple[str, ...]) -> None:  # type: ignore[type-arg]
+def test_merging_keeps_both_changes_and_the_file_wins_conflicts(
+    file: dict, by_hand: dict, both: dict, overridden: tuple[str, ...]
+) -> None:  # type: ignore[type-arg]
     assert merge_specs(web(), web(**file), web(**by_hand)) == (web(**both), overridden)
 
 

@@ -30,7 +30,7 @@ def test_a_one_way_delay_follows_the_data_whoever_connects() -> None:
     assert conditions_between(rules, DB, WEB1) == Conditions(inbound=SLOW)
 
 
-def test_any_cut_counts_and_the_latest_delay() -> None:
+def test_any_cut_applies_and_the_latest_delay_wins() -> None:
     pair = sides("web", "db")
     rules = [TrafficRule(pair, Delay(5.0)), TrafficRule(pair), TrafficRule(pair, SLOW, one_way=True)]
     assert conditions_between(rules, WEB1, DB) == Conditions(True, SLOW, Delay(5.0))
@@ -42,7 +42,7 @@ def test_unlisted_tasks_are_on_the_last_side_of_a_partition() -> None:
     assert not rule.separates(WORKER, DB)
 
 
-def test_a_named_slot_counts_for_more_than_its_service() -> None:
+def test_a_named_slot_takes_precedence_over_its_service() -> None:
     rule = TrafficRule(sides("web", "web.2 db"))
     assert rule.separates(WEB1, WEB2)
     assert not rule.separates(WEB2, DB)
@@ -54,7 +54,7 @@ def test_a_fault_between_nodes_goes_by_where_the_tasks_run() -> None:
     assert not rule.separates(WEB1, DB)
 
 
-def test_an_unknown_caller_is_across_every_fault_that_concerns_its_target() -> None:
+def test_an_unknown_caller_is_affected_by_every_fault_of_its_target() -> None:
     rules = [TrafficRule(sides("web", "db"))]
     assert conditions_between(rules, None, DB) == CUT
     assert conditions_between(rules, None, WORKER) == Conditions()

@@ -19,7 +19,7 @@ others = st.just(encode(Transaction((Remove("kv", "a"),))))
 
 
 @given(st.lists(puts | others, max_size=5))
-def test_a_bundle_is_its_transactions(transactions: list[bytes]) -> None:
+def test_a_bundle_splits_into_its_transactions(transactions: list[bytes]) -> None:
     bundle = Bundle.of(transactions)
     assert bundle.parts() == transactions
     assert bytes(bundle.elements) == b"".join(transactions)
@@ -30,14 +30,14 @@ def test_a_bundle_is_its_transactions(transactions: list[bytes]) -> None:
 
 
 @given(st.lists(st.lists(puts, max_size=3), max_size=4))
-def test_an_entry_of_several_bundles_is_that_of_all_their_transactions(calls: list[list[bytes]]) -> None:
+def test_concatenated_bundles_encode_like_their_transactions(calls: list[list[bytes]]) -> None:
     bundles = [Bundle.of(call) for call in calls]
     entry = encode_entry(sum(bundle.count for bundle in bundles), [bundle.elements for bundle in bundles], 5.0)
     assert entry == encode_transactions([one for call in calls for one in call], 5.0)
 
 
 @pytest.mark.parametrize("array", [b"", b"\xdd\x00\x00", b"\x90", b"\xdc\x00\x01\xc0\xc0", b"\xdd\x00\x00\x00\x02\xc0"])
-def test_what_is_no_bundle_is_refused_as_it_is_read(array: bytes) -> None:
+def test_a_bundle_with_an_invalid_header_is_rejected(array: bytes) -> None:
     with pytest.raises(MalformedObject):
         Bundle.read(array)
 
@@ -45,7 +45,7 @@ def test_what_is_no_bundle_is_refused_as_it_is_read(array: bytes) -> None:
 @pytest.mark.parametrize(
     "array", [b"\xdd\x00\x00\x00\x01\xc1", b"\xdd\x00\x00\x00\x01\xc0\xc0", b"\xdd\x00\x00\x00\x02\xa1a"]
 )
-def test_what_only_says_to_be_one_is_refused_as_its_parts_are_looked_at(array: bytes) -> None:
+def test_a_bundle_with_invalid_contents_is_rejected_when_split(array: bytes) -> None:
     bundle = Bundle.read(array)
     assert bundle.puts() is None
     with pytest.raises(MalformedObject):
@@ -53,7 +53,7 @@ def test_what_only_says_to_be_one_is_refused_as_its_parts_are_looked_at(array: b
 
 
 @given(st.lists(puts | others, max_size=5), st.floats(allow_nan=False))
-def test_the_transactions_of_an_entry_come_back(encoded: list[bytes], time: float) -> None:
+def test_an_entry_survives_a_round_trip(encoded: list[bytes], time: float) -> None:
     entry = encode_transactions(encoded, time)
     assert decode_transactions(entry) == (time, encoded)
     ones = [codec.decode_one_put(one) for one in encoded]
@@ -61,7 +61,7 @@ def test_the_transactions_of_an_entry_come_back(encoded: list[bytes], time: floa
 
 
 @given(st.lists(puts | others, max_size=5), st.floats(allow_nan=False))
-def test_an_entry_that_was_written_before_there_was_the_array_is_read(encoded: list[bytes], time: float) -> None:
+def test_a_format_1_entry_is_decoded(encoded: list[bytes], time: float) -> None:
     assert decode_transactions(old_entry(encoded, time)) == (time, encoded)
     assert decode_puts(old_entry(encoded, time)) is None
 
@@ -71,7 +71,7 @@ def old_entry(transactions: list[bytes], time: float) -> bytes:
     return struct.pack(">Bd", 1, time) + b"".join(parts)
 
 
-def test_every_cut_of_an_entry_is_refused() -> None:
+def test_a_truncated_or_padded_entry_is_rejected() -> None:
     transactions = [encode(Transaction((Put(key, b"v"),))) for key in ("a", "b")]
     whole, old = encode_transactions(transactions, 2.0), old_entry(transactions, 2.0)
     first = 9 + 4 + len(transactions[0])
@@ -84,7 +84,7 @@ def test_every_cut_of_an_entry_is_refused() -> None:
             decode_transactions(cut)
 
 
-def test_an_entry_of_more_than_there_may_be_is_refused_before_it_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_entry_with_too_many_transactions_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(transactions_module, "TRANSACTIONS_MAX", 2)
     three = [encode(Transaction((Put(key, b"v"),))) for key in "abc"]
     for entry in (encode_transactions(three, 2.0), old_entry(three, 2.0)):
@@ -98,6 +98,6 @@ def test_an_entry_of_more_than_there_may_be_is_refused_before_it_is_read(monkeyp
         decode_transactions(short[:-5] + b"\x90" + bytes(4))
 
 
-def test_a_newer_format_of_transactions_is_refused_with_both_numbers() -> None:
+def test_a_newer_entry_format_is_rejected_with_both_versions() -> None:
     with pytest.raises(MalformedObject, match="format 9; this version reads 2"):
         decode_transactions(b"\x09" + bytes(13))

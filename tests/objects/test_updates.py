@@ -97,14 +97,14 @@ CELLS = [
 ]
 
 
-def test_the_table_has_every_order_and_phase() -> None:
+def test_the_table_has_every_command_and_phase() -> None:
     assert [row[0] for row in ROWS] == list(ORDERS)
     assert HEADINGS[1:] == [phase.name.lower() for phase in Phase]
     assert all(phase_of(service) is phase for phase, service in IN_PHASE.items())
 
 
 @pytest.mark.parametrize(("row", "order", "before", "after"), CELLS)
-def test_an_order_leads_to_the_phase_in_the_table(row: str, order: Order, before: Phase, after: Phase) -> None:
+def test_a_command_leads_to_the_phase_in_the_table(row: str, order: Order, before: Phase, after: Phase) -> None:
     service = IN_PHASE[before]
     changed = order(service)
     changed = service if changed == service else written(service, changed)
@@ -116,7 +116,7 @@ def test_an_order_leads_to_the_phase_in_the_table(row: str, order: Order, before
 
 
 @pytest.mark.parametrize("order", [updates.restarted, updates.started, force])
-def test_a_restarted_version_is_what_the_next_update_goes_back_to(order: Order) -> None:
+def test_a_restart_does_not_change_the_rollback_target(order: Order) -> None:
     assert version(give(V2, order, roll_back).spec) == "v1"
     assert version(give(V2, order, update("v3"), roll_back).spec) == "v2"
 

@@ -91,9 +91,7 @@ def written(root: Path, id: str = "t1") -> list[tuple[str, str]]:
     return [(line.stream, line.text) for line in reader.read_chunk()[0]]
 
 
-async def test_a_container_runs_with_what_its_service_names_and_leaves_nothing(
-    tmp_path: Path, engine: OwnEngine
-) -> None:
+async def test_a_container_runs_with_its_spec_and_is_removed_on_exit(tmp_path: Path, engine: OwnEngine) -> None:
     (tmp_path / "data").mkdir()
     (tmp_path / "data" / "word").write_text("from here")
     task = container(
@@ -122,7 +120,7 @@ async def test_a_container_runs_with_what_its_service_names_and_leaves_nothing(
     ],
     ids=["memory", "pids"],
 )
-async def test_the_engine_holds_it_to_its_limits(tmp_path: Path, engine: OwnEngine, program: str, error: str) -> None:
+async def test_the_engine_enforces_resource_limits(tmp_path: Path, engine: OwnEngine, program: str, error: str) -> None:
     task, limits = container(program), ResourceRequirements(Resources(memory_bytes=2**25, pids=20))
     async with executor(tmp_path, engine) as runner:
         workload = await runner.prepare(
@@ -132,7 +130,7 @@ async def test_the_engine_holds_it_to_its_limits(tmp_path: Path, engine: OwnEngi
         assert error in (await workload.wait()).error
 
 
-async def test_stop_is_the_stop_signal_and_then_after_the_grace_a_kill(tmp_path: Path, engine: OwnEngine) -> None:
+async def test_stop_sends_the_stop_signal_and_kills_after_the_grace_period(tmp_path: Path, engine: OwnEngine) -> None:
     polite = container("trap 'echo bye; exit 3' USR1; echo up; while :; do sleep 0.05; done", stop_signal="SIGUSR1")
     deaf = container("trap '' TERM; echo up; while :; do sleep 1; done", id="t2", stop_grace_period_ns=300_000_000)
     async with executor(tmp_path, engine) as runner:
@@ -150,7 +148,7 @@ async def test_stop_is_the_stop_signal_and_then_after_the_grace_a_kill(tmp_path:
     assert ("stdout", "bye") in written(tmp_path)
 
 
-async def test_ports_of_this_machine_lead_to_those_of_the_container(tmp_path: Path, engine: OwnEngine) -> None:
+async def test_host_ports_are_mapped_to_container_ports(tmp_path: Path, engine: OwnEngine) -> None:
     published = (
         PortConfig(8080, 80, publish_mode=PublishMode.INGRESS),
         PortConfig(8081, 81, publish_mode=PublishMode.INGRESS),
@@ -174,7 +172,7 @@ async def test_ports_of_this_machine_lead_to_those_of_the_container(tmp_path: Pa
                 await trio.sleep(0.01)
 
 
-async def test_a_program_inside_says_whether_it_is_healthy(tmp_path: Path, engine: OwnEngine) -> None:
+async def test_a_health_check_command_runs_inside_the_container(tmp_path: Path, engine: OwnEngine) -> None:
     check = HealthConfig(("CMD-SHELL", "test -e /tmp/well || { echo not yet; exit 1; }"))
     program = "touch /tmp/begun; while [ ! -e /data/go ]; do sleep 0.05; done; touch /tmp/well; sleep 100"
     bind = Mount(MountType.BIND, "data", "/data")
@@ -194,7 +192,9 @@ async def test_a_program_inside_says_whether_it_is_healthy(tmp_path: Path, engin
 
 @pytest.mark.parametrize("killed", [False, True])
 @pytest.mark.soak
-async def test_a_container_comes_back_with_its_engine(tmp_path: Path, engine: OwnEngine, killed: bool) -> None:
+async def test_a_container_is_restarted_after_its_engine_restarts(
+    tmp_path: Path, engine: OwnEngine, killed: bool
+) -> None:
     """A stopped engine stops its containers. A killed one leaves them running and stops them when it restarts."""
     told = Told()
     program = "echo up >> /tmp/log; cat /tmp/log; trap 'exit 0' TERM; while :; do sleep 0.05; done"
@@ -212,7 +212,7 @@ async def test_a_container_comes_back_with_its_engine(tmp_path: Path, engine: Ow
     assert engine.names() == []
 
 
-async def test_a_task_waits_for_an_engine_that_is_away(tmp_path: Path, engine: OwnEngine) -> None:
+async def test_a_task_waits_for_an_unreachable_engine(tmp_path: Path, engine: OwnEngine) -> None:
     told = Told()
     await trio.to_thread.run_sync(engine.stop)
     async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
@@ -247,9 +247,7 @@ async def test_an_image_that_cannot_be_pulled_rejects_the_task(tmp_path: Path, e
     assert told.texts == ["pulling nosuch:1"]
 
 
-async def test_a_program_that_is_not_in_the_image_fails_the_task_and_leaves_nothing(
-    tmp_path: Path, engine: OwnEngine
-) -> None:
+async def test_a_missing_executable_fails_the_task_and_removes_the_container(tmp_path: Path, engine: OwnEngine) -> None:
     spec = TaskSpec(container_spec=ContainerSpec(image=IMAGE, command=("/nosuch",)), runtime=Runtime.CONTAINER)
     async with executor(tmp_path, engine) as runner:
         workload = await runner.prepare(make_task("t1", spec=spec), {}, ignore_progress)
@@ -258,7 +256,7 @@ async def test_a_program_that_is_not_in_the_image_fails_the_task_and_leaves_noth
     assert engine.names() == []
 
 
-async def test_without_its_launcher_a_container_ends(tmp_path: Path, engine: OwnEngine) -> None:
+async def test_a_container_is_killed_when_its_launcher_dies(tmp_path: Path, engine: OwnEngine) -> None:
     async with executor(tmp_path, engine) as runner:
         workload = await runner.prepare(container("exec sleep 100"), {}, ignore_progress)
         await workload.start()
@@ -279,7 +277,7 @@ async def test_a_container_can_be_paused_and_killed(tmp_path: Path, engine: OwnE
         assert await workload.wait() == Exit(137)
 
 
-async def test_containers_end_with_their_node_and_no_others(tmp_path: Path, engine: OwnEngine) -> None:
+async def test_a_dying_node_removes_only_its_own_containers(tmp_path: Path, engine: OwnEngine) -> None:
     """The launcher removes its node's containers when the node dies, but not those of the node's next run."""
     engine.docker("run", "--detach", "--name", "stranger", "--network", "none", IMAGE, "sleep", "100")
     async with executor(tmp_path, engine) as later:
@@ -296,7 +294,7 @@ async def test_containers_end_with_their_node_and_no_others(tmp_path: Path, engi
 
 
 @pytest.mark.parametrize("image", ["box:", "box:1 ", "böx"])
-async def test_a_name_that_no_image_can_have_rejects_the_task(tmp_path: Path, engine: OwnEngine, image: str) -> None:
+async def test_an_invalid_image_name_rejects_the_task(tmp_path: Path, engine: OwnEngine, image: str) -> None:
     task = attrs.evolve(container(""), spec=TaskSpec(ContainerSpec(image=image), runtime=Runtime.CONTAINER))
     async with executor(tmp_path, engine) as runner:
         with pytest.raises(TaskRejected, match="invalid reference format"):
@@ -304,7 +302,7 @@ async def test_a_name_that_no_image_can_have_rejects_the_task(tmp_path: Path, en
 
 
 @pytest.mark.slow
-async def test_an_images_stop_signal_holds_and_its_entrypoint_can_be_left_out(
+async def test_an_images_stop_signal_is_used_and_its_entrypoint_can_be_cleared(
     tmp_path: Path, engine: OwnEngine
 ) -> None:
     base = engine.docker("create", "--entrypoint=false", "--stop-signal=SIGINT", IMAGE).stdout.decode().strip()

@@ -49,7 +49,7 @@ async def test_the_clusters_own_directory_is_covered_however_deep_it_is(shop: Pa
     assert f"/host{shop}/.swarmtui" in (await hidden(shop, bind(Path("/"), "/host")))["HostConfig"]["Tmpfs"]
 
 
-async def test_no_cover_goes_into_another_mount_or_propagates_to_this_machine(shop: Path) -> None:
+async def test_no_tmpfs_is_added_inside_another_mount_or_a_shared_one(shop: Path) -> None:
     anonymous = {"Type": "volume", "Source": "", "Target": "/app/tests"}
     mounts = (bind(shop, "/app"), bind(shop / ".swarmtui", "/app/.swarmtui"), anonymous)
     assert not (await hidden(shop, *mounts, bind(shop, "/shared", Propagation="rshared")))["HostConfig"]["Tmpfs"]

@@ -53,7 +53,7 @@ async def visit(link: LauncherLink) -> AsyncIterator[Attachment]:
         yield Attachment(stream)
 
 
-async def test_a_task_with_a_terminal_is_talked_to(link: LauncherLink, tmp_path: Path) -> None:
+async def test_a_client_can_interact_with_a_task_on_a_terminal(link: LauncherLink, tmp_path: Path) -> None:
     """The client sees an earlier prompt and both streams, and Ctrl-C sends SIGINT."""
     program = """
 import os, signal, sys
@@ -79,7 +79,7 @@ sys.exit(3)
     assert not any("raw" in line for line in lines)
 
 
-async def test_a_task_with_a_pipe_reads_to_its_end(link: LauncherLink, tmp_path: Path) -> None:
+async def test_a_task_with_a_pipe_receives_all_input_and_eof(link: LauncherLink, tmp_path: Path) -> None:
     await start(link, tmp_path, "import sys; sys.stdout.write(sys.stdin.read().upper())", "pipe")
     async with visit(link) as attachment:
         await attachment.say(type="häl".encode().decode("latin-1"))
@@ -89,7 +89,7 @@ async def test_a_task_with_a_pipe_reads_to_its_end(link: LauncherLink, tmp_path:
     assert attachment.seen.encode("latin-1").decode() == "HÄL" + "LO" * 100_000
 
 
-async def test_one_who_leaves_or_does_not_read_holds_nobody_up(link: LauncherLink, tmp_path: Path) -> None:
+async def test_a_stalled_or_closed_client_does_not_block_the_task(link: LauncherLink, tmp_path: Path) -> None:
     program = (
         f"import sys\nsys.stdin.readline(); print('x' * {3 * UNREAD_BYTES_MAX}); print('done'); sys.stdin.readline()"
     )
@@ -104,7 +104,7 @@ async def test_one_who_leaves_or_does_not_read_holds_nobody_up(link: LauncherLin
         assert reader.status == 0
 
 
-async def test_a_way_in_is_for_one_client(link: LauncherLink, tmp_path: Path) -> None:
+async def test_an_attach_socket_is_single_use_and_bad_frames_are_harmless(link: LauncherLink, tmp_path: Path) -> None:
     await start(link, tmp_path, "input()", "pipe")
     found = await link.enter("t", attach=True)
     assert "COLOR=grün".encode() in found.environment

@@ -66,7 +66,7 @@ def hidden(herd: Herd) -> str:
 HIDDEN = 5
 
 
-async def test_an_exit_tells_status_and_the_last_line_of_standard_error(tmp_path: Path) -> None:
+async def test_an_exit_reports_the_status_and_the_last_line_of_stderr(tmp_path: Path) -> None:
     async with launcher() as link:
         end = await spawn(link, tmp_path, "echo out; echo first >&2; echo '  why ' >&2; echo >&2; exit 7")
         assert await end.ended() == ProcessExit(7, "why")
@@ -75,7 +75,7 @@ async def test_an_exit_tells_status_and_the_last_line_of_standard_error(tmp_path
     assert [line["text"] for line in lines if line["stream"] == "stderr"] == ["first", "  why ", ""]
 
 
-async def test_a_signal_is_told_as_its_negative_number(tmp_path: Path) -> None:
+async def test_death_by_signal_is_reported_as_a_negative_status(tmp_path: Path) -> None:
     async with launcher() as link:
         end = await spawn(link, tmp_path, "kill -KILL $$")
         assert (await end.ended()).status == -signal.SIGKILL
@@ -145,7 +145,7 @@ def test_a_task_is_given_the_same_bytes_in_every_locale(tmp_path: Path, locale: 
     assert (directory / "bytes").read_bytes() == "€|€|".encode() + b"\xff"
 
 
-async def test_what_a_task_leaves_behind_is_killed_before_its_end_is_told(tmp_path: Path, herd: Herd) -> None:
+async def test_leftover_processes_are_killed_before_the_exit_is_reported(tmp_path: Path, herd: Herd) -> None:
     async with launcher() as link:
         end = await spawn(link, tmp_path, hidden(herd) + f"while [ ! -e {tmp_path}/go ]; do sleep 0.01; done; exit 0")
         await until(lambda: len(herd.pids()) == HIDDEN, "all of them to run")
@@ -155,7 +155,7 @@ async def test_what_a_task_leaves_behind_is_killed_before_its_end_is_told(tmp_pa
 
 
 @linux_only("the setsid command")
-async def test_a_daemon_is_told_from_a_program_that_just_ended(tmp_path: Path, herd: Herd) -> None:
+async def test_a_program_that_daemonizes_gets_a_hint_in_its_exit_reason(tmp_path: Path, herd: Herd) -> None:
     daemon = f"setsid {herd.sleeper()} </dev/null >/dev/null 2>&1 & "
     async with launcher() as link:
         end = await spawn(link, tmp_path, daemon + f"while [ ! -e {tmp_path}/go ]; do sleep 0.01; done; exit 0")
@@ -191,7 +191,7 @@ async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path
         other.kill()
 
 
-async def test_kill_takes_the_whole_tree(tmp_path: Path, herd: Herd) -> None:
+async def test_kill_reaches_the_whole_tree(tmp_path: Path, herd: Herd) -> None:
     async with launcher() as link:
         end = await spawn(link, tmp_path, hidden(herd) + "wait")
         await until(lambda: len(herd.pids()) == HIDDEN, "all of them to run")
@@ -265,7 +265,7 @@ async def test_a_small_fork_bomb_is_killed_to_the_last_process(tmp_path: Path) -
         assert hoppers.are_gone()
 
 
-async def test_what_cannot_be_started_is_refused_with_the_step(tmp_path: Path) -> None:
+async def test_a_failed_spawn_reports_the_step_that_failed(tmp_path: Path) -> None:
     async with launcher() as link:
         for argv, cwd, step in [
             (["/no/such/program"], "/", "exec"),
@@ -328,21 +328,21 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
-async def test_polite_signals_do_not_end_a_launcher(tmp_path: Path, number: signal.Signals) -> None:
+async def test_a_launcher_ignores_sigterm_sigint_and_sighup(tmp_path: Path, number: signal.Signals) -> None:
     async with launcher() as link:
         await (await spawn(link, tmp_path, "exit 4")).ended()
         os.kill(link.pid, number)
         assert (await (await spawn(link, tmp_path, "exit 4")).ended()).status == 4
 
 
-def test_a_killed_node_takes_every_process_with_it(herd: Herd, victim) -> None:
+def test_killing_a_node_kills_all_its_processes(herd: Herd, victim) -> None:
     node = victim("c", hidden(herd) + "wait", hidden(herd) + "wait")
     wait_until(lambda: len(herd.pids()) == 2 * HIDDEN, "all of them to run")
     os.kill(node.pid, signal.SIGKILL)
     wait_until(lambda: not herd.pids(), "all of them to be gone")
 
 
-def test_a_killed_node_takes_processes_that_are_stopped_or_ignore_signals(herd: Herd, victim) -> None:
+def test_killing_a_node_kills_processes_that_are_stopped_or_ignore_signals(herd: Herd, victim) -> None:
     node = victim("c", f"trap '' TERM HUP INT; {hidden(herd)} wait")
     wait_until(lambda: len(herd.pids()) == HIDDEN, "all of them to run")
     for pid in herd.pids():
@@ -352,7 +352,7 @@ def test_a_killed_node_takes_processes_that_are_stopped_or_ignore_signals(herd: 
 
 
 @linux_only("a subreaper")
-def test_a_killed_node_takes_processes_that_hop_from_session_to_session(tmp_path: Path, victim) -> None:
+def test_killing_a_node_kills_processes_that_keep_changing_sessions(tmp_path: Path, victim) -> None:
     hoppers = Hoppers(tmp_path)
     node = victim("c", f"env -i {shlex.join(hoppers.argv(0, setsid=True))} & sleep 600")
     wait_until(lambda: hoppers.count() > 10, "it to hop")
@@ -362,9 +362,7 @@ def test_a_killed_node_takes_processes_that_hop_from_session_to_session(tmp_path
 
 
 @linux_only("a subreaper")
-def test_a_node_that_is_killed_while_it_and_its_launcher_are_stopped_takes_every_process_with_it(
-    herd: Herd, victim
-) -> None:
+def test_killing_a_paused_node_with_a_paused_launcher_kills_all_its_processes(herd: Herd, victim) -> None:
     node = victim("c", hidden(herd) + "wait")
     wait_until(lambda: len(herd.pids()) == HIDDEN, "all of them to run")
     for pid in (node.pid, node.launcher, *herd.pids()):
@@ -409,7 +407,7 @@ def environment_of(pid: int) -> bytes | None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="labels are Linux's")
-def test_the_sweep_finds_who_wrote_over_its_environment(herd: Herd, victim) -> None:
+def test_the_sweep_finds_processes_that_overwrote_their_environment(herd: Herd, victim) -> None:
     """nginx, PostgreSQL and other callers of setproctitle do this."""
     cluster = "cluster" + secrets.token_hex(4)
     wiped = f"{sys.executable} -S -E -c {shlex.quote(WIPED)} {herd.token}"
@@ -425,7 +423,7 @@ def test_the_sweep_finds_who_wrote_over_its_environment(herd: Herd, victim) -> N
     assert herd.pids() == []
 
 
-def test_a_number_that_was_given_anew_is_sent_no_signal() -> None:
+def test_a_reused_pid_is_not_signalled() -> None:
     """A process with another start time is a different process, so neither it nor its group is signalled."""
     with subprocess.Popen(["/bin/sleep", "600"], process_group=0) as stranger:
         seen = read_process(stranger.pid)
@@ -463,7 +461,7 @@ async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path:
 
 
 @linux_only("a launcher without psutil")
-async def test_a_launcher_is_small(tmp_path: Path) -> None:
+async def test_a_launcher_has_one_thread_and_uses_under_20_mb(tmp_path: Path) -> None:
     async with launcher() as link:
         await (await spawn(link, tmp_path, "true")).ended()
         assert psutil.Process(link.pid).memory_info().rss < 20 * 1024 * 1024
@@ -492,7 +490,7 @@ except ChildProcessError:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the kernel lists children on Linux only")
-def test_the_end_of_a_launcher_costs_no_look_at_the_whole_process_table() -> None:
+def test_kill_all_does_not_scan_the_process_table() -> None:
     """A full scan would take CPU time from the election that the node's death causes."""
     said = subprocess.run([sys.executable, "-c", NO_SCAN], capture_output=True, text=True, timeout=20)
     assert said.stdout == "no child is left\n", said.stderr

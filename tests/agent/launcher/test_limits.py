@@ -106,7 +106,7 @@ only_root = pytest.mark.skipif(
 
 @only_root
 @pytest.mark.parametrize("what", ["processes", *slow("threads")])
-def test_a_task_that_forks_without_end_is_ended_and_nobody_else(what: str, own_directory: Path) -> None:
+def test_a_fork_bomb_is_killed_and_other_tasks_survive(what: str, own_directory: Path) -> None:
     process = subprocess.run(
         [*as_own_user(own_directory), sys.executable, "-c", NODE, str(ROOT), what],
         cwd=own_directory,
@@ -131,7 +131,7 @@ def refuse(number: int) -> Callable[..., int]:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells when threads began")
-def test_who_has_been_large_for_long_is_not_suspected(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_recently_started_processes_and_threads_are_counted(monkeypatch: pytest.MonkeyPatch) -> None:
     """An old server with many processes or threads is not blamed for what a new task started."""
     now, old, done = 10**15, 10**14, threading.Event()
     for _ in range(60):
@@ -152,7 +152,7 @@ def test_who_has_been_large_for_long_is_not_suspected(monkeypatch: pytest.Monkey
     done.set()
 
 
-def test_the_larger_a_task_the_sooner_it_is_the_culprit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_larger_task_is_killed_sooner_in_a_process_shortage(monkeypatch: pytest.MonkeyPatch) -> None:
     shortage = Shortage()
     assert shortage.check(10.0) == 0
     monkeypatch.setattr(os, "fork", refuse(errno.EAGAIN))
@@ -165,7 +165,7 @@ def test_the_larger_a_task_the_sooner_it_is_the_culprit(monkeypatch: pytest.Monk
 
 
 @pytest.mark.parametrize("call", ["fork", "pipe"])
-def test_a_refused_process_costs_no_descriptor(call: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_spawn_leaks_no_descriptor(call: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, call, refuse(errno.EAGAIN))
     before = os.listdir("/dev/fd")
     for _ in range(3):
@@ -201,7 +201,7 @@ time.sleep(60)
 
 
 @only_root
-async def test_a_task_that_became_root_is_given_up_in_one_sentence(own_directory: Path) -> None:
+async def test_a_task_that_became_root_is_reported_as_unkillable(own_directory: Path) -> None:
     """The launcher runs as an ordinary user, and cannot signal a task that became root, as with sudo."""
     node = [*as_own_user(own_directory, "setuid", "setgid"), sys.executable, "-c", BEYOND, str(ROOT), SUDO]
     process = await trio.run_process(node, cwd=own_directory, capture_stdout=True, capture_stderr=True, check=False)
@@ -242,7 +242,7 @@ trio.run(main)
 """
 
 
-async def test_a_launcher_that_cannot_be_started_again_is_tried_again(tmp_path: Path, monkeypatch) -> None:
+async def test_a_failed_launcher_restart_is_retried(tmp_path: Path, monkeypatch) -> None:
     """The launcher dies while the system is out of processes, and the node survives that."""
     start, refusals = launcher_module._start, [1, 2, 3]
 
@@ -262,7 +262,7 @@ async def test_a_launcher_that_cannot_be_started_again_is_tried_again(tmp_path: 
         assert not refusals
 
 
-async def test_a_launcher_serves_on_when_its_package_is_replaced(own_directory: Path) -> None:
+async def test_a_launcher_works_and_restarts_after_its_package_is_removed(own_directory: Path) -> None:
     """Upgrading the package does not affect a running cluster, because the launcher's code was read at the start."""
     copy = own_directory / "swarmtui"
     shutil.copytree(ROOT / "swarmtui", copy, ignore=shutil.ignore_patterns("__pycache__", "console"))

@@ -99,7 +99,7 @@ async def test_the_kernel_throttles_a_busy_task(link: LauncherLink, tmp_path: Pa
 
 
 @by_watching
-async def test_a_throttled_task_stays_paused_and_hears_its_stop_signal(link: LauncherLink, tmp_path: Path) -> None:
+async def test_a_throttled_task_stays_frozen_and_handles_its_stop_signal(link: LauncherLink, tmp_path: Path) -> None:
     child = await start(link, tmp_path, "trap 'exit 7' TERM; : > began; while :; do :; done", cpu=1_000_000)
     process = psutil.Process(child.pid)
     await until(lambda: (tmp_path / "began").exists() and process.status() == psutil.STATUS_STOPPED, "it is throttled")
@@ -113,7 +113,7 @@ async def test_a_throttled_task_stays_paused_and_hears_its_stop_signal(link: Lau
 
 
 @by_watching
-async def test_a_throttled_task_runs_again(link: LauncherLink, tmp_path: Path) -> None:
+async def test_a_stop_signal_resumes_a_throttled_task(link: LauncherLink, tmp_path: Path) -> None:
     child = await start(link, tmp_path, "trap 'exit 7' CONT; while :; do :; done", cpu=1_000_000)
     await until(lambda: psutil.Process(child.pid).status() == psutil.STATUS_STOPPED, "it is throttled")
     await link.signal("task", signal.SIGWINCH)
@@ -121,7 +121,7 @@ async def test_a_throttled_task_runs_again(link: LauncherLink, tmp_path: Path) -
 
 
 @pytest.mark.parametrize(("cpus", "busy"), [(0.05, 1), (0.5, 1), (0.9, 1), (1.5, 4), (2, 1)])
-def test_a_watched_task_gets_its_share_and_saves_none_up(cpus: float, busy: int) -> None:
+def test_the_cpu_budget_grants_its_share_and_does_not_accumulate(cpus: float, busy: int) -> None:
     budget, used_s = CpuBudget(cpus, -1000.0, 4), 0.0
     for look in range(1000):
         used_s += 0 if budget.is_exceeded(used_s, look / 10) else busy / 10
@@ -141,7 +141,7 @@ async def test_no_cgroup_is_left_by_a_failed_start_or_a_killed_launcher(link: La
 
 
 @by_cgroup
-async def test_a_task_whose_cgroup_is_refused_is_watched(link: LauncherLink, tmp_path: Path) -> None:
+async def test_limits_are_polled_when_the_cgroup_cannot_be_created(link: LauncherLink, tmp_path: Path) -> None:
     child = await start(link, tmp_path, holding(80), "no\nname for a cgroup", memory=64 * MB)
     assert made() == []
     assert (await child.ended()).reason == OUT_OF_MEMORY
@@ -175,12 +175,14 @@ DESKTOP = {"apps/cgroup.subtree_control": "memory pids\n", "apps/shell/memory.ma
         ("", "/", "tmpfs tmpfs rw", {}, {}),
     ],
 )
-def test_where_cgroups_are_made(tmp_path: Path, own, root, filesystem, files, expected) -> None:
+def test_the_parent_cgroup_is_chosen_from_the_mount_layout(
+    tmp_path: Path, own, root, filesystem, files, expected
+) -> None:
     wanted = {name: (version, str(tmp_path / path)) for name, (version, path) in expected.items()}
     assert machine(tmp_path, own, root, filesystem, files) == wanted
 
 
-def test_the_files_of_version_2(tmp_path: Path) -> None:
+def test_cgroup_v2_limits_are_written_and_oom_kills_detected(tmp_path: Path) -> None:
     group = cgroups.Cgroup("c/n/t", machine(tmp_path, "0::/", "/", V2, {"cgroup.subtree_control": "cpu memory pids"}))
     for resource, amount in {"memory": 4096, "cpu": 500_000_000, "pids": 9}.items():
         group.enter(resource, 77)

@@ -16,7 +16,7 @@ pytestmark = pytest.mark.cluster
 WORKER = "trap 'echo worker told; exit' TERM; echo up; while :; do sleep 0.01; done"
 
 
-async def test_only_the_first_process_hears_the_stop_signal(tmp_path: Path) -> None:
+async def test_only_the_main_process_gets_the_stop_signal(tmp_path: Path) -> None:
     """A server must be able to let its workers finish their requests before it stops them itself."""
     master = f"({WORKER}) & trap 'sleep 0.2; echo master done; exit 0' TERM; while :; do sleep 0.01; done"
     async with executor(tmp_path) as runner:
@@ -30,7 +30,7 @@ async def test_only_the_first_process_hears_the_stop_signal(tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("program", ["{}; echo never", "({}) & wait", "({}); true"])
-async def test_what_a_shell_was_waiting_for_ends_in_order(program: str, tmp_path: Path) -> None:
+async def test_a_shells_command_is_stopped_gracefully(program: str, tmp_path: Path) -> None:
     """The shell dies of the signal at once. Its command then gets the signal and the grace period."""
     async with executor(tmp_path) as runner:
         worker = "sh -c \"trap 'sleep 0.2; echo saved; exit' TERM; echo up; while :; do sleep 0.01; done\""
@@ -44,7 +44,7 @@ async def test_what_a_shell_was_waiting_for_ends_in_order(program: str, tmp_path
     assert "never" not in _output(tmp_path)
 
 
-async def test_what_a_shell_leaves_is_killed_after_the_grace(tmp_path: Path, herd: Herd) -> None:
+async def test_a_shells_orphans_are_killed_after_the_grace_period(tmp_path: Path, herd: Herd) -> None:
     async with executor(tmp_path) as runner:
         deaf = f"sh -c \"trap '' TERM; echo up; {herd.sleeper().replace(chr(39), chr(92) + chr(34))}\"; true"
         workload = await runner.prepare(shell(deaf, grace_s=0.3), {})

@@ -54,7 +54,7 @@ async def executor(root: Path) -> AsyncIterator[ProcessExecutor]:
         nursery.cancel_scope.cancel()
 
 
-async def test_a_task_runs_in_its_place_with_a_private_directory(tmp_path: Path) -> None:
+async def test_a_task_runs_in_the_project_directory_and_has_a_private_one(tmp_path: Path) -> None:
     program = 'pwd > "$SWARMTUI_TASK_DIR/pwd"; echo "$PORT" > "$SWARMTUI_TASK_DIR/port"'
     async with executor(tmp_path) as runner:
         workload = await runner.prepare(shell(program), {})
@@ -87,7 +87,7 @@ async def test_a_stop_signal_that_this_machine_does_not_know_rejects_the_task(tm
 
 
 @linux_only("the setsid command")
-async def test_stop_is_the_stop_signal_and_then_after_the_grace_a_kill(tmp_path: Path, herd: Herd) -> None:
+async def test_stop_sends_the_stop_signal_and_kills_after_the_grace_period(tmp_path: Path, herd: Herd) -> None:
     async with executor(tmp_path) as runner:
         polite = await runner.prepare(shell("trap 'exit 0' TERM; echo up; while :; do sleep 0.01; done"), {})
         await polite.start()
@@ -123,7 +123,7 @@ async def test_a_paused_task_can_be_stopped(tmp_path: Path) -> None:
             await workload.apply_action(TaskAction.PAUSE)
 
 
-async def test_what_cannot_be_prepared_is_rejected_and_holds_no_port(tmp_path: Path) -> None:
+async def test_a_rejected_task_releases_its_port(tmp_path: Path) -> None:
     async with executor(tmp_path) as runner:
         bad = make_task("t1", spec=TaskSpec(container_spec=ContainerSpec(args=("nope",))), ports=(PortConfig(8080),))
         with pytest.raises(TaskRejected, match="executable file not found"):
@@ -133,7 +133,7 @@ async def test_what_cannot_be_prepared_is_rejected_and_holds_no_port(tmp_path: P
             await runner.prepare(shell("true", "../../etc"), {})
 
 
-async def test_a_node_without_descriptors_rejects_a_task_in_a_sentence(tmp_path: Path, monkeypatch) -> None:
+async def test_a_node_without_descriptors_rejects_a_task_with_a_clear_error(tmp_path: Path, monkeypatch) -> None:
     def refuse(*_: object) -> None:
         raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
 
@@ -172,7 +172,7 @@ async def node(root: Path) -> AsyncIterator[tuple[Agent, LauncherLink, FakeSessi
         nursery.cancel_scope.cancel()
 
 
-async def test_a_whole_agent_runs_follows_and_stops_a_task(tmp_path: Path) -> None:
+async def test_an_agent_runs_a_real_task_streams_its_output_and_stops_it(tmp_path: Path) -> None:
     async with node(tmp_path) as (agent, _, session):
         await session.order(shell("for i in 1 2 3; do echo line $i; done; exec sleep 600"), complete=True)
         status = await session.until_state("t1", TaskState.RUNNING)
@@ -190,7 +190,7 @@ async def test_a_whole_agent_runs_follows_and_stops_a_task(tmp_path: Path) -> No
             os.kill(status.pid, 0)
 
 
-async def test_a_failed_task_says_its_last_words(tmp_path: Path) -> None:
+async def test_a_failed_tasks_error_includes_its_last_line_of_stderr(tmp_path: Path) -> None:
     async with node(tmp_path) as (_, _, session):
         await session.order(shell("echo 'cannot reach the database' >&2; exit 3"))
         status = await session.until_state("t1", TaskState.FAILED)
@@ -198,7 +198,7 @@ async def test_a_failed_task_says_its_last_words(tmp_path: Path) -> None:
         assert status.exit_code == 3
 
 
-async def test_output_that_cannot_be_kept_is_told_once(tmp_path: Path) -> None:
+async def test_lost_output_is_reported_once(tmp_path: Path) -> None:
     async with node(tmp_path) as (agent, _, session):
         stories = agent._narrate
         output = tmp_path / ".swarmtui/nodes/n1/tasks/t1/output.jsonl"

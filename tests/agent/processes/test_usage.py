@@ -25,7 +25,7 @@ sys.stdin.read()
 
 
 @linux_only("proportional memory")
-def test_a_task_is_all_its_processes() -> None:
+def test_usage_includes_all_processes_of_a_task() -> None:
     """The 32 MiB that the processes share count once."""
     with subprocess.Popen(
         [sys.executable, "-S", "-c", PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True

@@ -52,7 +52,7 @@ def test_managers_that_join_later_are_found_too(tmp_path: Path) -> None:
     assert not os.path.isabs(os.readlink(place / "cluster" / "cluster.json")), "the cluster's directory may be moved"
 
 
-def test_it_is_made_anew_with_a_renewed_certificate_and_without_any_if_there_is_none(tmp_path: Path) -> None:
+def test_refreshing_credentials_follows_a_renewed_or_missing_certificate(tmp_path: Path) -> None:
     task_env, place = private(tmp_path)
     make_task_credentials(task_env, place)
     assert read_manifest(place / "cluster") == MANIFEST, "what the node was born with, where there is nothing newer"

@@ -38,7 +38,7 @@ def make(task: Task, task_env: TaskEnvironment, port: int = 0, addresses: dict[s
     return make_program(task, task_env, port, task_env.directory / "tasks/t1/private", addresses or {})
 
 
-def test_later_wins(tmp_path: Path) -> None:
+def test_variables_from_later_sources_override_earlier_ones(tmp_path: Path) -> None:
     (tmp_path / ".env").write_text("A=env file\nB=env file\nPORT=1\n")
     task_env = surroundings(tmp_path, A="shell", B="shell", C="shell", PORT="0", SWARMTUI_SLOT="9")
     env = make(task_of(env=("B=service", "GREETING=slot {{.Task.Slot}}")), task_env, port=20_001).env
@@ -47,7 +47,7 @@ def test_later_wins(tmp_path: Path) -> None:
     assert make(task_of(env=("PORT=7",)), task_env, port=20_001).env["PORT"] == "7"
 
 
-def test_swarmtuis_own(tmp_path: Path) -> None:
+def test_swarmtui_sets_its_own_variables_and_drops_inherited_ones(tmp_path: Path) -> None:
     task_env = surroundings(tmp_path, SWARMTUI_TASK="outer", SWARMTUI_OLD_ADDR="outer")
     task = task_of(ports=(PortConfig(8080),))
     env = make(task, task_env, addresses={"web": "127.0.0.1:8080", "my-api": "127.0.0.1:9090"}).env
@@ -120,12 +120,12 @@ def test_programs_are_found_in_the_tasks_own_path_and_directory(tmp_path: Path) 
         (make_task("t1"), "has no command"),
     ],
 )
-def test_what_cannot_be_run_is_refused(tmp_path: Path, task: Task, reason: str) -> None:
+def test_an_invalid_command_or_directory_rejects_the_task(tmp_path: Path, task: Task, reason: str) -> None:
     with pytest.raises(TaskRejected, match=reason.replace("$", r"\$")):
         make(task, surroundings(tmp_path))
 
 
-def test_a_bad_line_of_env_is_left_out_and_named(tmp_path: Path) -> None:
+def test_an_invalid_dotenv_line_is_skipped_with_a_warning(tmp_path: Path) -> None:
     (tmp_path / ".env").write_bytes(b'\xef\xbb\xbfA=1\r\nwhat is this\r\nB="$A and ${HOME}" # na\xefve\r\n')
     program = make(task_of(), surroundings(tmp_path, HOME="/home/me"))
     assert (program.env["A"], program.env["B"]) == ("1", "1 and /home/me")
@@ -149,7 +149,7 @@ def test_programs_of_swarmtui_run_under_its_own_interpreter(tmp_path: Path) -> N
     assert "PYTHONPATH" not in other.env
 
 
-def test_only_tasks_that_speak_of_a_port_get_one() -> None:
+def test_only_tasks_that_publish_or_mention_a_port_get_one() -> None:
     assert not has_own_port((), ContainerSpec(args=("serve",)))
     assert has_own_port((PortConfig(8080),), ContainerSpec())
     assert has_own_port((), ContainerSpec(args=("serve", "{{.Task.Port}}")))
@@ -172,7 +172,7 @@ def test_the_slots_last_port_is_taken_again_if_it_is_free() -> None:
     assert Ports(20_000, 29_999).take("t2", first) == first
 
 
-def test_a_volume_is_there_once_a_service_names_it(tmp_path: Path) -> None:
+def test_a_volume_is_created_when_a_service_mentions_it(tmp_path: Path) -> None:
     task_env = surroundings(tmp_path)
     volumes = tmp_path / ".swarmtui" / "volumes"
     program = make(task_of("true", '--data={{.Volume "pg-data"}}', env=("LOGS=$SWARMTUI_VOLUME_LOGS",)), task_env)
@@ -186,12 +186,12 @@ def test_a_volume_is_there_once_a_service_names_it(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["../x", "", ".hidden", "a/b"])
-def test_no_volume_lies_elsewhere(tmp_path: Path, name: str) -> None:
+def test_a_volume_name_cannot_escape_the_volumes_directory(tmp_path: Path, name: str) -> None:
     with pytest.raises(TaskRejected, match="unknown template"):
         make(task_of("true", f'{{{{.Volume "{name}"}}}}'), surroundings(tmp_path))
 
 
-def test_a_volume_of_compose_is_named_by_its_variable(tmp_path: Path) -> None:
+def test_a_compose_volume_of_a_process_gets_a_variable(tmp_path: Path) -> None:
     container = ContainerSpec(args=("true",), mounts=(Mount(MountType.VOLUME, "pgdata", "/var/lib/postgresql/data"),))
     program = make(make_task("t1", spec=TaskSpec(container)), surroundings(tmp_path))
     assert program.env["SWARMTUI_VOLUME_PGDATA"] == str(tmp_path / ".swarmtui/volumes/pgdata")

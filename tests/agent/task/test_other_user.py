@@ -16,7 +16,7 @@ from swarmtui.agent.task.other_user import Account, account_variables, chown_vol
 is_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can become somebody else")
 
 
-def test_users_are_written_as_for_docker() -> None:
+def test_users_are_parsed_in_dockers_notation() -> None:
     nobody = find_account("nobody")
     assert find_account(str(nobody.uid)) == nobody
     assert find_account("nobody:0").gid == 0
@@ -31,7 +31,7 @@ def test_users_are_written_as_for_docker() -> None:
 
 
 @is_root
-def test_the_program_is_that_user_and_can_write_in_its_volume() -> None:
+def test_the_program_runs_as_the_user_and_can_access_only_its_volume() -> None:
     import tempfile
 
     with tempfile.TemporaryDirectory(dir="/var/tmp") as name:

@@ -76,7 +76,7 @@ def test_lines_are_kept_with_time_and_stream(tmp_path: Path, pipes: Pipes) -> No
     assert all(line["time"] > 1_600_000_000 for line in lines)
 
 
-def test_bytes_that_are_no_text_are_kept_beside_it(tmp_path: Path, pipes: Pipes) -> None:
+def test_lines_that_do_not_decode_exactly_keep_their_raw_bytes(tmp_path: Path, pipes: Pipes) -> None:
     lines = [b"plain \xc3\xa9", b"a\xffb", b"end\r", b""]
     pipes.write(b"".join(line + b"\n" for line in lines))
     reader = OutputReader(tmp_path / "output.jsonl")
@@ -115,7 +115,7 @@ def test_the_last_line_of_standard_error_is_kept_short(pipes: Pipes) -> None:
     assert pipes.recorder.last_error_line == "x" * LAST_LINE_CHARACTERS_MAX
 
 
-def test_endless_lines_are_cut(tmp_path: Path, pipes: Pipes) -> None:
+def test_overlong_lines_are_split(tmp_path: Path, pipes: Pipes) -> None:
     for _ in range(5):
         pipes.write(b"y" * 10_000)
     pipes.recorder.finish()
@@ -124,7 +124,7 @@ def test_endless_lines_are_cut(tmp_path: Path, pipes: Pipes) -> None:
     assert max(lengths) == LINE_BYTES_MAX
 
 
-def test_the_pieces_of_a_long_line_are_marked_and_cut_no_letter(tmp_path: Path) -> None:
+def test_a_long_line_is_split_into_partial_pieces_at_character_boundaries(tmp_path: Path) -> None:
     pipes = Pipes(tmp_path, 1_000_000)
     long = "ä€😀x" * 5000
     for start in range(0, len(long.encode()), 10_000):
@@ -146,7 +146,7 @@ def test_the_pieces_of_a_long_line_are_marked_and_cut_no_letter(tmp_path: Path) 
     reader.close()
 
 
-def test_a_line_that_a_full_disk_cut_short_does_not_take_the_next_one_with_it(tmp_path: Path) -> None:
+def test_a_line_truncated_by_a_full_disk_does_not_corrupt_the_next(tmp_path: Path) -> None:
     pipes = Pipes(tmp_path, 10_000)
     pipes.write(b"first\n")
     size = (tmp_path / "output.jsonl").stat().st_size
@@ -177,7 +177,7 @@ def test_three_files_at_most_are_kept(tmp_path: Path, pipes: Pipes) -> None:
     assert kept == [f"line {number}" for number in range(300 - len(kept), 300)]
 
 
-def test_a_task_that_prints_without_end_is_slowed_down(tmp_path: Path) -> None:
+def test_a_task_that_floods_its_output_is_throttled(tmp_path: Path) -> None:
     pipes = Pipes(tmp_path, 100 * 1024 * 1024)
     now = pipes.recorder._refilled_at
     assert not pipes.recorder.throttled(now)
@@ -190,7 +190,7 @@ def test_a_task_that_prints_without_end_is_slowed_down(tmp_path: Path) -> None:
     pipes.close()
 
 
-def test_a_full_disk_loses_output_and_nothing_else(tmp_path: Path) -> None:
+def test_recording_resumes_after_a_write_failure(tmp_path: Path) -> None:
     pipes = Pipes(tmp_path / "gone", 2000)
     pipes.write(b"lost\n", pipes.err)
     assert pipes.recorder.failure == "No such file or directory"
@@ -213,7 +213,7 @@ def test_the_tail_reaches_over_rotated_files(tmp_path: Path, pipes: Pipes) -> No
 
 
 @pytest.mark.parametrize("count", [0, 1, 2, 19, 20, 21, 59, 60, 61, 1000])
-def test_a_tail_is_the_end_of_all_that_is_kept(tmp_path: Path, pipes: Pipes, count: int) -> None:
+def test_a_tail_returns_the_last_lines_for_any_count(tmp_path: Path, pipes: Pipes, count: int) -> None:
     for number in range(60):
         pipes.write(f"line {number}\n".encode())
     files = [tmp_path / f"output.jsonl{suffix}" for suffix in (".2", ".1", "")]
@@ -225,9 +225,7 @@ def test_a_tail_is_the_end_of_all_that_is_kept(tmp_path: Path, pipes: Pipes, cou
     reader.close()
 
 
-def test_the_tail_of_a_long_output_costs_what_it_holds_and_not_what_was_written(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_tail_parses_only_the_lines_that_it_returns(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Parsing 200,000 lines would block the node for eight seconds."""
     line = b'{"time": 1.5, "stream": "stdout", "text": "0123456789"}\n'
     (tmp_path / "output.jsonl").write_bytes(line * 50_000)
@@ -264,7 +262,7 @@ def test_a_tail_counts_long_lines_once_wherever_a_block_ends(tmp_path: Path, mon
 
 
 @pytest.mark.parametrize("since", [0, 5, 99, 100, 2999, 5000, 5999, 6000])
-async def test_what_is_older_than_asked_is_neither_told_nor_read(since: int, tmp_path: Path, monkeypatch) -> None:
+async def test_lines_before_since_are_neither_returned_nor_parsed(since: int, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(output, "CHUNK_BYTES", 1000)
     for file, first in ((".2", 0), (".1", 2000), ("", 4000)):
         lines = [f'{{"time":{n - n % 3},"stream":"stdout","text":"{n}"}}\n' for n in range(first, first + 2000)]
@@ -293,7 +291,7 @@ def test_following_loses_no_line_when_files_are_rotated(tmp_path: Path, pipes: P
     reader.close()
 
 
-def test_what_was_rotated_away_unread_is_said(tmp_path: Path, pipes: Pipes) -> None:
+def test_lines_lost_to_rotation_are_reported(tmp_path: Path, pipes: Pipes) -> None:
     pipes.write(b"first\n")
     reader = OutputReader(tmp_path / "output.jsonl")
     reader.seek_tail(1)
@@ -309,7 +307,7 @@ def test_what_was_rotated_away_unread_is_said(tmp_path: Path, pipes: Pipes) -> N
     reader.close()
 
 
-async def test_a_tail_of_nothing_only_follows(tmp_path: Path, pipes: Pipes) -> None:
+async def test_tail_0_yields_only_new_lines(tmp_path: Path, pipes: Pipes) -> None:
     pipes.write(b"before\n")
     running = True
     chunks = read_output("t1", tmp_path, 0, True, lambda: running)
@@ -323,7 +321,7 @@ async def test_a_tail_of_nothing_only_follows(tmp_path: Path, pipes: Pipes) -> N
         await anext(chunks)
 
 
-async def test_the_end_of_what_was_written_before_is_marked(tmp_path: Path, pipes: Pipes, monkeypatch) -> None:
+async def test_the_last_chunk_of_existing_output_is_marked_caught_up(tmp_path: Path, pipes: Pipes, monkeypatch) -> None:
     monkeypatch.setattr(output, "CHUNK_BYTES", 120)  # two lines
     pipes.write(b"1\n2\n3\n4\n")
     running = True
@@ -336,6 +334,6 @@ async def test_the_end_of_what_was_written_before_is_marked(tmp_path: Path, pipe
     assert [chunk.caught_up async for chunk in read_output("t2", tmp_path / "no", 10, True, lambda: False)] == [True]
 
 
-async def test_a_task_that_wrote_nothing_says_so(tmp_path: Path) -> None:
+async def test_missing_output_is_reported(tmp_path: Path) -> None:
     chunks = [chunk async for chunk in read_output("t1", tmp_path, 10, True, lambda: False)]
     assert [chunk.missing for chunk in chunks] == ["the task has no output, or its output was deleted"]

@@ -32,7 +32,7 @@ def test_only_paths_of_its_own_files_are_replaced(value: str, real: str | None) 
     assert with_real_paths(value, SPEC, Path("/own")) == (real or value)
 
 
-async def test_lost_and_repeated_answers_change_nothing(tmp_path: Path, autojump_clock) -> None:
+async def test_secrets_are_installed_despite_lost_and_repeated_responses(tmp_path: Path, autojump_clock) -> None:
     values, asked = {"x1": b"a-long-password\n", "c1": b"listen"}, []
 
     async def request(task_id: str, id: str) -> None:
