@@ -5,6 +5,7 @@ Acknowledged writes and confirmed reads are reported to the observer. A crash dr
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Protocol
@@ -27,6 +28,7 @@ from swarmtui.wire.node_calls import Outcome
 ENTRY_BYTES_MAX = 300  # small, so that some transactions share an entry and some do not
 SERVED_LATE_S = 0.002  # longest delay between confirming a read and serving it
 TIMEOUT_S = 30.0  # timeout of a write, as for the real manager's writes
+DEADLINE_STEP_S = 0.1  # deadlines are rounded up to this; changing it changes the runs of the regression seeds
 NOT_WAITED_FOR = 0  # a ticket that neither `Proposals` nor `LeaderRequests` issues
 
 
@@ -84,7 +86,8 @@ class Requests:
             bundle = Bundle.of([codec.encode(transaction)])
             timeouts = self._timeouts  # the node may crash in `begin`, which replaces this dictionary
             call = self.proposals.begin(bundle, term or core.term, lambda outcomes: callback(outcomes[0]))
-            timeouts[call] = (self.node.clock.time + timeout_s, timeout_s)
+            deadline = math.ceil((self.node.clock.time + timeout_s) / DEADLINE_STEP_S) * DEADLINE_STEP_S
+            timeouts[call] = (deadline, timeout_s)
 
     def expire_writes(self) -> None:
         """End the writes that have timed out. In a real node, each write's task does this."""
