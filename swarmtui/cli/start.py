@@ -17,7 +17,6 @@ COMPLETE = "__complete"  # the hidden command that shells run on Tab (`commands.
 # A warm process would decline these, so none is contacted.
 LONG_RUNNING = ("up", "down", "console", "run", "exec", "attach", "watch", "docker")
 DOCKER_OPTIONS = ("--docker", "--write")
-UP_COLLECTS_AFTER = 100_000  # allocations between collections; `up` keeps importing until the cluster runs
 
 
 def main() -> int:
@@ -33,8 +32,6 @@ def main() -> int:
         if status is not None:
             os._exit(status)  # skips the interpreter's cleanup
     gc.disable()  # enabled again after the imports
-    if argv[:1] == ["up"]:
-        gc.set_threshold(UP_COLLECTS_AFTER)
     if is_completion_request(argv):
         from swarmtui.interpreter.completion import print_completions
 

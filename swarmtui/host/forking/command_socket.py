@@ -105,11 +105,9 @@ class CommandSocket:
             os.dup2(parent, 0)
             close_files(*(kept.fileno() for kept in (self._listener, first) if kept is not None))
             if fingerprint() == self._imported:  # otherwise the package was replaced on disk
-                gc.disable()
                 warm = importlib.import_module(WARM_PROGRAM)
                 warm.prepare(self._directory)
                 gc.freeze()  # keeps the existing objects' pages shared with later forks
-                gc.enable()
                 if fingerprint() == self._imported:  # the package could also have been replaced during the imports
                     warm.Server(self._listener, 0, self._imported).serve(first, idle_s)
                     status = 0
