@@ -37,7 +37,7 @@ class ManagerAddresses:
         self._from_host = dict(handed_over)
         self._from_log: dict[str, str] = {}
 
-    def told(self, message: Assignment | SessionEnded) -> bool:
+    def update(self, message: Assignment | SessionEnded) -> bool:
         """Adopt the managers listed in a message, unless a newer list is known. Return whether they changed."""
         at = (message.term, message.index)
         if not message.managers or at < self._announced_at:
@@ -45,7 +45,7 @@ class ManagerAddresses:
         before, self._announced, self._announced_at = self._announced, dict(message.managers), at
         return before != self._announced
 
-    def directions(self, session: str, reason: str) -> SessionEnded:
+    def redirect(self, session: str, reason: str) -> SessionEnded:
         """Return a message that redirects an agent, which took this node for a manager, to the current managers."""
         term, index = self._announced_at
         return SessionEnded(session, reason, term=term, index=index, managers=self._announced)

@@ -90,7 +90,7 @@ class AgentConnector:
         self._session_id = message.session
         return self._send(via, message)
 
-    def is_of_own_session(self, via: str, message: DispatchMessage) -> bool:
+    def is_for_local_agent(self, via: str, message: DispatchMessage) -> bool:
         """Whether a message from the peer `via` is for the local agent, rather than from that peer's own agent."""
         return via == self._via and message.session == self._session_id
 
@@ -109,7 +109,7 @@ class AgentConnector:
         if self._session is not None and via == self._via:
             self._session.push(message)
 
-    def lost(self, via: str) -> None:
+    def disconnected(self, via: str) -> None:
         """End the current session if it goes through the manager `via`, whose connection has closed."""
         if self._session is not None and via == self._via:
             self._session.end()

@@ -37,9 +37,9 @@ from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.key_calls import (
-    ASKED_TOGETHER_MAX,
     KEYS_BYTES_MAX,
-    KEYS_TOGETHER_MAX,
+    KEYS_PER_CALL_MAX,
+    QUORUM_NODES_MAX,
     Attest,
     GetKeys,
     KeyRows,
@@ -71,19 +71,19 @@ from swarmtui.wire.rpc import CallRejected
 from swarmtui.wire.rules import NOT_A_MANAGER
 from swarmtui.wire.task_calls import EnterTask, SignalTask, TaskOutput
 
-HEARD_S = 1.5  # a non-leader counts a peer as reachable for this long, or for two election timeouts
+REACHABLE_WITHIN_S = 1.5  # a non-leader counts a peer as reachable for this long, or for two election timeouts
 
 
 @attrs.define
-class Manager:
+class ManagerParts:
     """The parts of a manager that the handlers need."""
 
     consensus: Consensus
     writes: Writes
     take_snapshot: Callable[[], None]
-    disk_refuses: Callable[[], str]
-    why_stays: Callable[[str], str]  # why a node cannot be removed from Raft now; "" if it can
-    let_go: Callable[[Frozen], None]  # releases a frozen state in the background
+    disk_problem: Callable[[], str]
+    why_not_removable: Callable[[str], str]  # why a node cannot be removed from Raft now; "" if it can
+    release: Callable[[Frozen], None]  # releases a frozen state in the background
     role_since: Callable[[], float] = trio.current_time  # when the Raft role last changed, in real time
 
 
@@ -99,8 +99,8 @@ class Answers:
     observers: Observers
     faults: LinkFaults
     stop: Callable[[], None]
-    read_role: Callable[[], Awaitable[str]]  # reloads the role from disk; returns "" or the reason for a failure
-    manager: Manager | None = None
+    reload_role: Callable[[], Awaitable[str]]  # reloads the role from disk; returns "" or the reason for a failure
+    manager: ManagerParts | None = None
 
     def __call__(self, call: Call, caller: Identity) -> Answering:
         """Return the coroutine or stream that answers a call. This implements `wire.responder.Answerer`."""
@@ -115,9 +115,9 @@ class Answers:
             case TaskOutput():
                 return self.agent.output(call.task_id, call.tail, call.follow, call.since)
             case StreamState():
-                patience_s = min(call.timeout_s, 2 * self.election_timeout_s)
+                timeout_s = min(call.timeout_s, 2 * self.election_timeout_s)
                 manager = self._manager(call)
-                return stream_state(manager.consensus, patience_s, manager.let_go, stale=call.stale)
+                return stream_state(manager.consensus, timeout_s, manager.release, stale=call.stale)
             case _:
                 return self._answer(call)
 
@@ -146,9 +146,9 @@ class Answers:
                 self._manager(call).take_snapshot()
                 return Done("taking a snapshot")
             case MayLeave():
-                return Done(refused=self._manager(call).why_stays(call.node_id))
+                return Done(refused=self._manager(call).why_not_removable(call.node_id))
             case ReadRole():
-                return Done(refused=await self.read_role())
+                return Done(refused=await self.reload_role())
             case SetLinkFaults():
                 self.faults.set(call.faults)
                 NODE_CLOCK.stretch(call.stretch, self.election_timeout_s)
@@ -162,7 +162,7 @@ class Answers:
             case _:
                 raise CallRejected("host-only", f"{type(call).__name__} must be sent to the host, not to a node")
 
-    def _manager(self, call: Call) -> Manager:
+    def _manager(self, call: Call) -> ManagerParts:
         if self.manager is None:
             raise CallRejected(NOT_A_MANAGER, f"{self.node.name} is a worker and has no log; ask a manager")
         return self.manager
@@ -209,7 +209,7 @@ class Answers:
         catch_up = "" if peer.catch_up is None else catch_up_line(peer.catch_up)
         return PeerReport(member.id, member.name, peer.state, peer.match, peer.heard_s, connected, peer.lag, catch_up)
 
-    def _manager_report(self, base: NodeReport, manager: Manager) -> NodeReport:
+    def _manager_report(self, base: NodeReport, manager: ManagerParts) -> NodeReport:
         status = manager.consensus.status()
         members = status.configuration.members
         since = None if status.leader_since is None else manager.role_since()
@@ -236,7 +236,7 @@ class Answers:
                 for member in members
                 if member.id != self.node.id
             ),
-            disk=manager.disk_refuses(),
+            disk=manager.disk_problem(),
             store_index=manager.consensus.store.index,
         )
 
@@ -247,19 +247,22 @@ class Answers:
         status = self.manager.consensus.status()
         if status.role is Role.LEADER:
             return [id for id in status.heard if id == self.node.id or self.peers.connection(id) is not None]
-        heard = {self.node.id, *self.peers.heard_within(max(HEARD_S, 2 * self.election_timeout_s) * NODE_CLOCK.factor)}
+        heard = {
+            self.node.id,
+            *self.peers.heard_within(max(REACHABLE_WITHIN_S, 2 * self.election_timeout_s) * NODE_CLOCK.factor),
+        }
         return [id for id in status.configuration.voter_ids if id in heard]
 
     # -------------------------------------------------------------------------------------------------------- reads
 
-    async def _confirm(self, manager: Manager, consistency: Consistency, timeout_s: float) -> str:
+    async def _confirm(self, manager: ManagerParts, consistency: Consistency, timeout_s: float) -> str:
         """Confirm that the local state is current. Return "" on success, otherwise the reason."""
         if consistency is Consistency.STALE:
             return "a stale read was requested"
-        patience_s = min(timeout_s, 2 * self.election_timeout_s)
+        limit_s = min(timeout_s, 2 * self.election_timeout_s)
         if consistency is Consistency.VIEW:  # in slow motion, wait for two round trips rather than a whole election
-            patience_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
-        return await manager.consensus.reads.confirm(patience_s)
+            limit_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
+        return await manager.consensus.reads.confirm(limit_s)
 
     async def _list(self, call: ListRecords) -> Records:
         manager = self._manager(call)
@@ -284,7 +287,7 @@ class Answers:
 
     async def _get_keys(self, call: GetKeys) -> KeyRows:
         """Return the keys' rows with an attestation, if the client checks the quorum, or else confirm the read here."""
-        _check_number(len(call.keys), KEYS_TOGETHER_MAX, "keys")
+        _check_count(len(call.keys), KEYS_PER_CALL_MAX, "keys")
         if call.asked:
             # There is no await between these two lines, so the attestation describes the state of the rows.
             attestation = self._attest(call)
@@ -297,11 +300,11 @@ class Answers:
 
     def _attest(self, call: Attest | GetKeys) -> Attestation:
         """Return this manager's attestation for a client's quorum read."""
-        _check_number(len(call.asked), ASKED_TOGETHER_MAX, "nodes")
-        word = self._manager(call).consensus.attest(call.asked)
-        if word is None:
+        _check_count(len(call.asked), QUORUM_NODES_MAX, "nodes")
+        attestation = self._manager(call).consensus.attest(call.asked)
+        if attestation is None:
             raise CallRejected("stops", f"{self.node.name} is shutting down")
-        return word
+        return attestation
 
     def _key_rows(self, call: GetKeys, why: str) -> KeyRows:
         """Return as many rows as fit in an answer, or a refusal if `why` gives a reason."""
@@ -329,9 +332,9 @@ class Answers:
         return Done(refused=reasons[0] if reasons else "timed out; see `swarmtui status`")
 
 
-def _check_number(count: int, limit: int, of: str) -> None:
+def _check_count(count: int, limit: int, noun: str) -> None:
     if count > limit:
-        raise CallRejected("too-many", f"{count} {of}, at most {limit} in one call")
+        raise CallRejected("too-many", f"{count} {noun}, at most {limit} in one call")
 
 
 def _select(store: Store, table: str, call: ListRecords) -> list[Record]:

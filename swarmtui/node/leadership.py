@@ -15,7 +15,7 @@ import trio
 
 from swarmtui.manager.leadership import LeadershipLost, OutcomeUnknown, ProposalRefused
 from swarmtui.manager.membership import MembershipRequest, Memberships, Refusal
-from swarmtui.node.members import change_of, memberships_of
+from swarmtui.node.members import memberships_of, to_raft_change
 from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
@@ -105,8 +105,8 @@ class ConsensusMembers:
     def is_ready(self, node_id: str) -> bool:
         return node_id == self._own_id or self._is_connected_manager(node_id)
 
-    def watch(self, ring: Callable[[], None] | None) -> None:
-        self._on_change = ring
+    def watch(self, callback: Callable[[], None] | None) -> None:
+        self._on_change = callback
 
     def changed(self) -> None:
         """Notify the watcher that the members or their connections may have changed."""
@@ -114,10 +114,10 @@ class ConsensusMembers:
             self._on_change()
 
     async def change(self, request: MembershipRequest) -> Refusal | None:
-        refused = await self._consensus.change_members((change_of(request),))
+        refused = await self._consensus.change_members((to_raft_change(request),))
         return None if refused is None else Refusal(refused.rule, refused.reason)
 
-    def why_stays(self, node_id: str) -> str:
+    def why_not_removable(self, node_id: str) -> str:
         """Return the reason why the node cannot be removed from Raft now, or "" if it can or is not a member."""
         core, leaving = self._consensus.core, self._consensus.member_ids(node_id)
         if not leaving:

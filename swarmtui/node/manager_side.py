@@ -13,9 +13,9 @@ import trio
 
 from swarmtui.manager.loop import run_manager
 from swarmtui.node.addresses import LostNodes
-from swarmtui.node.answers import Manager
+from swarmtui.node.answers import ManagerParts
 from swarmtui.node.leadership import ConsensusMembers, LeadershipKeeper, NodeLeadership
-from swarmtui.node.replication.compaction import Compaction, resting
+from swarmtui.node.replication.compaction import Compaction, throttled
 from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.replication.disk import Disk
 from swarmtui.node.replication.peers import Peers
@@ -51,7 +51,7 @@ STARTUP_GRACE_S = 3.0  # after a cold start, a refused dial may only mean that t
 
 
 @attrs.frozen
-class Hearing:
+class MembershipCallbacks:
     """Callbacks for changes of the Raft membership."""
 
     members_changed: Callable[[], None]
@@ -59,7 +59,7 @@ class Hearing:
 
 
 @attrs.define
-class Opened:
+class Recovered:
     """The state recovered from a manager's directory."""
 
     storage: RaftStorage
@@ -68,7 +68,7 @@ class Opened:
     seen: Seen  # the recorded progress, including this start
 
 
-def open_disk(directory: Path, member_id: str, introduction: Configuration | None = None) -> Opened:
+def open_disk(directory: Path, member_id: str, introduction: Configuration | None = None) -> Recovered:
     """Recover the log, snapshot and store. Slow for a long log. See RaftStorage for `introduction` and the errors."""
     storage = RaftStorage.open(directory, member_id, introduction=introduction)
     snapshots = storage.snapshots
@@ -82,7 +82,7 @@ def open_disk(directory: Path, member_id: str, introduction: Configuration | Non
             for _ in chunks:  # reading to the end raises DamagedSnapshot if the cause is corruption
                 continue
             raise
-    return Opened(storage, snapshots, store, _record_start(directory, member_id, storage.restored))
+    return Recovered(storage, snapshots, store, _record_start(directory, member_id, storage.restored))
 
 
 def _record_start(directory: Path, member_id: str, restored: Restored) -> Seen:
@@ -95,7 +95,7 @@ def _record_start(directory: Path, member_id: str, restored: Restored) -> Seen:
 
 
 def _read_snapshot_file(snapshots: SnapshotFiles, mark: SnapshotMark, before: Frozen) -> Frozen:
-    return read_snapshot(resting(snapshots.open_chunks(mark)), before)
+    return read_snapshot(throttled(snapshots.open_chunks(mark)), before)
 
 
 class ManagerSide:
@@ -105,16 +105,16 @@ class ManagerSide:
         self,
         node: NodeEntry,
         manifest: Manifest,
-        opened: Opened,
+        recovered: Recovered,
         log_worker: DiskWorker,
         snapshot_worker: DiskWorker,
         events: Events,
     ) -> None:
         self.node = node
         self.manifest = manifest
-        self.opened = opened
+        self.recovered = recovered
         self.events = events
-        self.store = opened.store
+        self.store = recovered.store
         raft = manifest.raft
         options = RaftOptions(
             heartbeat_s=raft.heartbeat_s,
@@ -126,15 +126,15 @@ class ManagerSide:
             node_id=node.member_id,
             cluster=manifest.id,
             options=options,
-            restored=opened.storage.restored,
+            restored=recovered.storage.restored,
             draw=random.SystemRandom().random,
             now=NODE_CLOCK.now(),
         )
-        self.consensus = Consensus(core, opened.store, events, election_timeout_s=raft.election_timeout_s)
-        self.compaction = Compaction(self.consensus, opened.snapshots, snapshot_worker, events, raft)
+        self.consensus = Consensus(core, recovered.store, events, election_timeout_s=raft.election_timeout_s)
+        self.compaction = Compaction(self.consensus, recovered.snapshots, snapshot_worker, events, raft)
         self.disk = Disk(
-            opened.storage,
-            opened.snapshots,
+            recovered.storage,
+            recovered.snapshots,
             log_worker,
             self.consensus.feed,
             self.consensus.hear,
@@ -148,10 +148,10 @@ class ManagerSide:
         self._role_since = trio.current_time()
         self._has_followed = False  # if it has followed another leader, this is not a cold start
         self._disk_problem = ""  # low free space or missing permissions; "" if the disk is fine
-        restored = opened.storage.restored
+        restored = recovered.storage.restored
         self._campaigns_first = self._is_first_at_genesis(restored)
         # The core owns them now and must be able to free them.
-        opened.storage.restored = attrs.evolve(restored, entries=())
+        recovered.storage.restored = attrs.evolve(restored, entries=())
         self._gaps: trio.MemorySendChannel[float] | None = None
         self._on_status_change: Callable[[], None] = lambda: None  # called when the Raft status may have changed
 
@@ -161,8 +161,8 @@ class ManagerSide:
         sessions: Sessions,
         forward: Forward,
         reachable: Callable[[], list[str]],
-        callbacks: Hearing,
-    ) -> Manager:
+        callbacks: MembershipCallbacks,
+    ) -> ManagerParts:
         """Connect this manager to the node's peers and sessions. Return the parts that `Answers` needs."""
         self._peers = peers
         self._sessions = sessions
@@ -171,13 +171,13 @@ class ManagerSide:
         self.members = ConsensusMembers(self.consensus, self.node.id, peers.is_manager)
         timeout_s = self.manifest.raft.election_timeout_s
         writes = Writes(self.node.id, self.consensus, forward, reachable, timeout_s)
-        return Manager(
+        return ManagerParts(
             self.consensus,
             writes,
-            take_snapshot=self.compaction.ask,
-            disk_refuses=lambda: self._disk_problem or self.disk.refusal,
-            why_stays=self.members.why_stays,
-            let_go=self.compaction.let_go,
+            take_snapshot=self.compaction.request_snapshot,
+            disk_problem=lambda: self._disk_problem or self.disk.refusal,
+            why_not_removable=self.members.why_not_removable,
+            release=self.compaction.release,
             role_since=lambda: self._role_since,
         )
 
@@ -239,7 +239,7 @@ class ManagerSide:
         with NODE_CLOCK.watched(follow):
             await trio.sleep_forever()
 
-    def shall_hand_over(self) -> bool:
+    def should_transfer_leadership(self) -> bool:
         """Whether to transfer leadership before stopping: this node leads, and the cluster is not shutting down."""
         down = any(cluster.shutting_down for cluster in self.store.all(Cluster))
         return self.consensus.status().role is Role.LEADER and not down
@@ -314,9 +314,9 @@ class ManagerSide:
 
     async def _installed(self, effect: InstallSnapshot) -> None:
         before = self.store.freeze()
-        state = await self.disk.patiently(_read_snapshot_file, self.opened.snapshots, effect.mark, before)
+        state = await self.disk.patiently(_read_snapshot_file, self.recovered.snapshots, effect.mark, before)
         self.consensus.installed(effect, state)
-        self.compaction.let_go(before)
+        self.compaction.release(before)
         self.compaction.installed(effect.mark)
         self.events.tell(
             "raft",
@@ -365,7 +365,7 @@ class ManagerSide:
 
     async def _watch_disk(self) -> None:
         while True:
-            problem, refuses = await self._log_worker.run(self._look_at_disk)
+            problem, refuses = await self._log_worker.run(self._check_disk)
             if bool(problem) != bool(self._disk_problem):
                 self._report_disk(problem or f"{self.node.name}'s disk has recovered")
             self._disk_problem, self.consensus.proposals.closed = problem, problem if refuses else ""
@@ -373,9 +373,9 @@ class ManagerSide:
             await self._record_progress()
             await trio.sleep(DISK_CHECK_INTERVAL_S)
 
-    def _look_at_disk(self) -> tuple[str, bool]:
+    def _check_disk(self) -> tuple[str, bool]:
         """Return the disk's problem, if any, and whether to refuse client writes to keep room for votes."""
-        name, storage, reserve = self.node.name, self.opened.storage, self.manifest.raft.disk_reserve_bytes
+        name, storage, reserve = self.node.name, self.recovered.storage, self.manifest.raft.disk_reserve_bytes
         try:
             free = storage.free_bytes()
         except OSError as error:
@@ -389,11 +389,11 @@ class ManagerSide:
 
     async def _record_progress(self) -> None:
         """Record the durable term and commit index outside the Raft directory, to detect a later rollback of it."""
-        core, known = self.consensus.core, self.opened.seen
+        core, known = self.consensus.core, self.recovered.seen
         if not core.hard_state_is_durable:
             return
         seen = attrs.evolve(known, term=core.term, commit=min(core.log.commit, core.log.durable))
         if seen != known:
-            self.opened.seen = seen
+            self.recovered.seen = seen
             with suppress(OSError):  # a failing disk is reported by the log's own writes
-                await self._log_worker.run(record_progress, self.opened.storage.path.parent, seen)
+                await self._log_worker.run(record_progress, self.recovered.storage.path.parent, seen)

@@ -47,7 +47,7 @@ def _configuration_by_nodes(configuration: Configuration) -> Configuration:
     )
 
 
-def introduction(manifest: Manifest, own: NodeEntry) -> Configuration | None:
+def initial_configuration(manifest: Manifest, own: NodeEntry) -> Configuration | None:
     """Return the initial configuration of a joining manager: all other managers, or None if there are none."""
     others = tuple(Member(node.member_id, node.name, node.address) for node in manifest.managers if node.id != own.id)
     return Configuration(others) if others else None
@@ -64,7 +64,7 @@ def memberships_of(core: RaftCore) -> Memberships:
     )
 
 
-def change_of(request: MembershipRequest) -> Change:
+def to_raft_change(request: MembershipRequest) -> Change:
     """Convert a request of the role manager to a Raft configuration change."""
     member = Member(request.membership.id, request.membership.name, request.membership.address)
     match request:

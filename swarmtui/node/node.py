@@ -17,7 +17,7 @@ from swarmtui.agent.agent import Agent
 from swarmtui.node.addresses import ManagerAddresses
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.answers import Answers
-from swarmtui.node.manager_side import Hearing, ManagerSide
+from swarmtui.node.manager_side import ManagerSide, MembershipCallbacks
 from swarmtui.node.power_pipe import Handover
 from swarmtui.node.replication.peers import PeerEvents, Peers
 from swarmtui.node.replication.writes import Lost, NotSent
@@ -96,12 +96,16 @@ class Node:
             self._serve_peer,
             PeerEvents(self._peer_connected, self._peer_disconnected, self._peer_refused),
         )
-        self.sessions = Sessions(entry.id, self.peers.send_agent, self._to_local_agent, self._probe, self._give_value)
-        self._connector = AgentConnector(self._agent_says, self._agent_managers)
+        self.sessions = Sessions(
+            entry.id, self.peers.send_agent, self._to_local_agent, self._probe, self._provide_value
+        )
+        self._connector = AgentConnector(self._send_from_agent, self._agent_managers)
         self.agent: Agent = make_agent(self._connector)
         self._stopping = trio.Event()
         self.observers = Observers(entry.id, events)
-        self._role_switch = RoleSwitch(directory, events, take_up=self._become_manager, lay_down=self._become_worker)
+        self._role_switch = RoleSwitch(
+            directory, events, on_promoted=self._become_manager, on_demoted=self._become_worker
+        )
         self.answers = Answers(
             entry,
             manifest.raft.election_timeout_s,
@@ -111,14 +115,14 @@ class Node:
             self.observers,
             self._faults,
             self.stop,
-            self._read_role,
+            self._reload_role,
         )
 
     @property
     def _side(self) -> ManagerSide | None:
         return self._role_switch.side
 
-    def _give_value(self, node_id: str, wanted: ValueWanted) -> ValueGiven | None:
+    def _provide_value(self, node_id: str, wanted: ValueWanted) -> ValueGiven | None:
         side = self._side
         return give_value(side.store, self._directory.path, node_id, wanted) if side is not None else None
 
@@ -132,12 +136,12 @@ class Node:
         async with trio.open_nursery() as nursery:
             await nursery.start(self._role_switch.run)
             await nursery.start(self._listen)
-            self._meet()
+            self._update_wanted_peers()
             nursery.start_soon(self.peers.run)
             await nursery.start(self.agent.run)
-            nursery.start_soon(watch_gaps, self.manifest.raft.election_timeout_s, self._gap)
+            nursery.start_soon(watch_gaps, self.manifest.raft.election_timeout_s, self._on_gap)
             await self._stopping.wait()
-            await self._end_in_order()
+            await self._shut_down()
             nursery.cancel_scope.cancel()
 
     async def _listen(self, task_status: trio.TaskStatus[str] = trio.TASK_STATUS_IGNORED) -> None:
@@ -158,8 +162,8 @@ class Node:
         """Begin a clean shutdown: transfer leadership, stop the tasks, then return from `run`."""
         self._stopping.set()
 
-    async def _end_in_order(self) -> None:
-        if self._side is not None and self._side.shall_hand_over():
+    async def _shut_down(self) -> None:
+        if self._side is not None and self._side.should_transfer_leadership():
             answered = trio.Event()
             with trio.move_on_after(TRANSFER_TIMEOUTS * self.manifest.raft.election_timeout_s):
                 self._side.consensus.transfer("", lambda _reason: answered.set())
@@ -168,7 +172,7 @@ class Node:
             await trio.sleep(TRANSFER_MESSAGES * NODE_CLOCK.transit_s * NODE_CLOCK.factor)
         await self.agent.stop()
 
-    def _gap(self, seconds: float) -> None:
+    def _on_gap(self, seconds: float) -> None:
         self.events.tell(
             "gap",
             f"gap {elapsed(round(seconds))}: this node was paused or its machine slept",
@@ -180,38 +184,38 @@ class Node:
 
     # -------------------------------------------------------------------------------------------------------- roles
 
-    async def _read_role(self) -> str:
+    async def _reload_role(self) -> str:
         """Reload the certificate and role from the directory and apply them. Return "" or the reason for a failure."""
         try:
             self._directory.read_again()
-            self._credentials.become(self._read_credentials())
+            self._credentials.replace_with(self._read_credentials())
         except (StorageError, NotCertified, OSError) as error:
             return str(error)
         self.entry = self.answers.node = self._directory.node
-        await self._role_switch.follow()
-        self.peers.part()  # reconnect with the new certificate
+        await self._role_switch.apply_role()
+        self.peers.close_all()  # reconnect with the new certificate
         return ""
 
     def _become_manager(self, side: ManagerSide) -> Callable[[], None]:
-        hearing = Hearing(members_changed=self._meet, expelled=self._role_switch.expel)
+        callbacks = MembershipCallbacks(members_changed=self._update_wanted_peers, expelled=self._role_switch.expel)
         self.answers.manager = side.attach(
-            self.peers, self.sessions, self._forward, lambda: self.answers.reachable(), hearing
+            self.peers, self.sessions, self._forward, lambda: self.answers.reachable(), callbacks
         )
-        self.observers.manage(side.consensus.status, side.store)
-        self._meet()
-        return self.observers.moved
+        self.observers.set_manager(side.consensus.status, side.store)
+        self._update_wanted_peers()
+        return self.observers.status_changed
 
     def _become_worker(self) -> None:
         self.answers.manager = None
-        self.observers.manage(lambda: None, None)
+        self.observers.set_manager(lambda: None, None)
         self.sessions.leader_changed("")
-        self._connector.lost(self.entry.id)
-        self._meet()
+        self._connector.disconnected(self.entry.id)
+        self._update_wanted_peers()
 
-    def _meet(self) -> None:
+    def _update_wanted_peers(self) -> None:
         """Update the peers to stay connected to: the known managers and, on the leader, the nodes that are down."""
         lost = {} if self._side is None else self._side.lost.addresses
-        self.peers.want({**lost, **self._manager_addresses.to_dial(self._side)})
+        self.peers.set_wanted({**lost, **self._manager_addresses.to_dial(self._side)})
 
     # -------------------------------------------------------------------------------------------------- connections
 
@@ -240,28 +244,28 @@ class Node:
                 await connection.hear(partial(self._receive, peer_id, caller, responder))
                 nursery.cancel_scope.cancel()
         finally:
-            caller.lose(connection.ended or "closed locally")
+            caller.fail_pending(connection.ended or "closed locally")
             if self._callers.get(peer_id) is caller:
                 del self._callers[peer_id]
 
     def _receive(self, peer_id: str, caller: rpc.Caller, responder: Responder, messages: Received) -> None:
         """Dispatch a batch of messages from a peer. Raft messages go first and together, to share one disk write."""
-        told = [message for channel, message in messages if channel is Channel.RAFT]
-        if told and (side := self._side) is not None:
-            side.receive(told)  # type: ignore[arg-type]
+        raft_messages = [message for channel, message in messages if channel is Channel.RAFT]
+        if raft_messages and (side := self._side) is not None:
+            side.receive(raft_messages)  # type: ignore[arg-type]
         for channel, message in messages:
             if channel is Channel.AGENT:
                 self._receive_for_agent(peer_id, message)
-            elif channel is not Channel.RAFT and not caller.take(message):
-                responder.take(message, channel)
+            elif channel is not Channel.RAFT and not caller.handle(message):
+                responder.handle(message, channel)
 
     def _receive_for_agent(self, peer_id: str, message: Message) -> None:
         if isinstance(message, Relay):
             self.sessions.from_manager(peer_id, message)
         elif self._side is None and isinstance(message, Register):
-            where = self._manager_addresses.directions(message.session, f"{self.entry.name} is not a manager")
-            self.peers.send_agent(peer_id, where)
-        elif self._side is None or self._connector.is_of_own_session(peer_id, message):  # type: ignore[arg-type]
+            redirection = self._manager_addresses.redirect(message.session, f"{self.entry.name} is not a manager")
+            self.peers.send_agent(peer_id, redirection)
+        elif self._side is None or self._connector.is_for_local_agent(peer_id, message):  # type: ignore[arg-type]
             self._to_agent(peer_id, message)  # type: ignore[arg-type]
         else:
             self.sessions.from_agent(peer_id, message)  # type: ignore[arg-type]
@@ -271,7 +275,7 @@ class Node:
             self._side.peer_connected(node_id)
 
     def _peer_disconnected(self, node_id: str) -> None:
-        self._connector.lost(node_id)
+        self._connector.disconnected(node_id)
         if self._side is not None:
             self._side.peer_disconnected(node_id)
 
@@ -308,7 +312,7 @@ class Node:
         managers = self._manager_addresses.to_dial(self._side)
         return [node_id for node_id in self.peers.connected() if node_id in managers or self.peers.is_manager(node_id)]
 
-    def _agent_says(self, via: str, message: DispatchMessage) -> bool:
+    def _send_from_agent(self, via: str, message: DispatchMessage) -> bool:
         if via != self.entry.id:
             return self.peers.send_agent(via, message)
         if self._side is None:
@@ -320,6 +324,6 @@ class Node:
         self._to_agent(self.entry.id, message)
 
     def _to_agent(self, via: str, message: DispatchMessage) -> None:
-        if isinstance(message, Assignment | SessionEnded) and self._manager_addresses.told(message):
-            self._meet()
+        if isinstance(message, Assignment | SessionEnded) and self._manager_addresses.update(message):
+            self._update_wanted_peers()
         self._connector.deliver(via, message)

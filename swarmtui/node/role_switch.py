@@ -13,7 +13,7 @@ from functools import partial
 import trio
 
 from swarmtui.node.manager_side import ManagerSide, open_disk
-from swarmtui.node.members import introduction
+from swarmtui.node.members import initial_configuration
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.states import NodeRole
@@ -29,12 +29,12 @@ class RoleSwitch:
     """Runs a ManagerSide while the node is a manager. `side` is None on a worker."""
 
     def __init__(
-        self, directory: NodeDirectory, events: Events, *, take_up: OnPromoted, lay_down: Callable[[], None]
+        self, directory: NodeDirectory, events: Events, *, on_promoted: OnPromoted, on_demoted: Callable[[], None]
     ) -> None:
         self._directory = directory
         self._events = events
-        self._on_promoted = take_up
-        self._on_demoted = lay_down
+        self._on_promoted = on_promoted
+        self._on_demoted = on_demoted
         self._expelled = ""  # the ID of this node's expelled member, which must not be restarted
         self._wakeup = Wakeup()
         self._role_applied = trio.Event()
@@ -53,7 +53,7 @@ class RoleSwitch:
                     await self._wakeup.heard()
                 task_status = trio.TASK_STATUS_IGNORED
 
-    async def follow(self) -> None:
+    async def apply_role(self) -> None:
         """Apply the role in the reloaded directory, and wait until it has taken effect."""
         self._role_applied = trio.Event()
         self._wakeup.ring()
@@ -83,15 +83,15 @@ class RoleSwitch:
     ) -> None:
         """Recover the log and run the manager until its membership ends."""
         entry, manifest, events = self._directory.node, self._directory.birth.manifest, self._events
-        known = introduction(manifest, entry)
+        known = initial_configuration(manifest, entry)
         recovered = await log_worker.run(open_disk, self._directory.raft, entry.member_id, known)
         for note in recovered.storage.notes:
             events.tell("raft", note)
         self.side = ManagerSide(entry, manifest, recovered, log_worker, snapshot_worker, events)
-        moved = self._on_promoted(self.side)
+        status_changed = self._on_promoted(self.side)
         try:
             async with trio.open_nursery() as nursery:
-                await nursery.start(self.side.run, moved)
+                await nursery.start(self.side.run, status_changed)
                 self._report_role_applied(task_status)
                 while self._wanted_member_id() == entry.member_id:
                     await self._wakeup.heard()

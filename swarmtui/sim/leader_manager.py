@@ -11,7 +11,7 @@ from swarmtui.manager.leadership import SessionKey
 from swarmtui.manager.manager import Manager
 from swarmtui.manager.membership import MembershipRequest, Memberships, Refusal
 from swarmtui.manager.reconciler import Moment
-from swarmtui.node.members import change_of, memberships_of
+from swarmtui.node.members import memberships_of, to_raft_change
 from swarmtui.objects.dispatch import DispatchMessage
 from swarmtui.objects.operations import Result
 from swarmtui.raft.effects import Refused, Role
@@ -195,7 +195,7 @@ class LeaderMembers:
         return before != self._known
 
     def submit(self, request: MembershipRequest) -> None:
-        self.leading.node.requests.change((change_of(request),), self._on_result)
+        self.leading.node.requests.change((to_raft_change(request),), self._on_result)
 
     def _on_result(self, refused: Refused | None) -> None:
         if self.leading.is_active:

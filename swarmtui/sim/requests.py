@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Protocol
 
-from swarmtui.node.replication.leader_requests import LeaderRequests, Told
+from swarmtui.node.replication.leader_requests import LeaderRequests, RequestCallback
 from swarmtui.node.replication.proposals import PendingCall, Proposals
 from swarmtui.node.replication.reads import Reads
 from swarmtui.objects import codec
@@ -121,7 +121,7 @@ class Requests:
 
     # ---- changes of the members, transfers of leadership ----
 
-    def change(self, changes: tuple[Change, ...], callback: Told = lambda refused: None) -> None:
+    def change(self, changes: tuple[Change, ...], callback: RequestCallback = lambda refused: None) -> None:
         """Request a membership change in the current term. `callback` receives the refusal, or None if it was
         accepted.
         """

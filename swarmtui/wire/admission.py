@@ -12,7 +12,7 @@ from swarmtui.raft.messages import AnyMessage
 from swarmtui.raft.messages import Message as RaftMessage
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.certificates import Identity
-from swarmtui.wire.channels import Channel, may_speak
+from swarmtui.wire.channels import Channel, allowed_channels
 from swarmtui.wire.codec import MalformedMessage, Message
 from swarmtui.wire.frames import BadFrame
 from swarmtui.wire.messages import Envelope, Goodbye, Hello
@@ -52,7 +52,7 @@ class Admission:
 
     def __init__(self, local: Identity, peer: Identity) -> None:
         self._peer = peer
-        self._allowed_channels = may_speak(peer.role, local.role)
+        self._allowed_channels = allowed_channels(peer.role, local.role)
 
     def channel(self, number: int) -> Channel:
         """Return the channel with this number if the peer may use it. Raises BadFrame, WrongChannel."""
@@ -69,7 +69,7 @@ class Admission:
         if type(message) not in _MESSAGE_TYPES[channel]:
             raise MalformedMessage(f"{type(message).__name__} on the {channel.name.lower()} channel")
 
-    def forgery(self, message: Message) -> str:
+    def forged_sender(self, message: Message) -> str:
         """Return the sender that the message falsely claims, or "" if the claim matches the peer's certificate."""
         if type(message) in _ENVELOPES:
             return ""

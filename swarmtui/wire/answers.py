@@ -11,11 +11,11 @@ from swarmtui.wire.node_calls import Records, RecordsChanged
 RECORDS_PER_PART = 1_000
 RECORDS_MAX = 2_000_000  # in one joined answer
 
-PARTED = (Records, RecordsChanged)
+SPLITTABLE = (Records, RecordsChanged)
 """The answer types that can be split. Each part of a RecordsChanged is a valid change that follows the previous one."""
 
 
-def halves(answer: Records | RecordsChanged) -> list[Records | RecordsChanged]:
+def split_in_half(answer: Records | RecordsChanged) -> list[Records | RecordsChanged]:
     """Split an answer into two that, read in sequence, mean the same."""
     middle = len(answer.records) // 2
     first, second = answer.records[:middle], answer.records[middle:]

@@ -90,15 +90,15 @@ class Credentials:
     _files: tuple[Path, Path] | None = attrs.field(default=None, repr=False)
     _stamp: Stamp | None = attrs.field(default=None, repr=False)
 
-    def become(self, other: Credentials) -> None:
+    def replace_with(self, other: Credentials) -> None:
         """Use the other certificate for new connections. Open connections keep the old one."""
         self.identity, self.client, self.server = other.identity, other.client, other.server
         self.digest, self._files, self._stamp = other.digest, other._files, other._stamp
 
-    def look(self) -> None:
+    def reload_if_renewed(self) -> None:
         """Reload the certificate if its file was renewed. Called before each connection; keeps the old one on error.
 
-        A certificate with another identity is ignored: a node adopts a new role explicitly, through `become`.
+        A certificate with another identity is ignored: a node adopts a new role explicitly, through `replace_with`.
         """
         if self._files is None or (stamp := _file_stamp(self._files[0])) in (self._stamp, None):
             return
@@ -110,7 +110,7 @@ class Credentials:
             self._stamp = stamp
             return
         if found.identity == self.identity:
-            self.become(found)
+            self.replace_with(found)
         else:
             self._stamp = stamp
 

@@ -47,7 +47,7 @@ _AS_MANAGER = frozenset({Channel.CONTROL, Channel.RAFT, Channel.FORWARD, Channel
 _AS_WORKER = frozenset({Channel.CONTROL, Channel.AGENT, Channel.CLIENT})
 _AS_CLIENT = frozenset({Channel.CONTROL, Channel.CLIENT})
 
-_OPENS: Mapping[PeerRole, frozenset[Channel]] = {
+_CHANNELS_BY_ROLE: Mapping[PeerRole, frozenset[Channel]] = {
     PeerRole.MANAGER: _AS_MANAGER,
     PeerRole.WORKER: _AS_WORKER,
     PeerRole.ADMIN: _AS_CLIENT,
@@ -61,12 +61,12 @@ _OPENS: Mapping[PeerRole, frozenset[Channel]] = {
 _CLIENTS = frozenset({PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST, PeerRole.TASK})
 
 
-def may_speak(speaker: PeerRole, listener: PeerRole) -> frozenset[Channel]:
-    """Return the channels on which a peer of the role `speaker` may send to one of the role `listener`."""
-    if speaker in (PeerRole.MANAGER, PeerRole.WORKER) and listener in _CLIENTS:
+def allowed_channels(sender: PeerRole, receiver: PeerRole) -> frozenset[Channel]:
+    """Return the channels on which a peer of the role `sender` may send to one of the role `receiver`."""
+    if sender in (PeerRole.MANAGER, PeerRole.WORKER) and receiver in _CLIENTS:
         return _AS_CLIENT | {Channel.OUTPUT}  # for answers
-    if speaker is PeerRole.HOST and listener in (PeerRole.ADMIN, PeerRole.OBSERVER):
+    if sender is PeerRole.HOST and receiver in (PeerRole.ADMIN, PeerRole.OBSERVER):
         return _AS_CLIENT | {Channel.OUTPUT}
-    if speaker is PeerRole.MANAGER and listener is PeerRole.WORKER:
+    if sender is PeerRole.MANAGER and receiver is PeerRole.WORKER:
         return _AS_WORKER
-    return _OPENS[speaker]
+    return _CHANNELS_BY_ROLE[sender]

@@ -33,7 +33,7 @@ from swarmtui.wire.stream import Stream
 
 GOODBYE_TIMEOUT_S = 0.5  # for sending the queued frames and the Goodbye
 LINGER_TIMEOUT_S = 0.25  # closing with unread input would reset the connection and discard the Goodbye
-TORN = "frames were lost while the link was cut"
+FRAMES_LOST = "frames were lost while the link was cut"
 HUNG_UP = "the peer closed the connection"
 
 
@@ -74,7 +74,7 @@ class Connection:
         """Why the connection ended, or None while it is open."""
         self.heard_at = trio.current_time()
         """When data last arrived, on trio's clock. Not updated while the link is cut."""
-        self.answering: Sized = ()
+        self.calls_in_progress: Sized = ()
         """The peer's calls in progress. Set by `Responder`."""
         self._stream = stream
         self._faults = faults if identity.is_on_node and local.is_node else None
@@ -82,17 +82,19 @@ class Connection:
         self._outgoing = Outgoing(self._faults, identity, clients)
         self._queues = self._outgoing.queues
         self._incoming = Incoming(
-            Admission(local, identity), partial(_tell_forged, on_refused, identity, address), self._outgoing.lose
+            Admission(local, identity),
+            partial(_report_forgery, on_refused, identity, address),
+            self._outgoing.record_loss,
         )
-        self._early: Received = []  # messages that arrived together with the Hello
+        self._received_early: Received = []  # messages that arrived together with the Hello
         self._statistics = self._outgoing.counters
-        self._work = trio.lowlevel.ParkingLot()
+        self._writer_wakeup = trio.lowlevel.ParkingLot()
         self._closing = False
-        self._stuck = False  # the socket did not accept the whole last write, so the writer must drain it
-        self._failure: Exception | None = None  # the error from the last write
-        self._hangs_up = False  # this side is closing because frames were lost
-        self._written = trio.Event()  # the writer task has exited
-        self._over = trio.Event()
+        self._needs_drain = False  # the socket did not accept the whole last write, so the writer must drain it
+        self._write_error: Exception | None = None  # the error from the last write
+        self._closes_socket = False  # this side is closing because frames were lost
+        self._writer_done = trio.Event()  # the writer task has exited
+        self._ended_event = trio.Event()
         self._nursery_manager: AbstractAsyncContextManager[trio.Nursery] | None = None
         self._nursery: trio.Nursery | None = None
 
@@ -104,7 +106,7 @@ class Connection:
     async def __aenter__(self) -> Connection:
         self._nursery_manager = trio.open_nursery()
         self._nursery = await self._nursery_manager.__aenter__()
-        self._nursery.start_soon(self._write)
+        self._nursery.start_soon(self._write_loop)
         return self
 
     async def __aexit__(
@@ -114,50 +116,52 @@ class Connection:
         manager, nursery = self._nursery_manager, self._nursery
         assert manager is not None
         assert nursery is not None
-        passing = isinstance(error, Exception)
+        is_body_error = isinstance(error, Exception)
         try:
             await self.aclose()
         finally:
             nursery.cancel_scope.cancel()
-            handled = await (manager.__aexit__(None, None, None) if passing else manager.__aexit__(kind, error, trace))
-        return bool(handled) and not passing
+            handled = await (
+                manager.__aexit__(None, None, None) if is_body_error else manager.__aexit__(kind, error, trace)
+            )
+        return bool(handled) and not is_body_error
 
     async def aclose(self, reason: str = "closed") -> None:
         """Close the connection, after briefly trying to send the queued frames and a Goodbye with the reason."""
         if not self._closing and self.ended is None:
-            self._say_goodbye(reason)
+            self._queue_goodbye(reason)
             if self._nursery is not None:
                 with trio.CancelScope(shield=True, deadline=trio.current_time() + GOODBYE_TIMEOUT_S):
-                    await self._written.wait()
+                    await self._writer_done.wait()
         self._end(reason)
         with trio.CancelScope(shield=True):
             await trio.aclose_forcefully(self._stream)  # type: ignore[arg-type]
 
-    def dismiss(self, reason: str, rule: str) -> None:
+    def close_nowait(self, reason: str, rule: str) -> None:
         """Send a Goodbye without waiting. For a caller that is about to cancel the connection's tasks."""
         if not self._closing and self.ended is None:
-            self._say_goodbye(reason, rule)
+            self._queue_goodbye(reason, rule)
             self.flush()
 
     def _end(self, reason: str) -> None:
         if self.ended is None:
             self.ended = reason
-            self._over.set()
-            self._work.unpark_all()
+            self._ended_event.set()
+            self._writer_wakeup.unpark_all()
             self._outgoing.clear()
 
-    async def _broke(self, reason: str) -> None:
+    async def _end_broken(self, reason: str) -> None:
         """End the connection because its stream broke. If the link is cut, first wait until the cut ends."""
         if self._faults is not None and self.ended is None and not self._closing:
             with trio.CancelScope() as waiting:
                 async with trio.open_nursery() as nursery:
-                    nursery.start_soon(self._cancel_when_over, waiting)
-                    await self._faults.wait_hears(self.identity.node_id)
+                    nursery.start_soon(self._cancel_when_ended, waiting)
+                    await self._faults.wait_until_receiving(self.identity.node_id)
                     nursery.cancel_scope.cancel()
         self._end(reason)
 
-    async def _cancel_when_over(self, scope: trio.CancelScope) -> None:
-        await self._over.wait()
+    async def _cancel_when_ended(self, scope: trio.CancelScope) -> None:
+        await self._ended_event.wait()
         scope.cancel()
 
     async def greet(self) -> None:
@@ -166,25 +170,25 @@ class Connection:
         Call this before entering the connection.
         """
         try:
-            await self._say(Hello())
+            await self._send_directly(Hello())
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            raise ConnectionEnded(_why(error)) from None
+            raise ConnectionEnded(_describe_error(error)) from None
         while not self._incoming.greeted:
-            self._early += await self._fill()
-            await self._face()
+            self._received_early += await self._receive_batch()
+            await self._handle_end_of_input()
             if self.ended is not None:
-                raise ConnectionEnded(self.ended, self._incoming.farewell_rule)
+                raise ConnectionEnded(self.ended, self._incoming.goodbye_rule)
 
-    async def turn_away(self, reason: str, rule: str = "") -> None:
+    async def refuse(self, reason: str, rule: str = "") -> None:
         """Refuse the peer instead of greeting it: send a Goodbye with the reason, and end the connection."""
         try:
-            await self._say(Goodbye(reason[:REASON_LENGTH_MAX], rule))
+            await self._send_directly(Goodbye(reason[:REASON_LENGTH_MAX], rule))
             await self._linger()
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             self._end(HUNG_UP)
         self._end(reason)
 
-    async def _say(self, message: Message) -> None:
+    async def _send_directly(self, message: Message) -> None:
         """Send a control message directly, before the writer task has started."""
         if not self._stream.write(self._frame(Channel.CONTROL, message)):
             await self._stream.drain()
@@ -197,7 +201,7 @@ class Connection:
         Return False, dropping the message, if the channel's queue is full or the connection has ended.
         """
         queued = self.post(channel, message)
-        self._work.unpark_all()
+        self._writer_wakeup.unpark_all()
         return queued
 
     def post(self, channel: Channel, message: Message) -> bool:
@@ -207,7 +211,7 @@ class Connection:
         queue, frame = self._queues[channel], self._frame(channel, message)
         if not queue.has_room(len(frame)):
             return False
-        self._put(queue, frame)
+        self._enqueue(queue, frame)
         return True
 
     def try_send(self, channel: Channel, message: Message) -> bool:
@@ -225,14 +229,14 @@ class Connection:
             await queue.room.park()
         if self.ended is not None or self._closing:
             raise ConnectionEnded(self.ended or "closing")
-        self._put(queue, frame)
-        self._work.unpark_all()
+        self._enqueue(queue, frame)
+        self._writer_wakeup.unpark_all()
 
-    def _say_goodbye(self, reason: str, rule: str = "") -> None:
+    def _queue_goodbye(self, reason: str, rule: str = "") -> None:
         """Queue a Goodbye behind all other frames, ignoring the queue's limit, and accept no more messages."""
-        self._put(self._queues[-1], self._frame(Channel.CONTROL, Goodbye(reason[:REASON_LENGTH_MAX], rule)))
+        self._enqueue(self._queues[-1], self._frame(Channel.CONTROL, Goodbye(reason[:REASON_LENGTH_MAX], rule)))
         self._closing = True
-        self._work.unpark_all()
+        self._writer_wakeup.unpark_all()
 
     def _frame(self, channel: Channel, message: Message) -> bytes:
         body = encode_message(message)
@@ -240,119 +244,121 @@ class Connection:
             raise MessageTooLong(f"{type(message).__name__} is too large: {len(body)} bytes, at most {FRAME_BYTES_MAX}")
         return encode_frame(channel, body)
 
-    def _put(self, queue: Queue, frame: bytes) -> None:
+    def _enqueue(self, queue: Queue, frame: bytes) -> None:
         if self._outgoing.put(queue, frame):
-            self._work.unpark_all()  # the frame is delayed or lost, which the writer handles
+            self._writer_wakeup.unpark_all()  # the frame is delayed or lost, which the writer handles
 
-    def _end_torn(self) -> None:
+    def _close_after_loss(self) -> None:
         if not self._closing and self.ended is None:
-            self._hangs_up = True
-            self._say_goodbye(TORN)
+            self._closes_socket = True
+            self._queue_goodbye(FRAMES_LOST)
 
     def flush(self) -> None:
         """Write as many queued frames as the socket accepts now, and leave the rest to the writer task."""
         if self._nursery is None:
             return  # the writer task flushes when it starts
         try:
-            while not self._stuck and self._failure is None and (frames := self._take()):
+            while not self._needs_drain and self._write_error is None and (frames := self._take_frames()):
                 data = b"".join(frames)
-                self._stuck = not self._stream.write(data)
+                self._needs_drain = not self._stream.write(data)
                 self._statistics.sends += 1
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            self._failure = error
-        if self._stuck or self._failure is not None:
-            self._work.unpark_all()
+            self._write_error = error
+        if self._needs_drain or self._write_error is not None:
+            self._writer_wakeup.unpark_all()
 
-    async def _write(self) -> None:
+    async def _write_loop(self) -> None:
         """The writer task: flush the queues, wait for the socket, and end the connection if a write fails."""
         try:
             while True:
                 self.flush()
-                if self._failure is not None:
-                    raise self._failure
-                if self._stuck:
+                if self._write_error is not None:
+                    raise self._write_error
+                if self._needs_drain:
                     await self._stream.drain()
-                    self._stuck = False
+                    self._needs_drain = False
                 elif self._closing or self.ended is not None:
-                    if self._hangs_up:  # the peer's side may still be cut and miss the Goodbye, so close the socket
-                        self._end(TORN)
+                    if (
+                        self._closes_socket
+                    ):  # the peer's side may still be cut and miss the Goodbye, so close the socket
+                        self._end(FRAMES_LOST)
                         await trio.aclose_forcefully(self._stream)  # type: ignore[arg-type]
                     return
                 elif (due := self._outgoing.next_due) is not None:
                     with NODE_CLOCK.links.move_on_at(due):
-                        await self._work.park()
+                        await self._writer_wakeup.park()
                 else:
-                    await self._work.park()
+                    await self._writer_wakeup.park()
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            await self._broke(_why(error))
+            await self._end_broken(_describe_error(error))
         finally:
-            self._written.set()
+            self._writer_done.set()
 
-    def _take(self) -> list[bytes]:
-        if self._outgoing.torn and not self._outgoing.is_cut:
-            self._end_torn()
+    def _take_frames(self) -> list[bytes]:
+        if self._outgoing.lost_frames and not self._outgoing.is_cut:
+            self._close_after_loss()
         return self._outgoing.take()
 
     # ------------------------------------------------------------------------------------------------------ receiving
 
-    async def hear(self, take: Callable[[Received], None]) -> None:
-        """Pass each batch of received messages to `take`, until the connection ends. Exceptions from it propagate."""
-        if self._early:
-            early, self._early = self._early, []
-            take(early)
-        while self._goes_on:
-            if messages := await self._fill():
-                take(messages)
-        await self._face()
+    async def hear(self, on_messages: Callable[[Received], None]) -> None:
+        """Pass each batch of received messages to `on_messages`, until the connection ends. Exceptions from it propagate."""
+        if self._received_early:
+            early, self._received_early = self._received_early, []
+            on_messages(early)
+        while self._can_receive:
+            if messages := await self._receive_batch():
+                on_messages(messages)
+        await self._handle_end_of_input()
 
-    async def _fill(self) -> Received:
+    async def _receive_batch(self) -> Received:
         """Wait for data and return the complete messages in it, up to any invalid one."""
         try:
             data = await self._stream.receive_some()
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            await self._broke(_why(error))
+            await self._end_broken(_describe_error(error))
             return []
-        return self._read(data)
+        return self._decode(data)
 
-    def _read(self, data: bytes | bytearray) -> Received:
+    def _decode(self, data: bytes | bytearray) -> Received:
         """Decode received data into messages. Empty data means that the peer has closed the stream."""
         if not data:
             self._incoming.hung_up = True
             return []
-        cut = self._faults is not None and not self._faults.hears(self.identity.node_id)
+        cut = self._faults is not None and not self._faults.can_receive(self.identity.node_id)
         if not cut:
             self.heard_at = trio.current_time()
-            if self._outgoing.torn:
-                self._end_torn()
+            if self._outgoing.lost_frames:
+                self._close_after_loss()
         messages = self._incoming.read(data, cut=cut)
-        if self._incoming.farewell is not None:
-            self._end(self._incoming.farewell)
+        if self._incoming.goodbye_reason is not None:
+            self._end(self._incoming.goodbye_reason)
         return messages
 
     @property
-    def _goes_on(self) -> bool:
+    def _can_receive(self) -> bool:
         """Whether more messages may arrive."""
-        return self.ended is None and not self._incoming.is_over
+        return self.ended is None and not self._incoming.has_ended
 
-    async def _face(self) -> None:
+    async def _handle_end_of_input(self) -> None:
         """End the connection if the peer sent invalid input or closed the stream."""
-        if self._incoming.fault is not None:
-            await self._refuse(*self._incoming.fault)
+        if self._incoming.invalid_input is not None:
+            await self._refuse_input(*self._incoming.invalid_input)
         elif self._incoming.hung_up:
-            await self._broke(HUNG_UP)
+            await self._end_broken(HUNG_UP)
 
-    async def _refuse(self, rule: str, reason: str) -> None:
+    async def _refuse_input(self, rule: str, reason: str) -> None:
         """Report invalid input, send the reason to the peer, and end the connection."""
-        self._tell(Refusal(self.identity, self.address, rule, reason))
+        self._report_refusal(Refusal(self.identity, self.address, rule, reason))
         if self.ended is not None:
             return
         if self._nursery is None:  # the input arrived with the Hello, before the writer started
-            await self.turn_away(reason)
+            await self.refuse(reason)
             return
         if not self._closing:
-            self._say_goodbye(reason)
+            self._queue_goodbye(reason)
         with trio.move_on_after(GOODBYE_TIMEOUT_S):
-            await self._written.wait()
+            await self._writer_done.wait()
         await self._linger()
         self._end(reason)
 
@@ -365,7 +371,7 @@ class Connection:
             except (trio.BrokenResourceError, trio.ClosedResourceError):
                 return
 
-    def _tell(self, refusal: Refusal) -> None:
+    def _report_refusal(self, refusal: Refusal) -> None:
         if self._on_refused is not None:
             self._on_refused(refusal)
 
@@ -375,17 +381,17 @@ class Connection:
         return self._outgoing.statistics()
 
 
-def _tell_forged(tell: Callable[[Refusal], None] | None, peer: Identity, address: str, sender: str) -> None:
+def _report_forgery(on_refused: Callable[[Refusal], None] | None, peer: Identity, address: str, sender: str) -> None:
     """Report a message with a forged sender.
 
     This is not a method, because a reference cycle would keep each closed connection (40 kB) alive until the next
     garbage collection, which a node runs rarely.
     """
-    if tell is not None:
-        tell(Refusal(peer, address, "forged-sender", f"{peer} ({peer.node_id}) claims to be {sender}"))
+    if on_refused is not None:
+        on_refused(Refusal(peer, address, "forged-sender", f"{peer} ({peer.node_id}) claims to be {sender}"))
 
 
-def _why(error: BaseException) -> str:
+def _describe_error(error: BaseException) -> str:
     """Describe a stream error by its root cause, which trio wraps."""
     if isinstance(error, trio.ClosedResourceError):
         return "closed locally"

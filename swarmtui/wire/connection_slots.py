@@ -60,7 +60,7 @@ class ConnectionSlots:
         self._taken: dict[ConnectionSlot, None] = {}
         self._held: Counter[Identity] = Counter()
 
-    def take(self, connection: Connection) -> ConnectionSlot:
+    def allocate(self, connection: Connection) -> ConnectionSlot:
         """Allocate a slot for the connection, evicting another connection if necessary. Raises NoSlot."""
         slot = ConnectionSlot(connection, trio.CancelScope())
         if _is_exempt(slot.owner):
@@ -71,7 +71,7 @@ class ConnectionSlots:
         self._held[slot.owner] += 1
         return slot
 
-    def give_back(self, slot: ConnectionSlot) -> None:
+    def release(self, slot: ConnectionSlot) -> None:
         """Free the slot of a connection that is closed or closing."""
         if slot in self._taken:
             del self._taken[slot]
@@ -86,15 +86,15 @@ class ConnectionSlots:
         victim = self._choose_victim(heaviest, newcomer)
         if victim is None:
             raise NoSlot(text)
-        self.give_back(victim)
-        victim.connection.dismiss(text, TOO_MANY)
+        self.release(victim)
+        victim.connection.close_nowait(text, TOO_MANY)
         victim.scope.cancel()
         self._on_evicted(victim.connection, text)
 
     def _choose_victim(self, heaviest: Identity, newcomer: Identity) -> ConnectionSlot | None:
         slots = [slot for slot in self._taken if slot.owner == heaviest]
         since = trio.current_time() - IDLE_S
-        idle = [slot for slot in slots if not slot.connection.answering and slot.connection.heard_at < since]
+        idle = [slot for slot in slots if not slot.connection.calls_in_progress and slot.connection.heard_at < since]
         if idle:
             return min(idle, key=lambda slot: slot.connection.heard_at)
         if heaviest == newcomer and newcomer.role is not PeerRole.ADMIN:

@@ -20,7 +20,7 @@ from swarmtui.wire.connection import Connection, ConnectionEnded
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.rules import TOO_MANY
 from swarmtui.wire.stream import SocketStream
-from swarmtui.wire.tls import HUNG_UP, HandshakeFailed, shake_hands
+from swarmtui.wire.tls import HUNG_UP, HandshakeFailed, handshake
 
 DIAL_TIMEOUT_S = 5.0
 PROBE_TIMEOUT_S = 1.0
@@ -60,7 +60,7 @@ async def dial(
     try:
         with trio.move_on_after(timeout_s):
             if faults is not None:
-                await faults.wait_reaches(expected_node_id)
+                await faults.wait_until_connectable(expected_node_id)
             stream, identity = await _open(address, credentials, expected_node_id)
             if identity.cluster != credentials.identity.cluster:
                 raise DialFailed(f"{address} belongs to cluster {identity.cluster}, not {credentials.identity.cluster}")
@@ -86,10 +86,10 @@ async def dial(
 
 
 async def _open(address: str, credentials: Credentials, node_id: str) -> tuple[SocketStream, Identity]:
-    credentials.look()
+    credentials.reload_if_renewed()
     if credentials.prefers_socket and (opened := await admin_socket.connect(address, credentials, node_id)):
         return opened
-    return await shake_hands(await _connect(address), credentials.client, dialled=node_id)
+    return await handshake(await _connect(address), credentials.client, dialled=node_id)
 
 
 async def probe(
@@ -99,7 +99,7 @@ async def probe(
     with trio.move_on_after(timeout_s):
         try:
             if faults is not None:
-                await faults.wait_reaches(node_id)
+                await faults.wait_until_connectable(node_id)
             await trio.aclose_forcefully(await _connect(address))
         except Refused:
             return True

@@ -24,7 +24,7 @@ class LinkFaults:
     """The faults on one node's links.
 
     `wall` is the clock of `LinkFault.until` and is read only when faults are set. From then on the monotonic clock
-    `passing` measures the time limit. `draw` returns random numbers in [0, 1).
+    `monotonic` measures the time limit. `draw` returns random numbers in [0, 1).
     """
 
     def __init__(
@@ -32,11 +32,11 @@ class LinkFaults:
         faults: Iterable[LinkFault] = (),
         *,
         wall: Callable[[], float] = time.time,
-        passing: Callable[[], float] = time.monotonic,
+        monotonic: Callable[[], float] = time.monotonic,
         draw: Callable[[], float] = random.random,
     ) -> None:
         self._wall = wall
-        self._monotonic = passing
+        self._monotonic = monotonic
         self._random = draw
         self._faults: dict[str, LinkFault] = {}
         self._deadlines: dict[str, float] = {}  # monotonic deadlines of the faults that have a time limit
@@ -66,7 +66,7 @@ class LinkFaults:
             return None
         return fault
 
-    def of(self, peer: Identity) -> LinkFault | None:
+    def for_peer(self, peer: Identity) -> LinkFault | None:
         """Return the fault on the link to a peer. The admin, the observer and the host never have one."""
         return self.fault(peer.node_id) if self._faults and peer.is_on_node else None
 
@@ -78,21 +78,21 @@ class LinkFaults:
             return 0.0
         return max(0.0, fault.delay_ms + fault.jitter_ms * (2 * self._random() - 1)) / 1000
 
-    def hears(self, peer_id: str) -> bool:
+    def can_receive(self, peer_id: str) -> bool:
         """Whether frames from the node get through."""
         fault = self.fault(peer_id)
         return fault is None or not fault.cut_in
 
-    def reaches(self, peer_id: str) -> bool:
+    def can_connect(self, peer_id: str) -> bool:
         """Whether a connection to or from the node can be opened, which needs both directions."""
         fault = self.fault(peer_id)
         return fault is None or not (fault.cut_in or fault.cut_out)
 
-    async def wait_hears(self, peer_id: str) -> None:
-        await self._wait(peer_id, self.hears)
+    async def wait_until_receiving(self, peer_id: str) -> None:
+        await self._wait(peer_id, self.can_receive)
 
-    async def wait_reaches(self, peer_id: str) -> None:
-        await self._wait(peer_id, self.reaches)
+    async def wait_until_connectable(self, peer_id: str) -> None:
+        await self._wait(peer_id, self.can_connect)
 
     async def _wait(self, peer_id: str, is_open: Callable[[str], bool]) -> None:
         while not is_open(peer_id):

@@ -14,7 +14,7 @@ FRAME_BYTES_MAX = 8 * 1024 * 1024  # of a body; the largest is an Append with a 
 
 _HEAD = struct.Struct(">IBB")
 HEAD_BYTES = _HEAD.size
-_LENGTH_COUNTS = HEAD_BYTES - 4  # the head bytes that `length` includes
+_HEAD_BYTES_IN_LENGTH = HEAD_BYTES - 4  # the head bytes that `length` includes
 
 
 class BadFrame(Exception):
@@ -23,7 +23,7 @@ class BadFrame(Exception):
 
 def encode_frame(channel: int, body: bytes) -> bytes:
     """Build a frame. The caller must check the body against FRAME_BYTES_MAX."""
-    return _HEAD.pack(_LENGTH_COUNTS + len(body), FRAME_FORMAT, channel) + body
+    return _HEAD.pack(_HEAD_BYTES_IN_LENGTH + len(body), FRAME_FORMAT, channel) + body
 
 
 class FrameReader:
@@ -36,7 +36,7 @@ class FrameReader:
         self._body_bytes_max = body_bytes_max
         self._buffer: bytes | bytearray = b""  # a bytearray only while a frame arrives in pieces
         self._position = 0  # the offset of the next frame
-        self._fault: BadFrame | None = None
+        self._error: BadFrame | None = None
 
     @property
     def waiting_bytes(self) -> int:
@@ -44,7 +44,7 @@ class FrameReader:
         return len(self._buffer) - self._position
 
     def feed(self, data: bytes | bytearray) -> None:
-        if self._fault is not None:
+        if self._error is not None:
             return
         if self._position == len(self._buffer):
             self._buffer = bytes(data)
@@ -58,18 +58,18 @@ class FrameReader:
 
     def next_frame(self) -> tuple[int, bytes] | None:
         """Return the next frame's channel number and body, or None if more bytes are needed. Raises BadFrame."""
-        if self._fault is not None:
-            raise self._fault
+        if self._error is not None:
+            raise self._error
         position = self._position
         available = len(self._buffer) - position
         if available < HEAD_BYTES:
             return None
         length, version, channel = _HEAD.unpack_from(self._buffer, position)
         if version != FRAME_FORMAT:
-            raise self._finish(f"frame format {version}, this version reads {FRAME_FORMAT}")
-        body_bytes = length - _LENGTH_COUNTS
+            raise self._fail(f"frame format {version}, this version reads {FRAME_FORMAT}")
+        body_bytes = length - _HEAD_BYTES_IN_LENGTH
         if not 0 <= body_bytes <= self._body_bytes_max:
-            raise self._finish(f"frame too large: {body_bytes} bytes, at most {self._body_bytes_max}")
+            raise self._fail(f"frame too large: {body_bytes} bytes, at most {self._body_bytes_max}")
         stop = position + HEAD_BYTES + body_bytes
         if stop > len(self._buffer):
             return None
@@ -79,7 +79,7 @@ class FrameReader:
         with memoryview(self._buffer) as joined:  # slicing the bytearray would make an extra copy
             return channel, bytes(joined[position + HEAD_BYTES : stop])
 
-    def _finish(self, reason: str) -> BadFrame:
-        self._fault = BadFrame(reason)
+    def _fail(self, reason: str) -> BadFrame:
+        self._error = BadFrame(reason)
         self._buffer, self._position = b"", 0
-        return self._fault
+        return self._error

@@ -20,61 +20,63 @@ Received = list[tuple[Channel, Message]]
 class Incoming:
     """The receiving state of a connection.
 
-    `greeted` is set by the peer's Hello. Input ends with a `farewell` (the reason in the peer's Goodbye), a `fault`
+    `greeted` is set by the peer's Hello. Input ends with a `goodbye_reason` (the reason in the peer's Goodbye), a `invalid_input`
     (the rule and reason for invalid input), or `hung_up`, which the connection sets at EOF.
     """
 
-    def __init__(self, admission: Admission, forged: Callable[[str], None], lose: Callable[[int], None]) -> None:
+    def __init__(
+        self, admission: Admission, on_forged: Callable[[str], None], on_dropped: Callable[[int], None]
+    ) -> None:
         self.greeted = False
-        self.farewell: str | None = None
-        self.farewell_rule = ""
-        self.fault: tuple[str, str] | None = None
+        self.goodbye_reason: str | None = None
+        self.goodbye_rule = ""
+        self.invalid_input: tuple[str, str] | None = None
         self.hung_up = False
         self._admission = admission
-        self._forged = forged
-        self._lose = lose
+        self._on_forged = on_forged
+        self._on_dropped = on_dropped
         self._reader = FrameReader(FRAME_BYTES_MAX)
 
     @property
-    def is_over(self) -> bool:
-        return self.fault is not None or self.farewell is not None or self.hung_up
+    def has_ended(self) -> bool:
+        return self.invalid_input is not None or self.goodbye_reason is not None or self.hung_up
 
     def read(self, data: bytes | bytearray, *, cut: bool) -> Received:
         """Return the complete messages up to any Goodbye or invalid input. If the link is `cut`, drop them all."""
         messages: Received = []
         self._reader.feed(data)
         try:
-            while self.farewell is None and (frame := self._reader.next_frame()) is not None:
+            while self.goodbye_reason is None and (frame := self._reader.next_frame()) is not None:
                 if cut:
-                    self._lose(frame[0])
+                    self._on_dropped(frame[0])
                 else:
-                    self._admit(frame, messages)
+                    self._decode_frame(frame, messages)
         except BadFrame as error:
-            self.fault = "bad-frame", str(error)
+            self.invalid_input = "bad-frame", str(error)
         except MalformedMessage as error:
-            self.fault = "bad-message", str(error)
+            self.invalid_input = "bad-message", str(error)
         except WrongChannel as error:
-            self.fault = "channel", str(error)
+            self.invalid_input = "channel", str(error)
         return messages
 
-    def _admit(self, frame: tuple[int, bytes], messages: Received) -> None:
+    def _decode_frame(self, frame: tuple[int, bytes], messages: Received) -> None:
         """Decode and check one frame, and append its message. Raises BadFrame, MalformedMessage, WrongChannel."""
         admission = self._admission
         channel = admission.channel(frame[0])
         message = decode_message(frame[1])
         admission.check_kind(channel, message)
         if channel is Channel.CONTROL:
-            self._control(message)
-        elif forged := admission.forgery(message):
-            self._forged(forged)  # report and drop the message
+            self._handle_control(message)
+        elif forged := admission.forged_sender(message):
+            self._on_forged(forged)  # report and drop the message
         else:
             messages.append((channel, message))
 
-    def _control(self, message: Message) -> None:
+    def _handle_control(self, message: Message) -> None:
         """Handle Hello or Goodbye. Raises MalformedMessage if the peer uses another protocol version."""
         if isinstance(message, Goodbye):
-            self.farewell = message.reason[:REASON_LENGTH_MAX]
-            self.farewell_rule = message.rule
+            self.goodbye_reason = message.reason[:REASON_LENGTH_MAX]
+            self.goodbye_rule = message.rule
             return
         assert isinstance(message, Hello)
         self.greeted = True

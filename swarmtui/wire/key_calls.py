@@ -12,14 +12,14 @@ from swarmtui.objects.records import KeyValue
 from swarmtui.raft.attestation import Attestation as Attestation  # the answer to Attest
 from swarmtui.raft.attestation import may_serve
 
-KEYS_TOGETHER_MAX = 512  # in one GetKeys
-ASKED_TOGETHER_MAX = 100  # managers in one quorum read
+KEYS_PER_CALL_MAX = 512  # in one GetKeys
+QUORUM_NODES_MAX = 100  # managers in one quorum read
 KEYS_BYTES_MAX = 4 * 1024 * 1024  # bytes of values in one KeyRows; a single larger value is allowed
 
 
 @attrs.define
 class GetKeys:
-    """Read up to KEYS_TOGETHER_MAX keys linearizably in one call. Answered by KeyRows.
+    """Read up to KEYS_PER_CALL_MAX keys linearizably in one call. Answered by KeyRows.
 
     If `asked` lists node IDs, this is a quorum read: the manager answers immediately without confirming its state, and
     the client confirms the rows by sending `Attest` to the other nodes (see `KeyRows.may_be_served`).

@@ -31,14 +31,14 @@ from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.queues import Budget
 from swarmtui.wire.rules import TOO_MANY
 from swarmtui.wire.stream import SocketStream
-from swarmtui.wire.tls import HUNG_UP, HandshakeFailed, shake_hands
+from swarmtui.wire.tls import HUNG_UP, HandshakeFailed, handshake
 
 HANDSHAKE_TIMEOUT_S = 30.0  # including the wait for other handshakes
 HANDSHAKES_MAX = 4096  # each takes a descriptor and a few kB
-HANDSHAKES_AT_LEAST = 64  # if descriptors are short, these come out of the process's reserve
+HANDSHAKES_MIN = 64  # if descriptors are short, these come out of the process's reserve
 BACKLOG = 4096  # the kernel retries a connection that does not fit after a second
-SCARCE = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)  # temporary shortages
-SCARCE_S = 10.0  # a shortage is reported again only after this long without one
+SHORTAGE_ERRNOS = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)  # temporary shortages
+SHORTAGE_REPORT_INTERVAL_S = 10.0  # a shortage is reported again only after this long without one
 ACCEPT_PAUSE_S = 0.05  # the first delay after a failed accept
 ACCEPT_PAUSE_MAX_S = 1.0  # the delay doubles up to this
 WAITING_BYTES_MAX = 64 * MIB  # queued for all clients together
@@ -57,7 +57,7 @@ class ListenerLimits:
 
 @attrs.define(eq=False)
 class _Acceptor:
-    """One listener's state. `waiting` has the pending handshakes, oldest first. `wall` is the clock for expiry."""
+    """One listener's state. `handshakes` has the pending handshakes, oldest first. `wall` is the clock for expiry."""
 
     credentials: Credentials
     handler: Handler
@@ -68,16 +68,16 @@ class _Acceptor:
     admin_pem: Path | None
     slots: ConnectionSlots = attrs.field(init=False)
     handshakes_max: int = attrs.field(init=False)
-    turn: trio.Lock = attrs.field(factory=trio.Lock)
-    waiting: dict[int, trio.CancelScope] = attrs.field(factory=dict)
+    handshake_lock: trio.Lock = attrs.field(factory=trio.Lock)
+    handshakes: dict[int, trio.CancelScope] = attrs.field(factory=dict)
     arrivals: int = 0
-    waiting_for_clients: Budget = attrs.field(factory=lambda: Budget(WAITING_BYTES_MAX))
+    client_budget: Budget = attrs.field(factory=lambda: Budget(WAITING_BYTES_MAX))
 
     def __attrs_post_init__(self) -> None:
         most = self.limits.connections_max or slots_for(self.credentials.identity.role)
-        self.slots = ConnectionSlots(most, self._dismissed)
+        self.slots = ConnectionSlots(most, self._report_eviction)
         left = min(HANDSHAKES_MAX, descriptors.for_connections() - most)
-        self.handshakes_max = self.limits.handshakes_max or max(HANDSHAKES_AT_LEAST, left)
+        self.handshakes_max = self.limits.handshakes_max or max(HANDSHAKES_MIN, left)
 
     async def accept(self, listener: trio.SocketListener, address: str, nursery: trio.Nursery) -> None:
         """Accept connections until cancelled. During a shortage of descriptors, clients wait in the backlog."""
@@ -85,23 +85,23 @@ class _Acceptor:
         async with listener:
             while True:
                 try:
-                    nursery.start_soon(self.receive, await listener.accept())
+                    nursery.start_soon(self.serve_connection, await listener.accept())
                 except OSError as error:
-                    if error.errno not in SCARCE:
+                    if error.errno not in SHORTAGE_ERRNOS:
                         raise
-                    if trio.current_time() > refused_at + SCARCE_S:
+                    if trio.current_time() > refused_at + SHORTAGE_REPORT_INTERVAL_S:
                         pause_s = ACCEPT_PAUSE_S
-                        self._tell(_no_room(address, error))
+                        self._report_refusal(_shortage_refusal(address, error))
                     await trio.sleep(pause_s)
                     refused_at, pause_s = trio.current_time(), min(ACCEPT_PAUSE_MAX_S, 2 * pause_s)
 
-    async def receive(self, transport: trio.SocketStream) -> None:
+    async def serve_connection(self, transport: trio.SocketStream) -> None:
         """Admit and serve one connection until it ends. A misbehaving peer never causes an exception here."""
-        address = _address_of(transport)
+        address = _peer_address(transport)
         try:
-            place = await self._admit(transport, address)
-            if place is not None:
-                await self._handle(place)
+            slot = await self._admit(transport, address)
+            if slot is not None:
+                await self._handle(slot)
         finally:
             with trio.CancelScope(shield=True):
                 await trio.aclose_forcefully(transport)
@@ -111,8 +111,8 @@ class _Acceptor:
         self.arrivals += 1
         arrival = self.arrivals
         with trio.move_on_after(self.limits.handshake_timeout_s) as scope:
-            self._make_place()
-            self.waiting[arrival] = scope
+            self._drop_oldest_if_full()
+            self.handshakes[arrival] = scope
             try:
                 opened = await self._open(transport)
                 if opened is None:
@@ -125,59 +125,59 @@ class _Acceptor:
                     address=address,
                     faults=self.faults,
                     on_refused=self.on_refused,
-                    clients=self.waiting_for_clients,
+                    clients=self.client_budget,
                 )
                 if self.faults is not None and identity.is_on_node:
-                    await self.faults.wait_reaches(identity.node_id)  # a cut link makes the dial hang
-                return await self._seat(connection)
+                    await self.faults.wait_until_connectable(identity.node_id)  # a cut link makes the dial hang
+                return await self._greet_or_refuse(connection)
             except HandshakeFailed as error:
                 if error.rule != HUNG_UP:  # clients abandon the dials that they no longer need
-                    self._tell(Refusal(None, address, error.rule, error.reason))
+                    self._report_refusal(Refusal(None, address, error.rule, error.reason))
             except ConnectionEnded:
                 return None  # the peer left before its Hello; any refusal is already reported
             except OSError as error:  # a local shortage of descriptors or memory; the peer will retry
-                self._tell(_no_room(address, error))
+                self._report_refusal(_shortage_refusal(address, error))
             finally:
-                self.waiting.pop(arrival, None)
+                self.handshakes.pop(arrival, None)
         if scope.cancelled_caught:
-            self._tell(Refusal(None, address, "handshake-timeout", "the handshake timed out"))
+            self._report_refusal(Refusal(None, address, "handshake-timeout", "the handshake timed out"))
         return None
 
     async def _open(self, transport: trio.SocketStream) -> tuple[SocketStream, Identity] | None:
         if self.admin_pem is not None and transport.socket.family == socket.AF_UNIX:
             return await admin_socket.admit(transport, self.credentials.identity, self.admin_pem)
-        if not await _says_something(transport):
+        if not await _sends_data(transport):
             return None  # a probe
-        self.credentials.look()
+        self.credentials.reload_if_renewed()
         assert self.credentials.server is not None, "a listener needs a server certificate"
-        return await shake_hands(transport, self.credentials.server, turn=self.turn)
+        return await handshake(transport, self.credentials.server, lock=self.handshake_lock)
 
-    def _make_place(self) -> None:
-        if len(self.waiting) >= self.handshakes_max:
-            longest = next(iter(self.waiting))
-            self.waiting.pop(longest).cancel()
+    def _drop_oldest_if_full(self) -> None:
+        if len(self.handshakes) >= self.handshakes_max:
+            longest = next(iter(self.handshakes))
+            self.handshakes.pop(longest).cancel()
 
-    async def _seat(self, connection: Connection) -> ConnectionSlot | None:
+    async def _greet_or_refuse(self, connection: Connection) -> ConnectionSlot | None:
         """Allocate a slot and greet the peer, or refuse it with a reason and return None."""
-        place: ConnectionSlot | None = None
-        rule, reason = self._objection(connection.identity)
+        slot: ConnectionSlot | None = None
+        rule, reason = self._check_certificate(connection.identity)
         if not rule:
             try:
-                place = self.slots.take(connection)
+                slot = self.slots.allocate(connection)
             except NoSlot as error:
                 rule, reason = TOO_MANY, str(error)
-        if place is None:
-            self._tell(Refusal(connection.identity, connection.address, rule, reason))
-            await connection.turn_away(reason, rule)
+        if slot is None:
+            self._report_refusal(Refusal(connection.identity, connection.address, rule, reason))
+            await connection.refuse(reason, rule)
             return None
         try:
             await connection.greet()
         except BaseException:
-            self.slots.give_back(place)
+            self.slots.release(slot)
             raise
-        return place
+        return slot
 
-    def _objection(self, peer: Identity) -> tuple[str, str]:
+    def _check_certificate(self, peer: Identity) -> tuple[str, str]:
         """Return the rule and reason for refusing an authenticated peer, or two empty strings."""
         own = self.credentials.identity
         if peer.cluster != own.cluster:
@@ -190,18 +190,18 @@ class _Acceptor:
             return "ended", f"the certificate of {peer} expired on {ended}; the cluster's own directory has a newer one"
         return "", ""
 
-    async def _handle(self, place: ConnectionSlot) -> None:
+    async def _handle(self, slot: ConnectionSlot) -> None:
         try:
-            with place.scope:
-                async with place.connection:
-                    await self.handler(place.connection)
+            with slot.scope:
+                async with slot.connection:
+                    await self.handler(slot.connection)
         finally:
-            self.slots.give_back(place)
+            self.slots.release(slot)
 
-    def _dismissed(self, connection: Connection, reason: str) -> None:
-        self._tell(Refusal(connection.identity, connection.address, TOO_MANY, reason))
+    def _report_eviction(self, connection: Connection, reason: str) -> None:
+        self._report_refusal(Refusal(connection.identity, connection.address, TOO_MANY, reason))
 
-    def _tell(self, refusal: Refusal) -> None:
+    def _report_refusal(self, refusal: Refusal) -> None:
         if self.on_refused is not None:
             self.on_refused(refusal)
 
@@ -228,18 +228,18 @@ async def serve(
     listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG)
     acceptor = _Acceptor(credentials, handler, limits, faults, on_refused, wall, admin_pem)
     bound = f"{host}:{listeners[0].socket.getsockname()[1]}"
-    with admin_socket.listening(credentials.identity, bound) if admin_pem else nullcontext() as beside:
+    with admin_socket.listening(credentials.identity, bound) if admin_pem else nullcontext() as admin_listener:
         async with trio.open_nursery() as nursery:
-            for listener in filter(None, (*listeners, beside)):
+            for listener in filter(None, (*listeners, admin_listener)):
                 nursery.start_soon(acceptor.accept, listener, bound, nursery)
             task_status.started(bound)
 
 
-def _no_room(address: str, error: OSError) -> Refusal:
+def _shortage_refusal(address: str, error: OSError) -> Refusal:
     return Refusal(None, address, "no-room", f"cannot accept the connection: {error.strerror or error}")
 
 
-async def _says_something(transport: trio.SocketStream) -> bool:
+async def _sends_data(transport: trio.SocketStream) -> bool:
     """Wait for the peer's first byte. Return False if it disconnects first, as a probe does."""
     try:
         return bool(await transport.socket.recv(1, socket.MSG_PEEK))
@@ -247,7 +247,7 @@ async def _says_something(transport: trio.SocketStream) -> bool:
         return False
 
 
-def _address_of(transport: trio.SocketStream) -> str:
+def _peer_address(transport: trio.SocketStream) -> str:
     try:
         peer = transport.socket.getpeername()
     except OSError:

@@ -20,21 +20,21 @@ RETRANSMIT_S = 0.2  # on a reliable channel, loss becomes this delay, like a TCP
 
 
 class Outgoing:
-    """The sending state of a connection. `torn` means that a reliable channel lost a frame, so it must close."""
+    """The sending state of a connection. `lost_frames` means that a reliable channel lost a frame, so it must close."""
 
-    def __init__(self, faults: LinkFaults | None, other: Identity, clients: Budget | None = None) -> None:
+    def __init__(self, faults: LinkFaults | None, peer: Identity, clients: Budget | None = None) -> None:
         self.queues = make_queues(clients)
         self.counters = Statistics()
-        self.torn = False
+        self.lost_frames = False
         self._faults = faults
-        self._other = other
+        self._peer = peer
         self._ready = 0  # frames in the queues, not counting delayed ones
         self._delayed: deque[tuple[float, Queue, bytes]] = deque()
 
     @property
     def is_cut(self) -> bool:
         """Whether outgoing frames are being dropped."""
-        return self._faults is not None and (fault := self._faults.of(self._other)) is not None and fault.cut_out
+        return self._faults is not None and (fault := self._faults.for_peer(self._peer)) is not None and fault.cut_out
 
     @property
     def next_due(self) -> float | None:
@@ -43,16 +43,16 @@ class Outgoing:
 
     def put(self, queue: Queue, frame: bytes) -> bool:
         """Queue a frame. Return True if a fault or slow motion delays or drops it."""
-        held_s = NODE_CLOCK.transit_s if queue.channel is Channel.RAFT else 0.0
-        if self._faults is not None and (fault := self._faults.of(self._other)) is not None:
+        total_delay_s = NODE_CLOCK.transit_s if queue.channel is Channel.RAFT else 0.0
+        if self._faults is not None and (fault := self._faults.for_peer(self._peer)) is not None:
             delay_s = self._faults.delay_s(fault)
             if delay_s is None and not fault.cut_out and queue.channel is not Channel.RAFT:
                 delay_s = RETRANSMIT_S
             if delay_s is None:
-                self.lose(queue.channel)
+                self.record_loss(queue.channel)
                 return True
-            held_s += delay_s * NODE_CLOCK.beat_share
-        due = NODE_CLOCK.links.now() + held_s if held_s else 0.0
+            total_delay_s += delay_s * NODE_CLOCK.beat_share
+        due = NODE_CLOCK.links.now() + total_delay_s if total_delay_s else 0.0
         queue.added(len(frame))
         if due or self._delayed:  # a frame never overtakes a delayed one
             due = max(due, self._delayed[-1][0] if self._delayed else due)
@@ -62,13 +62,13 @@ class Outgoing:
         queue.frames.append(frame)
         return False
 
-    def lose(self, channel: int) -> None:
+    def record_loss(self, channel: int) -> None:
         """Record that a fault dropped a frame.
 
         Raft tolerates loss. The other data channels are reliable, so the connection closes once the link works again.
         """
         if channel not in (Channel.RAFT, Channel.CONTROL):
-            self.torn = True
+            self.lost_frames = True
 
     def take(self) -> list[bytes]:
         """Remove and return the frames that are due, by priority, up to SEND_BYTES_MAX or one larger frame."""
@@ -89,7 +89,7 @@ class Outgoing:
                 self._ready -= 1
                 queue.taken(len(frame))
                 if cut:
-                    self.lose(queue.channel)
+                    self.record_loss(queue.channel)
                     continue
                 frames.append(frame)
                 size += len(frame)

@@ -11,7 +11,7 @@ import attrs
 import trio
 
 from swarmtui.wire.admission import Refusal
-from swarmtui.wire.answers import PARTED, RECORDS_PER_PART, halves
+from swarmtui.wire.answers import RECORDS_PER_PART, SPLITTABLE, split_in_half
 from swarmtui.wire.calls import ALLOWED, Answer, Call, PeerRole
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.channels import Channel
@@ -20,7 +20,7 @@ from swarmtui.wire.connection import Connection, ConnectionEnded, MessageTooLong
 from swarmtui.wire.incoming import Received
 from swarmtui.wire.messages import Cancel, Ended, Failed, More, Reply, Request
 from swarmtui.wire.node_calls import StreamState
-from swarmtui.wire.rights import objection, shown
+from swarmtui.wire.rights import refusal_reason, shown
 from swarmtui.wire.rpc import STREAM_ITEMS_MAX, CallRejected
 from swarmtui.wire.rules import INTERNAL, TOO_LARGE
 from swarmtui.wire.task_calls import TaskOutput
@@ -82,9 +82,9 @@ class Responder:
         self._allowed = frozenset(allowed[self._role])
         self._on_refused = on_refused
         self._running: dict[int, _RunningCall] = {}
-        connection.answering = self._running
+        connection.calls_in_progress = self._running
 
-    def take(self, message: Message, channel: Channel = Channel.CLIENT) -> bool:
+    def handle(self, message: Message, channel: Channel = Channel.CLIENT) -> bool:
         """Handle a received message. Return whether it was a request or belonged to one."""
         if isinstance(message, Request):
             self._start(message, channel)
@@ -102,7 +102,7 @@ class Responder:
         """Start a task for the request, or refuse it."""
         peer, call = self._connection.identity, request.call
         if type(call) in self._allowed:
-            reason = objection(peer.role, call)
+            reason = refusal_reason(peer.role, call)
         else:
             reason = f"a certificate of role {peer.role} may not make the call {type(call).__name__}"
         if reason:
@@ -149,8 +149,8 @@ class Responder:
         unsent = [answer]
         while unsent:
             part = unsent.pop()
-            if isinstance(part, PARTED) and len(part.records) > RECORDS_PER_PART:
-                unsent += reversed(halves(part))
+            if isinstance(part, SPLITTABLE) and len(part.records) > RECORDS_PER_PART:
+                unsent += reversed(split_in_half(part))
                 continue
             reply = Reply(id, shown(self._role, part), more=stream is not None or bool(unsent))
             if stream is not None:
@@ -164,9 +164,9 @@ class Responder:
                     await self._connection.aclose(f"a response was not read for {self._unread_limit_s:g} s")
                     return
             except MessageTooLong:
-                if not isinstance(part, PARTED) or len(part.records) < 2:
+                if not isinstance(part, SPLITTABLE) or len(part.records) < 2:
                     raise
-                unsent += reversed(halves(part))
+                unsent += reversed(split_in_half(part))
 
     async def _stream(
         self, request: Request, answers: AsyncIterator[Answer], channel: Channel, running: _RunningCall
@@ -198,9 +198,9 @@ async def answer_calls(
     async with trio.open_nursery() as nursery:
         responder = Responder(connection, answer, nursery, allowed=allowed, on_refused=on_refused)
 
-        def take(messages: Received) -> None:
+        def handle_all(messages: Received) -> None:
             for channel, message in messages:
-                responder.take(message, channel)
+                responder.handle(message, channel)
 
-        await connection.hear(take)
+        await connection.hear(handle_all)
         nursery.cancel_scope.cancel()

@@ -28,7 +28,7 @@ A = TypeVar("A", bound=Answer)
 _TASK_TABLES = frozenset({KeyValue.TABLE, Lease.TABLE})
 
 
-def objection(role: PeerRole, call: Call) -> str:
+def refusal_reason(role: PeerRole, call: Call) -> str:
     """Return the reason why the role may not make a call with these arguments, or "" if it may."""
     if role is not PeerRole.TASK:
         return ""

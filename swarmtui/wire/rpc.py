@@ -72,65 +72,65 @@ class Caller:
         self.connection = connection
         self._channel = channel
         self._last_id = 0
-        self._waiting: dict[int, _Waiting | AnswerStream] = {}
+        self._pending: dict[int, _PendingCall | AnswerStream] = {}
 
     async def call(self, call: Call, timeout_s: float = CALL_TIMEOUT_S) -> Answer:
         """Send a call and return its answer. With no time left, nothing is sent. Raises NotSent, Broken,
         CallRefused.
         """
-        waiting = _Waiting()
+        pending = _PendingCall()
         timeout_s = max(0.0, timeout_s)
         with trio.move_on_after(timeout_s):
-            id = await self._ask(call, waiting)
+            id = await self._send_request(call, pending)
             try:
-                await waiting.done.wait()
+                await pending.done.wait()
             finally:
-                if self._waiting.pop(id, None) is not None and not waiting.done.is_set():
+                if self._pending.pop(id, None) is not None and not pending.done.is_set():
                     self.connection.send_soon(self._channel, Cancel(id))
-        if waiting.answer is not None:
-            return waiting.answer
-        if waiting.failure is not None:
-            raise waiting.failure
-        raise (Broken if waiting.sent else NotSent)(f"the request timed out after {timeout_s:g} s")
+        if pending.answer is not None:
+            return pending.answer
+        if pending.failure is not None:
+            raise pending.failure
+        raise (Broken if pending.sent else NotSent)(f"the request timed out after {timeout_s:g} s")
 
     def stream(self, call: Call) -> AnswerStream:
         """Start a streaming call: `async with caller.stream(call) as answers: async for answer in answers`."""
         return AnswerStream(self, call)
 
-    def take(self, message: Message) -> bool:
+    def handle(self, message: Message) -> bool:
         """Pass a received response to the call that waits for it. Return False if the message is not a response."""
         if isinstance(message, Reply):
-            if (waiting := self._waiting.get(message.id)) is not None:
-                waiting.take(message)
+            if (pending := self._pending.get(message.id)) is not None:
+                pending.handle(message)
         elif isinstance(message, Failed):
-            if (waiting := self._waiting.pop(message.id, None)) is not None:
-                waiting.fail(CallRefused(message.rule, message.reason))
+            if (pending := self._pending.pop(message.id, None)) is not None:
+                pending.fail(CallRefused(message.rule, message.reason))
         elif isinstance(message, Ended):
-            if (waiting := self._waiting.pop(message.id, None)) is not None:
-                waiting.fail(None)
+            if (pending := self._pending.pop(message.id, None)) is not None:
+                pending.fail(None)
         else:
             return False
         return True
 
-    def lose(self, reason: str) -> None:
+    def fail_pending(self, reason: str) -> None:
         """Fail all pending calls with Broken, because the connection has ended."""
-        waiting, self._waiting = list(self._waiting.values()), {}
-        for one in waiting:
+        pending, self._pending = list(self._pending.values()), {}
+        for one in pending:
             one.fail(Broken(reason))
 
     async def run(self) -> None:
         """Receive responses until the connection ends. For a connection that carries nothing else."""
         try:
-            await self.connection.hear(self._take_all)
+            await self.connection.hear(self._handle_all)
         finally:
-            self.lose(self.connection.ended or "closed locally")
+            self.fail_pending(self.connection.ended or "closed locally")
 
-    def _take_all(self, messages: Received) -> None:
+    def _handle_all(self, messages: Received) -> None:
         for _, message in messages:
-            self.take(message)
+            self.handle(message)
 
-    async def _ask(self, call: Call, waiting: _Waiting | AnswerStream) -> int:
-        """Send a request, register `waiting` for its responses, and return its ID."""
+    async def _send_request(self, call: Call, pending: _PendingCall | AnswerStream) -> int:
+        """Send a request, register `pending` for its responses, and return its ID."""
         self._last_id += 1
         id = self._last_id
         request = Request(id, call)
@@ -142,20 +142,20 @@ class Caller:
             raise NotSent(str(error)) from None
         except MalformedMessage as error:
             raise CallRefused("invalid", str(error)) from None
-        self._waiting[id] = waiting
-        waiting.sent = True
+        self._pending[id] = pending
+        pending.sent = True
         return id
 
-    def _give_room(self, id: int, count: int) -> None:
+    def _grant_credit(self, id: int, count: int) -> None:
         self.connection.send_soon(self._channel, More(id, count))
 
     def _cancel(self, id: int) -> None:
-        if self._waiting.pop(id, None) is not None:
+        if self._pending.pop(id, None) is not None:
             self.connection.send_soon(self._channel, Cancel(id))
 
 
 @attrs.define(eq=False)
-class _Waiting:
+class _PendingCall:
     """A call that waits for its single answer, which may arrive in parts."""
 
     done: trio.Event = attrs.field(factory=trio.Event)
@@ -165,7 +165,7 @@ class _Waiting:
     parts: list[Records] = attrs.field(factory=list)
     count: int = 0  # records in `parts`
 
-    def take(self, reply: Reply) -> None:
+    def handle(self, reply: Reply) -> None:
         if not reply.more and not self.parts:
             self.answer = reply.answer
             self.done.set()
@@ -193,7 +193,7 @@ class AnswerStream:
         self._id = 0
         self._items: deque[Answer] = deque()
         self._consumed = 0
-        self._over = False
+        self._ended = False
         self._failure: CallFailed | None = None
         self._arrived = trio.lowlevel.ParkingLot()
 
@@ -207,7 +207,7 @@ class AnswerStream:
 
     def close(self) -> None:
         """Cancel the call and discard its unread answers."""
-        self._over = True
+        self._ended = True
         self._items.clear()
         if self._id:
             self._caller._cancel(self._id)
@@ -217,23 +217,23 @@ class AnswerStream:
         return self
 
     async def __anext__(self) -> Answer:
-        if not self._id and not self._over:
-            self._id = await self._caller._ask(self._call, self)
+        if not self._id and not self._ended:
+            self._id = await self._caller._send_request(self._call, self)
         await trio.lowlevel.checkpoint_if_cancelled()
         while not self._items:
             if self._failure is not None:
                 raise self._failure
-            if self._over:
+            if self._ended:
                 raise StopAsyncIteration
             await self._arrived.park()
         self._consumed += 1
-        if self._consumed >= STREAM_ITEMS_MAX // 2 and not self._over:
-            self._caller._give_room(self._id, self._consumed)
+        if self._consumed >= STREAM_ITEMS_MAX // 2 and not self._ended:
+            self._caller._grant_credit(self._id, self._consumed)
             self._consumed = 0
         return self._items.popleft()
 
-    def take(self, reply: Reply) -> None:
-        if not self._over:
+    def handle(self, reply: Reply) -> None:
+        if not self._ended:
             self._items.append(reply.answer)
             self._arrived.unpark_all()
         if len(self._items) > STREAM_ITEMS_MAX:
@@ -241,6 +241,6 @@ class AnswerStream:
             self._failure = Broken("the peer exceeded the stream's buffer")
 
     def fail(self, failure: CallFailed | None) -> None:
-        self._over = True
+        self._ended = True
         self._failure = failure
         self._arrived.unpark_all()

@@ -72,16 +72,16 @@ class SocketStream:
 
     async def receive_some(self) -> bytes:
         """Wait for data and return it, or b"" at EOF. Raises trio.BrokenResourceError, trio.ClosedResourceError."""
-        if (data := self._unwrapped()) is not None:  # data can arrive together with the end of the handshake
+        if (data := self._read_buffered()) is not None:  # data can arrive together with the end of the handshake
             return data
         while True:
             await self._wait(trio.lowlevel.wait_readable)
-            if not self._take_in():
+            if not self._fill_buffer():
                 return b""
-            if (data := self._unwrapped()) is not None:
+            if (data := self._read_buffered()) is not None:
                 return data
 
-    def _unwrapped(self) -> bytes | None:
+    def _read_buffered(self) -> bytes | None:
         """Return the buffered application data, or None if there is none yet."""
         return self._incoming.read() or None
 
@@ -94,7 +94,7 @@ class SocketStream:
         except OSError as error:  # the system cannot watch another socket
             raise trio.BrokenResourceError(str(error)) from error
 
-    def _take_in(self) -> bool:
+    def _fill_buffer(self) -> bool:
         """Move the socket's data, if any, into the input buffer. Return False at EOF."""
         try:
             data = self._socket.recv(RECEIVE_BYTES_MAX)

@@ -13,9 +13,9 @@ import trio
 from swarmtui.wire.certificates import Identity, NotCertified, identity_of
 from swarmtui.wire.stream import RECEIVE_BYTES_MAX, SocketStream
 
-Turn = AbstractAsyncContextManager[None]
+HandshakeLock = AbstractAsyncContextManager[None]
 """A lock that is held while a handshake computes, but not while it waits for the peer."""
-AT_ONCE: Turn = nullcontext()
+NO_LOCK: HandshakeLock = nullcontext()
 
 
 class HandshakeFailed(Exception):
@@ -36,11 +36,11 @@ class TlsStream(SocketStream):
         super().__init__(sock)
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side, hostname)
 
-    async def shake_hands(self, turn: Turn = AT_ONCE) -> None:
+    async def handshake(self, lock: HandshakeLock = NO_LOCK) -> None:
         """Perform the handshake. Raises ssl.SSLError, trio.BrokenResourceError."""
         while True:
             try:
-                async with turn:
+                async with lock:
                     self._tls.do_handshake()
                 return
             except ssl.SSLWantReadError:
@@ -49,7 +49,7 @@ class TlsStream(SocketStream):
                 if not self._send():
                     await self.drain()
             await self._wait(trio.lowlevel.wait_readable)
-            if not self._take_in():
+            if not self._fill_buffer():
                 raise trio.BrokenResourceError("EOF in the handshake")
 
     def peer_certificate(self) -> Mapping[str, Any] | None:
@@ -59,7 +59,7 @@ class TlsStream(SocketStream):
         self._tls.write(data)
         return self._send()
 
-    def _unwrapped(self) -> bytes | None:
+    def _read_buffered(self) -> bytes | None:
         """Decrypt all complete TLS records. Return None if there is none, or b"" if the peer has closed the stream."""
         parts: list[bytes] = []
         try:
@@ -74,8 +74,8 @@ class TlsStream(SocketStream):
         return (parts[0] if len(parts) == 1 else b"".join(parts)) if parts else None
 
 
-async def shake_hands(
-    transport: trio.SocketStream, context: ssl.SSLContext, *, dialled: str | None = None, turn: Turn = AT_ONCE
+async def handshake(
+    transport: trio.SocketStream, context: ssl.SSLContext, *, dialled: str | None = None, lock: HandshakeLock = NO_LOCK
 ) -> tuple[TlsStream, Identity]:
     """Take over a socket, perform a mutual TLS handshake, and return the stream and the peer's identity.
 
@@ -84,11 +84,11 @@ async def shake_hands(
     sock = socket.socket(fileno=transport.socket.detach())
     stream = TlsStream(sock, context, server_side=dialled is None, hostname=dialled)
     try:
-        await stream.shake_hands(turn)
+        await stream.handshake(lock)
         return stream, identity_of(stream.peer_certificate())
     except (ssl.SSLError, trio.BrokenResourceError, trio.ClosedResourceError) as error:
         stream.close()
-        raise _explain(error, dialled) from None
+        raise _handshake_error(error, dialled) from None
     except NotCertified as error:
         stream.close()
         raise HandshakeFailed("no-certificate", str(error)) from None
@@ -109,7 +109,7 @@ _RULES = {
 }
 
 
-def _explain(error: BaseException, dialled: str | None) -> HandshakeFailed:
+def _handshake_error(error: BaseException, dialled: str | None) -> HandshakeFailed:
     if isinstance(error, ssl.SSLCertVerificationError):
         if "Hostname mismatch" in str(error):
             return HandshakeFailed("wrong-node", f"its certificate does not belong to node {dialled}")

@@ -98,7 +98,7 @@ async def test_a_call_waits_for_the_first_connection_if_all_dials_are_slow(
 ):
     """The dials succeed only after every first attempt has timed out."""
     released = trio.Event()
-    for module, name in ((leader_finder, "DIAL_TIMEOUT_S"), (links, "PATIENCE_S"), (lookups, "TIMEOUT_S")):
+    for module, name in ((leader_finder, "DIAL_TIMEOUT_S"), (links, "CONNECT_WAIT_S"), (lookups, "TIMEOUT_S")):
         monkeypatch.setattr(module, name, 0.01)
 
     async def crowded(*args, **options):

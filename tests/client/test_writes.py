@@ -132,7 +132,7 @@ async def test_a_write_that_no_leader_accepted_in_time_raises_no_leader(world, c
 
 async def test_a_silent_leader_is_checked_before_it_is_sent_a_write(world, cluster, monkeypatch):
     await cluster.kv.put("a", "1")
-    monkeypatch.setattr("swarmtui.client.requests.leader_finder.TRUST_SILENT_S", 0.0)
+    monkeypatch.setattr("swarmtui.client.requests.leader_finder.LEADER_SILENCE_MAX_S", 0.0)
     world.nodes["n1"].fall_silent()
     world.nodes["n2"].role, world.nodes["n2"].term = "leader", 4
     await cluster.kv.put("a", "2")

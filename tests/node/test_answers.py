@@ -16,7 +16,7 @@ from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.attestation import Attestation
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import Role
-from swarmtui.wire.key_calls import ASKED_TOGETHER_MAX, Attest, GetKeys, KeyRows
+from swarmtui.wire.key_calls import QUORUM_NODES_MAX, Attest, GetKeys, KeyRows
 from swarmtui.wire.rpc import CallRejected
 from tests.node.conftest import UNWIRED, newborn
 
@@ -66,7 +66,7 @@ async def test_a_quorum_read_is_refused_on_a_worker_or_with_too_many_nodes(follo
     for call in (Attest(("a",)), GetKeys(("k",), asked=("a",))):
         with pytest.raises(CallRejected, match="worker"):
             await answers(None)(call, None)
-    crowd = tuple(map(str, range(ASKED_TOGETHER_MAX + 1)))
+    crowd = tuple(map(str, range(QUORUM_NODES_MAX + 1)))
     for call in (Attest(crowd), GetKeys(("k",), asked=crowd)):
         with pytest.raises(CallRejected) as refused:
             await answers(SimpleNamespace(consensus=follower))(call, None)

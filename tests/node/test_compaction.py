@@ -14,9 +14,9 @@ import trio.testing
 
 from swarmtui.node.manager_side import ManagerSide
 from swarmtui.node.replication import compaction as compaction_module
-from swarmtui.node.replication.compaction import REST_MAX_S, Compaction, resting
+from swarmtui.node.replication.compaction import THROTTLE_SLEEP_MAX_S, Compaction, throttled
 from swarmtui.node.replication.disk import Disk
-from swarmtui.node.replication.heap import give_back
+from swarmtui.node.replication.heap import trim_heap
 from swarmtui.node.state_stream import stream_state
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Put, Transaction
@@ -35,9 +35,9 @@ def test_background_work_sleeps_as_long_as_it_computed(monkeypatch: pytest.Monke
     rests: list[float] = []
     monkeypatch.setattr(time, "thread_time", lambda: clock)
     monkeypatch.setattr(time, "sleep", rests.append)
-    for step in resting(iter([0.001, 0.002, 1.0])):
+    for step in throttled(iter([0.001, 0.002, 1.0])):
         clock += step  # the time that the step computes
-    assert rests == pytest.approx([0.001, 0.002, REST_MAX_S])
+    assert rests == pytest.approx([0.001, 0.002, THROTTLE_SLEEP_MAX_S])
 
 
 ALONE = Configuration(voters=(Member("a", "n1", "127.0.0.1:1"),))
@@ -56,11 +56,11 @@ def test_releasing_a_frozen_state_returns_its_memory(monkeypatch: pytest.MonkeyP
     done: list[str] = []
     monkeypatch.setattr(
         compaction_module,
-        "give_back",
+        "trim_heap",
         lambda: done.append(f"given back, {sum(map(len, frozen.tables['kv'].parts))} rows are held"),
     )
     never: Any = None
-    Compaction(never, SimpleNamespace(newest=lambda: None), AtOnce(), never, never).let_go(frozen)  # type: ignore[arg-type]
+    Compaction(never, SimpleNamespace(newest=lambda: None), AtOnce(), never, never).release(frozen)  # type: ignore[arg-type]
     assert done == ["given back, 0 rows are held"]
 
 
@@ -68,7 +68,7 @@ def test_compacted_entries_are_freed_in_slices(monkeypatch: pytest.MonkeyPatch) 
     """Releasing 300 MB at once would stall writes for over 100 ms."""
     done: list[str] = []
     entries = [Entry(number, 1, EntryKind.TRANSACTIONS, b"x" * 20_000) for number in range(1, 5_001)]
-    monkeypatch.setattr(compaction_module, "give_back", lambda: done.append(f"given back, {len(entries)} are left"))
+    monkeypatch.setattr(compaction_module, "trim_heap", lambda: done.append(f"given back, {len(entries)} are left"))
     files: Any = SimpleNamespace(
         newest=lambda: None, discarded=SimpleNamespace(free=lambda: map(done.append, ["freed"]))
     )
@@ -88,7 +88,7 @@ def test_trimming_the_heap_shrinks_the_process() -> None:
     last = held.pop()  # pins the end of the heap, which would otherwise shrink without help
     del held
     before = psutil.Process().memory_info().rss
-    give_back()
+    trim_heap()
     assert before - psutil.Process().memory_info().rss > 40_000_000
     assert len(last) == 16_000
 
@@ -108,14 +108,14 @@ async def test_a_snapshot_requested_during_another_is_taken_afterwards(nursery: 
     def save(index: int, term: int, configuration: Any, chunks: Any) -> SnapshotMark:
         if index == 1:
             store.skip(2, 1)
-            compaction.ask()
+            compaction.request_snapshot()
         return SnapshotMark(index, term, ALONE, 1, "")
 
     files: Any = SimpleNamespace(newest=lambda: None, save=save)
     events: Any = SimpleNamespace(tell=lambda *what, **about: None)
     compaction = Compaction(consensus, files, AtOnce(), events, settings)  # type: ignore[arg-type]
     nursery.start_soon(compaction.run)
-    compaction.ask()
+    compaction.request_snapshot()
     await trio.testing.wait_all_tasks_blocked()
     assert taken == [1, 2]
 
@@ -155,7 +155,7 @@ async def test_discarded_files_and_entries_are_freed_off_the_log_thread(
 ) -> None:
     """Deleting them on the log's thread would stall it for up to 300 ms."""
     monkeypatch.setattr(
-        compaction_module, "_forget_entries", lambda entries: iter(["forgotten"] if entries is ENTRIES else [])
+        compaction_module, "_free_entries", lambda entries: iter(["forgotten"] if entries is ENTRIES else [])
     )
     done: list[str] = []
     log: Any = SimpleNamespace(
@@ -183,16 +183,16 @@ async def test_discarded_files_and_entries_are_freed_off_the_log_thread(
 
 
 async def test_an_abandoned_state_stream_releases_its_frozen_state() -> None:
-    async def vouched(patience_s: float) -> str:
+    async def vouched(timeout_s: float) -> str:
         return ""
 
-    let_go: list[Frozen] = []
+    release: list[Frozen] = []
     consensus: Any = SimpleNamespace(store=filled("a"), reads=SimpleNamespace(confirm=vouched))
-    pieces = stream_state(consensus, 1.0, let_go.append)
+    pieces = stream_state(consensus, 1.0, release.append)
     await anext(pieces)
-    assert let_go == []
+    assert release == []
     await pieces.aclose()  # type: ignore[attr-defined]
-    (frozen,) = let_go
+    (frozen,) = release
     assert list(frozen.tables["kv"]) == ["a"]
 
 
@@ -201,12 +201,12 @@ async def test_installing_a_snapshot_reuses_unchanged_rows() -> None:
     leader, follower = filled("a", "b"), filled("a", "b")
     leader.apply(2, 1, encode_transactions([encode(Transaction((Put("b", b"changed"),)))], 2.0))
     own = follower.freeze().tables["kv"]
-    let_go: list[Frozen] = []
+    release: list[Frozen] = []
     side: Any = SimpleNamespace(
-        opened=SimpleNamespace(snapshots=SimpleNamespace(open_chunks=lambda mark: leader.freeze().chunks())),
+        recovered=SimpleNamespace(snapshots=SimpleNamespace(open_chunks=lambda mark: leader.freeze().chunks())),
         store=follower,
         consensus=SimpleNamespace(installed=lambda effect, state: follower.adopt(state)),
-        compaction=SimpleNamespace(let_go=let_go.append, installed=lambda mark: None),
+        compaction=SimpleNamespace(release=release.append, installed=lambda mark: None),
         events=SimpleNamespace(tell=lambda *what, **about: None),
         disk=SimpleNamespace(patiently=AtOnce().run),
     )
@@ -215,4 +215,4 @@ async def test_installing_a_snapshot_reuses_unchanged_rows() -> None:
     now = follower.freeze().tables["kv"]
     assert [key for key in now if now[key] is own[key]] == ["a"]
     assert follower.digest() == leader.digest()
-    assert [list(frozen.tables["kv"]) for frozen in let_go] == [["a", "b"]]
+    assert [list(frozen.tables["kv"]) for frozen in release] == [["a", "b"]]

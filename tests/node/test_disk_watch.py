@@ -64,7 +64,7 @@ def test_writes_continue_in_the_first_segment_of_a_read_only_directory(tmp_path:
 def look_at(storage: object) -> tuple[str, bool]:
     side: Any = SimpleNamespace(
         node=SimpleNamespace(name="n1"),
-        opened=SimpleNamespace(storage=storage),
+        recovered=SimpleNamespace(storage=storage),
         manifest=SimpleNamespace(raft=SimpleNamespace(disk_reserve_bytes=RESERVE)),
     )
-    return ManagerSide._look_at_disk(side)
+    return ManagerSide._check_disk(side)

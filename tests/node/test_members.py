@@ -4,7 +4,7 @@ import attrs
 
 from swarmtui.manager.membership import AddMember, Membership, MoveMember, RemoveMember
 from swarmtui.node.addresses import ManagerAddresses
-from swarmtui.node.members import by_nodes, change_of, introduction
+from swarmtui.node.members import by_nodes, initial_configuration, to_raft_change
 from swarmtui.objects.dispatch import Assignment
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import member_id, node_of
@@ -69,9 +69,9 @@ def test_a_node_that_was_removed_and_rejoined_is_listed_as_a_voter():
 
 def test_membership_requests_map_to_raft_changes():
     membership = Membership("c.2", "n3", "h:3")
-    assert change_of(AddMember(membership)) == AddVoter(C2)
-    assert change_of(RemoveMember(membership)) == Remove("c.2")
-    assert change_of(MoveMember(membership)) == Move(C2)
+    assert to_raft_change(AddMember(membership)) == AddVoter(C2)
+    assert to_raft_change(RemoveMember(membership)) == Remove("c.2")
+    assert to_raft_change(MoveMember(membership)) == Move(C2)
 
 
 def test_a_joining_managers_initial_configuration_has_all_managers_but_itself():
@@ -81,9 +81,9 @@ def test_a_joining_managers_initial_configuration_has_all_managers_but_itself():
         NodeEntry(id="w", name="n4", role=NodeRole.WORKER, address="h:4"),
     )
     manifest = Manifest(id="x", name="x", profile="fast", created_at=0.0, nodes=entries)
-    assert introduction(manifest, entries[1]) == Configuration((A,))
+    assert initial_configuration(manifest, entries[1]) == Configuration((A,))
     alone = attrs.evolve(manifest, nodes=entries[:1])
-    assert introduction(alone, entries[0]) is None
+    assert initial_configuration(alone, entries[0]) is None
 
 
 class Side:
@@ -100,20 +100,20 @@ def order(term: int, index: int, **managers: str) -> Assignment:
 
 def test_a_former_manager_redirects_to_the_current_managers():
     former, lost = ManagerAddresses({"a": "h:1"}), ManagerAddresses({"a": "h:1"})
-    lost.told(order(3, 5, a="h:1"))
-    assert not lost.told(former.directions("s", "no manager"))  # the former manager knows nothing newer yet
-    former.told(order(4, 1, b="h:2"))
-    assert lost.told(former.directions("s", "no manager"))
+    lost.update(order(3, 5, a="h:1"))
+    assert not lost.update(former.redirect("s", "no manager"))  # the former manager knows nothing newer yet
+    former.update(order(4, 1, b="h:2"))
+    assert lost.update(former.redirect("s", "no manager"))
     assert lost.to_dial(None) == {"b": "h:2"}
 
 
 def test_a_worker_dials_the_managers_that_the_newest_leader_names():
     known = ManagerAddresses({"a": "h:1"})
     assert known.to_dial(None) == {"a": "h:1"}
-    assert known.told(order(3, 7, a="h:1", b="h:2"))
-    assert not known.told(order(3, 8, a="h:1", b="h:2"))
-    assert not known.told(order(2, 9, a="h:9"))
-    assert not known.told(order(4, 1))
+    assert known.update(order(3, 7, a="h:1", b="h:2"))
+    assert not known.update(order(3, 8, a="h:1", b="h:2"))
+    assert not known.update(order(2, 9, a="h:9"))
+    assert not known.update(order(4, 1))
     assert known.to_dial(None) == {"a": "h:1", "b": "h:2"}
 
 

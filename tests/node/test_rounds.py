@@ -6,7 +6,7 @@ import trio
 import trio.testing
 
 from swarmtui.node.replication.consensus import GATHER_S, Consensus
-from swarmtui.node.replication.proposals import ROUND_ENOUGH
+from swarmtui.node.replication.proposals import FULL_ROUND_TRANSACTIONS
 from swarmtui.node.replication.wiring import Wiring
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Put, Transaction
@@ -115,11 +115,11 @@ async def test_a_batch_as_large_as_the_one_in_flight_is_sent_immediately(nursery
 
 async def test_a_large_enough_batch_is_sent_immediately_however_much_is_in_flight(nursery, autojump_clock):
     leader = await Leader().lead(nursery)
-    many = [f"key-{number}" for number in range(10 * ROUND_ENOUGH)]
+    many = [f"key-{number}" for number in range(10 * FULL_ROUND_TRANSACTIONS)]
     async with trio.open_nursery() as writers:
         writers.start_soon(leader.write, *many)
         await trio.testing.wait_all_tasks_blocked()
-        writers.start_soon(leader.write, *many[: ROUND_ENOUGH - 1])
+        writers.start_soon(leader.write, *many[: FULL_ROUND_TRANSACTIONS - 1])
         await trio.testing.wait_all_tasks_blocked()
         assert len(leader.rounds) == 1
         writers.start_soon(leader.write, "the last of them")

@@ -16,7 +16,7 @@ from swarmtui.wire.rpc import CallRejected
 class Unvouched:
     """Fake Reads of a manager that has lost its quorum."""
 
-    async def confirm(self, patience_s: float) -> str:
+    async def confirm(self, timeout_s: float) -> str:
         return "1 of 3 managers answer"
 
 
@@ -34,11 +34,11 @@ async def test_the_state_is_refused_without_a_quorum(consensus):
 
 
 async def test_a_stale_stream_sends_the_local_state(consensus):
-    let_go = []
-    pieces = [piece async for piece in stream_state(consensus, 0.1, let_go.append, stale=True)]
+    released = []
+    pieces = [piece async for piece in stream_state(consensus, 0.1, released.append, stale=True)]
     assert {(piece.index, piece.term) for piece in pieces} == {(1, 1)}
     assert [piece.last for piece in pieces[-2:]] == [False, True]
     restored = Store()
     restored.restore(piece.data for piece in pieces if not piece.last)
     assert restored.get(KeyValue, "color").value == b"green"
-    assert len(let_go) == 1
+    assert len(released) == 1

@@ -8,7 +8,7 @@ from swarmtui.objects.dispatch import Beat, Register, Relay
 from swarmtui.objects.records import NodeDescription
 from swarmtui.raft.messages import ReadRequest, SnapshotChunk, TimeoutNow
 from swarmtui.wire.calls import PeerRole
-from swarmtui.wire.channels import QUEUES, Channel, may_speak
+from swarmtui.wire.channels import QUEUES, Channel, allowed_channels
 from swarmtui.wire.connection import Connection, ConnectionEnded
 from swarmtui.wire.frames import encode_frame
 from swarmtui.wire.messages import Hello, Request
@@ -194,12 +194,12 @@ async def test_a_worker_registers_itself_only_and_relays_nothing():
 
 
 def test_only_managers_may_send_raft_and_admins_or_observers_never_output():
-    for speaker in PeerRole:
-        for listener in PeerRole:
-            channels = may_speak(speaker, listener)
-            managers = speaker is listener is PeerRole.MANAGER
-            assert (Channel.RAFT in channels and listener is PeerRole.MANAGER) <= managers
-            assert (Channel.OUTPUT in channels) <= (speaker not in (PeerRole.ADMIN, PeerRole.OBSERVER))
+    for sender in PeerRole:
+        for receiver in PeerRole:
+            channels = allowed_channels(sender, receiver)
+            managers = sender is receiver is PeerRole.MANAGER
+            assert (Channel.RAFT in channels and receiver is PeerRole.MANAGER) <= managers
+            assert (Channel.OUTPUT in channels) <= (sender not in (PeerRole.ADMIN, PeerRole.OBSERVER))
 
 
 async def test_two_nodes_exchange_messages_over_tls(certified):

@@ -32,7 +32,7 @@ async def leak(server: Server, credentials, count: int, stack: AsyncExitStack) -
 
 def put_to_work(server: Server) -> None:
     for connection in server.connections:
-        connection.answering = {1: "a call"}
+        connection.calls_in_progress = {1: "a call"}
 
 
 async def served(server: Server, count: int) -> None:

@@ -11,7 +11,7 @@ from swarmtui.raft.messages import ReadReply
 from swarmtui.raft.reasons import Why
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.channels import Channel
-from swarmtui.wire.connection import TORN
+from swarmtui.wire.connection import FRAMES_LOST
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.messages import Request
 from swarmtui.wire.node_calls import GetStatus, LinkFault
@@ -109,23 +109,23 @@ async def test_a_goodbye_does_not_cross_a_cut():
 async def test_a_fault_expires_on_time_even_if_the_wall_clock_jumps():
     wall, clock = [100.0], [7.0]
     fault = LinkFault(N2, cut_out=True, until=110.0)
-    faults = LinkFaults([fault], wall=lambda: wall[0], passing=lambda: clock[0])
+    faults = LinkFaults([fault], wall=lambda: wall[0], monotonic=lambda: clock[0])
     wall[0], clock[0] = 3700.0, 16.9
-    assert not faults.reaches(N2)
-    assert faults.hears(N2)
+    assert not faults.can_connect(N2)
+    assert faults.can_receive(N2)
     assert len(faults.current()) == 1
     wall[0], clock[0] = -3500.0, 17.0
-    assert faults.reaches(N2)
+    assert faults.can_connect(N2)
     assert faults.current() == ()
 
 
 async def test_waiting_for_a_link_ends_when_its_fault_expires_or_is_healed():
     faults = LinkFaults([LinkFault(N2, cut_in=True, until=time.time() + 0.05)])
     with trio.fail_after(5):
-        await faults.wait_hears(N2)
+        await faults.wait_until_receiving(N2)
     faults.set([LinkFault(N2, cut_in=True)])
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(faults.wait_reaches, N2)
+        nursery.start_soon(faults.wait_until_connectable, N2)
         await trio.testing.wait_all_tasks_blocked()
         faults.set([])
 
@@ -188,7 +188,7 @@ async def test_a_connection_closes_after_a_cut_dropped_a_frame_of_a_reliable_cha
         left.send_soon(Channel.RAFT, word(N1, N2, "the link carries again"))
         assert words(await receive(right)) == ["the link carries again"]
         assert await receive(right) == []
-        assert right.ended == TORN
+        assert right.ended == FRAMES_LOST
 
 
 async def test_loss_only_delays_frames_of_a_reliable_channel(autojump_clock):
@@ -215,7 +215,7 @@ async def test_a_connection_that_lost_frames_closes_even_if_the_other_end_is_hea
         ours.set([])
         left.send_soon(Channel.RAFT, word(N1, N2, "unheard"))
         await trio.testing.wait_all_tasks_blocked()
-        assert left.ended == TORN
+        assert left.ended == FRAMES_LOST
         assert right.ended is None, "a cut is silence, and never an end"
         theirs.set([])
         with trio.fail_after(5):

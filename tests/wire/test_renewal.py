@@ -87,13 +87,13 @@ def test_a_reload_ignores_a_damaged_file_or_a_different_role(tmp_path):
     node = issuer.credentials(PeerRole.WORKER, N1, time.time())
     before = node.client
     issuer.issue(PeerRole.MANAGER, N1, time.time())
-    node.look()
+    node.reload_if_renewed()
     assert (node.identity.role, node.client) == (PeerRole.WORKER, before)
     (tmp_path / f"{N1}.pem").write_text("rubbish")
-    node.look()
+    node.reload_if_renewed()
     (tmp_path / f"{N1}.pem").unlink()
-    node.look()
+    node.reload_if_renewed()
     assert node.client is before
     issuer.issue(PeerRole.WORKER, N1, time.time())
-    node.look()
+    node.reload_if_renewed()
     assert node.client is not before

@@ -28,7 +28,7 @@ from swarmtui.wire.node_calls import (
     WatchRecords,
 )
 from swarmtui.wire.responder import answer_calls
-from swarmtui.wire.rights import objection
+from swarmtui.wire.rights import refusal_reason
 from swarmtui.wire.rpc import Caller, CallRefused
 from tests.wire.conftest import CLUSTER, N1, N2, identity, memory_pair
 
@@ -56,7 +56,7 @@ def write(*operations: object) -> Propose:
 )
 def test_what_a_task_may(call: object) -> None:
     assert type(call) in ALLOWED[PeerRole.TASK]
-    assert objection(PeerRole.TASK, call) == ""  # type: ignore[arg-type]
+    assert refusal_reason(PeerRole.TASK, call) == ""  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize(
@@ -75,8 +75,8 @@ def test_what_a_task_may(call: object) -> None:
     ],
 )
 def test_what_a_task_may_not(call: object, reason: str) -> None:
-    assert reason in objection(PeerRole.TASK, call)  # type: ignore[arg-type]
-    assert objection(PeerRole.ADMIN, call) == ""  # type: ignore[arg-type]
+    assert reason in refusal_reason(PeerRole.TASK, call)  # type: ignore[arg-type]
+    assert refusal_reason(PeerRole.ADMIN, call) == ""  # type: ignore[arg-type]
 
 
 def test_every_role_is_in_the_table_and_a_task_has_only_the_kv_calls() -> None:
@@ -117,9 +117,9 @@ async def test_a_forbidden_call_of_a_task_is_refused_unhandled_and_reported(call
 def test_a_tasks_links_break_with_those_of_its_node() -> None:
     faults = LinkFaults()
     faults.set((LinkFault(N1, cut_in=True),))
-    assert faults.of(Identity(CLUSTER, PeerRole.TASK, N1)) is not None
-    assert faults.of(Identity(CLUSTER, PeerRole.TASK, N2)) is None
-    assert faults.of(Identity(CLUSTER, PeerRole.ADMIN, N1)) is None
+    assert faults.for_peer(Identity(CLUSTER, PeerRole.TASK, N1)) is not None
+    assert faults.for_peer(Identity(CLUSTER, PeerRole.TASK, N2)) is None
+    assert faults.for_peer(Identity(CLUSTER, PeerRole.ADMIN, N1)) is None
 
 
 # ----------------------------------------------------------------------------------------------------------- observers

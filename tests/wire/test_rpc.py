@@ -118,7 +118,7 @@ async def test_many_calls_can_be_in_flight_at_once():
             for _ in range(300):
                 nursery.start_soon(ask)
         assert answers == [Done("GetStatus")] * 300
-        assert caller._waiting == {}
+        assert caller._pending == {}
 
 
 @pytest.mark.parametrize("role", list(PeerRole))
@@ -156,7 +156,7 @@ async def test_a_timed_out_call_is_cancelled_at_both_ends():
             await caller.call(StopNode(), timeout_s=0.05)
         await trio.testing.wait_all_tasks_blocked()
         assert node.cancelled == [StopNode()]
-        assert caller._waiting == {}
+        assert caller._pending == {}
 
 
 async def test_a_closed_connection_raises_broken_for_sent_calls_and_not_sent_for_later_ones():
@@ -225,21 +225,21 @@ async def test_calls_of_one_connection_are_bounded():
     async with trio.open_nursery() as nursery:
         responder = Responder(right, node.answer, nursery)
         for id in range(REQUESTS_MAX + 1):
-            assert responder.take(Request(id, StopNode()))
+            assert responder.handle(Request(id, StopNode()))
         assert [(message.id, message.rule) for message in sent] == [(REQUESTS_MAX, "overload")]
-        assert responder.take(Request(0, StopNode()))
+        assert responder.handle(Request(0, StopNode()))
         assert sent[-1].rule == "protocol"
-        assert not responder.take(Reply(1, Done()))
-        assert responder.take(Cancel(99_999))
+        assert not responder.handle(Reply(1, Done()))
+        assert responder.handle(Cancel(99_999))
         nursery.cancel_scope.cancel()
 
 
 async def test_answers_to_unknown_calls_are_ignored():
     left, _ = memory_pair(ADMIN, MANAGER)
     caller = Caller(left)
-    assert caller.take(Reply(7, Done()))
-    assert caller.take(Failed(7, "x", "y"))
-    assert not caller.take(Request(7, GetStatus()))
+    assert caller.handle(Reply(7, Done()))
+    assert caller.handle(Failed(7, "x", "y"))
+    assert not caller.handle(Request(7, GetStatus()))
 
 
 async def test_an_oversized_answer_fails_the_call():

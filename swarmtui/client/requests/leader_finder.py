@@ -20,10 +20,10 @@ from swarmtui.wire.rpc import FAILED_RULES, Caller, CallFailed, CallRefused, Not
 from swarmtui.wire.rules import LOST, NO_LEADER, NO_QUORUM, NOT_A_MANAGER, NOT_LEADER
 
 DIAL_TIMEOUT_S = 1.0
-LOOKS_MAX = 3  # searches for a leader in one attempt, while managers refuse because there is none
+SEARCHES_MAX = 3  # searches for a leader in one attempt, while managers refuse because there is none
 ANSWER_GRACE_S = 2.0  # added to the call's timeout, so that the node's own timeout answer can arrive
-TRUST_SILENT_S = 1.0  # a leader that has been silent for longer is checked before it gets a write
-TRUST_S = 5.0  # check the leader this often, or a former leader would forward writes indefinitely
+LEADER_SILENCE_MAX_S = 1.0  # a leader that has been silent for longer is checked before it gets a write
+LEADER_RECHECK_S = 5.0  # check the leader this often, or a former leader would forward writes indefinitely
 LEADER_LOST_S = 0.3  # after the leader dies, send writes to any manager, which waits for the election
 
 ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
@@ -31,15 +31,15 @@ ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
 
 FAULT_RULE = "fault"  # marks an unknown outcome that is not retried, because the call itself crashed the handler
 NOT_ACCEPTED = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
-READ_FIRST = "check whether it was applied before retrying"
+CHECK_BEFORE_RETRY = "check whether it was applied before retrying"
 
 
 @attrs.define(eq=False)
-class _Look:
+class _Search:
     """One search for the leader, shared by all concurrent writers."""
 
     done: trio.Event = attrs.field(factory=trio.Event)
-    hears: dict[str, int] = attrs.field(factory=dict)
+    reachable_counts: dict[str, int] = attrs.field(factory=dict)
 
 
 class LeaderFinder:
@@ -47,33 +47,33 @@ class LeaderFinder:
 
     def __init__(self, cluster: Connections) -> None:
         self._cluster = cluster
-        self._asked_at = float("-inf")  # when the leader was last checked
+        self._checked_at = float("-inf")  # when the leader was last checked
         self._leader_lost_at = float("-inf")  # when the leader's connection broke during a write
-        self._lost = ""  # that leader's ID
-        self._looking: _Look | None = None
+        self._lost_leader_id = ""  # that leader's ID
+        self._search: _Search | None = None
 
-    async def propose(self, call: Propose, goes_to: Callable[[str], None] = lambda _: None) -> tuple[Outcome, ...]:
+    async def propose(self, call: Propose, on_send: Callable[[str], None] = lambda _: None) -> tuple[Outcome, ...]:
         """Send a call to the leader and return its outcomes. Raises NoHost or NoQuorum if no manager responds.
 
-        A manager that refuses because it has no quorum or leader may be partitioned, so others are tried too. `goes_to`
+        A manager that refuses because it has no quorum or leader may be partitioned, so others are tried too. `on_send`
         is called with a manager's name before the call is sent to it.
         """
         refused: tuple[Outcome, ...] = ()
         deadline = self._cluster.clock.now() + call.timeout_s
         if (leader := self._fresh_leader()) is not None:
-            outcomes = await self._call(leader, call, goes_to)
+            outcomes = await self._call(leader, call, on_send)
             if outcomes is not None and not _should_try_elsewhere(outcomes):
                 return outcomes
             refused, self._cluster.leader = outcomes or (), ""
             if self._cluster.clock.now() >= deadline:
                 return refused or (NOT_ACCEPTED,) * call.count
-        for _ in range(LOOKS_MAX):
-            managers, hears = await self._by_promise(deadline, refused=bool(refused))
+        for _ in range(SEARCHES_MAX):
+            managers, reachable_counts = await self._rank_managers(deadline, refused=bool(refused))
             call = attrs.evolve(call, timeout_s=max(0.0, deadline - self._cluster.clock.now()))
-            if refused and max(hears.values(), default=0) < refused[0].needed:
+            if refused and max(reachable_counts.values(), default=0) < refused[0].needed:
                 return refused  # no other manager can reach a quorum either
             for manager in managers:
-                outcomes = await self._through(manager.name, call, goes_to)
+                outcomes = await self._connect_and_call(manager.name, call, on_send)
                 if outcomes is None:
                     continue
                 if not _should_try_elsewhere(outcomes):
@@ -84,19 +84,21 @@ class LeaderFinder:
                 raise self._cluster.unreachable_error(len(managers))
         return refused
 
-    async def _through(self, manager: str, call: Propose, goes_to: Callable[[str], None]) -> tuple[Outcome, ...] | None:
+    async def _connect_and_call(
+        self, manager: str, call: Propose, on_send: Callable[[str], None]
+    ) -> tuple[Outcome, ...] | None:
         """Connect to a manager and send the call. Return the outcomes, or None if the call was certainly not sent."""
         if self._has_just_lost_leader():
-            call = attrs.evolve(call, lost=self._lost)
+            call = attrs.evolve(call, lost=self._lost_leader_id)
         try:
             caller = await self._cluster.link(manager).caller(DIAL_TIMEOUT_S)
         except NotReached:
             return None
-        return await self._call(caller, call, goes_to)
+        return await self._call(caller, call, on_send)
 
-    async def _call(self, caller: Caller, call: Propose, goes_to: Callable[[str], None]) -> tuple[Outcome, ...] | None:
+    async def _call(self, caller: Caller, call: Propose, on_send: Callable[[str], None]) -> tuple[Outcome, ...] | None:
         """Send the call on an open connection. Return the outcomes, or None if the call was certainly not sent."""
-        goes_to(caller.connection.identity.name)
+        on_send(caller.connection.identity.name)
         try:
             answer: Answer | CallFailed = await caller.call(
                 call, call.timeout_s * self._cluster.clock.factor + ANSWER_GRACE_S
@@ -117,16 +119,16 @@ class LeaderFinder:
             return None
         if isinstance(answer, CallRefused):
             if answer.rule in FAILED_RULES:
-                return _lost(manager, str(answer), call, FAULT_RULE)
+                return _unknown_outcomes(manager, str(answer), call, FAULT_RULE)
             if answer.rule == NOT_A_MANAGER:
                 return None  # the manager has just been demoted
             raise Refused(answer.rule, answer.reason)
         if isinstance(answer, CallFailed):
             self._cluster.leader = ""  # the manager may be paused or partitioned, so search before the next write
             if caller.connection.ended is not None:  # the manager has probably died
-                self._leader_lost_at, self._lost = trio.current_time(), peer.node_id
-            return _lost(manager, str(answer), call)
-        return _lost(manager, f"the response was an unexpected {type(answer).__name__}", call)
+                self._leader_lost_at, self._lost_leader_id = trio.current_time(), peer.node_id
+            return _unknown_outcomes(manager, str(answer), call)
+        return _unknown_outcomes(manager, f"the response was an unexpected {type(answer).__name__}", call)
 
     def _fresh_leader(self) -> Caller | None:
         """Return the connection to the leader, if the leader was confirmed recently enough to need no check."""
@@ -134,59 +136,65 @@ class LeaderFinder:
         if link is None:
             return None
         now = trio.current_time()
-        return link.live if now - link.heard_at < TRUST_SILENT_S and now - self._asked_at < TRUST_S else None
+        return (
+            link.live
+            if now - link.heard_at < LEADER_SILENCE_MAX_S and now - self._checked_at < LEADER_RECHECK_S
+            else None
+        )
 
-    async def _by_promise(self, deadline: float, *, refused: bool) -> tuple[list[NodeEntry], dict[str, int]]:
+    async def _rank_managers(self, deadline: float, *, refused: bool) -> tuple[list[NodeEntry], dict[str, int]]:
         """Return the managers in the order to try them, and how many voters each can reach if they were queried.
 
         The leader comes first, then the best-connected managers. `refused` means that a manager has already refused
         this call. Raises NoHost or NoQuorum if no manager is connected by the deadline.
         """
         cluster = self._cluster
-        if await self._leader_is_trusted():
+        if await self._confirm_leader():
             return cluster.managers(), {}
         if not refused and self._has_just_lost_leader():
             return cluster.managers(), {}  # connected managers come first
-        hears = await self.look()
+        reachable_counts = await self.search()
         if not self._is_connected():
             if not await cluster.reach_any(deadline - self._cluster.clock.now()):
                 raise cluster.unreachable_error(len(cluster.manifest.managers))
-            hears = await self.look()
-        order = sorted(cluster.managers(), key=lambda node: (node.name != cluster.leader, -hears.get(node.name, -1)))
-        return order, hears
+            reachable_counts = await self.search()
+        order = sorted(
+            cluster.managers(), key=lambda node: (node.name != cluster.leader, -reachable_counts.get(node.name, -1))
+        )
+        return order, reachable_counts
 
     def _has_just_lost_leader(self) -> bool:
         """Whether the leader has just died and another manager is connected."""
-        young = trio.current_time() < self._leader_lost_at + LEADER_LOST_S
-        return young and self._is_connected()
+        is_recent = trio.current_time() < self._leader_lost_at + LEADER_LOST_S
+        return is_recent and self._is_connected()
 
     def _is_connected(self) -> bool:
         return any(self._cluster.link(node.name).connected for node in self._cluster.manifest.managers)
 
-    async def look(self) -> dict[str, int]:
+    async def search(self) -> dict[str, int]:
         """Query the managers, update `cluster.leader`, and return how many voters each manager can reach.
 
         Concurrent callers share one search.
         """
-        look = self._looking
-        if look is None:
-            look = self._looking = _Look()
-            self._cluster.nursery.start_soon(self._ask_around, look)
-        await look.done.wait()
-        return look.hears
+        search = self._search
+        if search is None:
+            search = self._search = _Search()
+            self._cluster.nursery.start_soon(self._run_search, search)
+        await search.done.wait()
+        return search.reachable_counts
 
-    async def _ask_around(self, look: _Look) -> None:
+    async def _run_search(self, search: _Search) -> None:
         cluster = self._cluster
         try:
             reports = await cluster.reports(for_writing=True)
-            look.hears = {report.name: len(report.heard) for report in reports}
+            search.reachable_counts = {report.name: len(report.heard) for report in reports}
             cluster.leader = next((report.name for report in reports if report.holds_quorum), "")
-            self._asked_at = trio.current_time()
+            self._checked_at = trio.current_time()
         finally:
-            self._looking = None
-            look.done.set()
+            self._search = None
+            search.done.set()
 
-    async def _leader_is_trusted(self) -> bool:
+    async def _confirm_leader(self) -> bool:
         """Whether the known leader still leads, querying it unless it was confirmed recently."""
         leader = self._cluster.leader
         if self._fresh_leader() is not None:
@@ -195,7 +203,7 @@ class LeaderFinder:
             return False
         now = trio.current_time()
         report = await self._cluster.report(leader)
-        self._asked_at = now
+        self._checked_at = now
         return report is not None and report.holds_quorum
 
 
@@ -203,6 +211,6 @@ def _should_try_elsewhere(outcomes: tuple[Outcome, ...]) -> bool:
     return all(one.fate is Fate.REFUSED and one.rule in ELSEWHERE_RULES for one in outcomes)
 
 
-def _lost(manager: str, why: str, call: Propose, rule: str = LOST) -> tuple[Outcome, ...]:
-    lost = Outcome(Fate.UNKNOWN, rule=rule, reason=f"sent to {manager}, but {why}; {READ_FIRST}")
+def _unknown_outcomes(manager: str, why: str, call: Propose, rule: str = LOST) -> tuple[Outcome, ...]:
+    lost = Outcome(Fate.UNKNOWN, rule=rule, reason=f"sent to {manager}, but {why}; {CHECK_BEFORE_RETRY}")
     return (lost,) * call.count

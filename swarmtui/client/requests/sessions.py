@@ -17,14 +17,14 @@ class Session:
         self.id = 1 + secrets.randbits(SESSION_BITS)
         self.since = since
         self.lowest = 1  # all lower serials are answered
-        self.over = False  # the store has forgotten this session
+        self.is_expired = False  # the store has forgotten this session
         self._serial = 0
         self._answered: set[int] = set()  # the answered serials above `lowest`
 
     @property
     def full(self) -> bool:
         """Whether the next write needs a new session."""
-        return self.over or self._serial - self.lowest >= IN_FLIGHT_MAX
+        return self.is_expired or self._serial - self.lowest >= IN_FLIGHT_MAX
 
     def next(self) -> int:
         """Return the serial for a new request. `answered` must be called for it eventually, or the session fills up."""

@@ -28,7 +28,7 @@ class Attempt:
     manager: str = ""  # empty until the call is sent
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
 
-    def goes_to(self, manager: str) -> None:
+    def record_send(self, manager: str) -> None:
         """Record that the call is now being sent to `manager`."""
         self.manager, self.sent_at = manager, trio.current_time()
 
@@ -61,7 +61,7 @@ class Watchdog:
             await trio.sleep_until(min([attempt.check_at for attempt in self._attempts]))
             late = [attempt for attempt in self._attempts if attempt.check_at <= trio.current_time()]
             if late:
-                await self._finder.look()
+                await self._finder.search()
             for attempt in late:
                 attempt.check_at = trio.current_time() + POLL_INTERVAL_S
                 if self._cluster.term_seen > attempt.term or self._is_stranded(attempt):

@@ -18,7 +18,7 @@ import trio
 
 from swarmtui.client.errors import ClientError, Conflict, NoLeader, NoQuorum, Refused, Unknown
 from swarmtui.client.requests.coalescing import Coalescer
-from swarmtui.client.requests.leader_finder import FAULT_RULE, READ_FIRST, LeaderFinder
+from swarmtui.client.requests.leader_finder import CHECK_BEFORE_RETRY, FAULT_RULE, LeaderFinder
 from swarmtui.client.requests.sessions import Session
 from swarmtui.client.requests.write_watchdog import Watchdog
 from swarmtui.client.routing.connections import Connections
@@ -36,7 +36,7 @@ RETRY_FIRST_S = 0.01  # before the third attempt; the delay doubles for each fur
 RETRY_MAX_S = 0.5
 
 LEADER_CHANGED = Outcome(
-    Fate.UNKNOWN, rule=LOST, reason=f"sent to a manager that is no longer the leader; {READ_FIRST}"
+    Fate.UNKNOWN, rule=LOST, reason=f"sent to a manager that is no longer the leader; {CHECK_BEFORE_RETRY}"
 )
 
 
@@ -129,7 +129,7 @@ class Writes:
     async def _prepare(self) -> None:
         """Learn a recent log index, which a new session needs, and check for cancellation before a serial is taken."""
         if not self._cluster.index_seen:
-            await self._finder.look()
+            await self._finder.search()
         await trio.lowlevel.checkpoint_if_cancelled()
 
     def _new_write(self, transaction: Transaction | OnePut, timeout_s: float) -> _Write:
@@ -175,7 +175,7 @@ class Writes:
                 delay_s = min(RETRY_MAX_S, 2 * delay_s or RETRY_FIRST_S)
         except trio.Cancelled:
             for write in writes:
-                write.finish(Unknown(f"outcome unknown: the client was closed; {READ_FIRST}"))
+                write.finish(Unknown(f"outcome unknown: the client was closed; {CHECK_BEFORE_RETRY}"))
             raise
 
     async def _send_once(self, writes: list[_Write], timeout_s: float) -> list[_Write]:
@@ -184,7 +184,7 @@ class Writes:
         outcomes = (LEADER_CHANGED,) * len(writes)  # unless the call returns before the watchdog cancels it
         try:
             with self._watchdog.watch() as attempt:
-                outcomes = await self._finder.propose(call, attempt.goes_to)
+                outcomes = await self._finder.propose(call, attempt.record_send)
         except ClientError as error:
             # Nothing was sent this time, but an earlier attempt with an unknown outcome may still be applied.
             for write in writes:
@@ -215,7 +215,7 @@ class Writes:
 
     def _renew_session(self, write: _Write, refusal: Outcome, explanation: str) -> None:
         """Move a write whose session has expired to a new session, unless an earlier attempt may have been applied."""
-        write.session.over = True
+        write.session.is_expired = True
         if (unknown := write.last_unknown) is not None:
             write.finish(attrs.evolve(unknown, reason=f"{unknown.reason}; retried, but {explanation}"))
             return

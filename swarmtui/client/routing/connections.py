@@ -182,7 +182,7 @@ class Connections:
 
         A dial can take long when many clients connect at once, because a node handles handshakes one at a time.
         """
-        dialling = [link for node in self.manifest.managers if (link := self._roster.link(node.id)).is_dialled]
+        dialling = [link for node in self.manifest.managers if (link := self._roster.link(node.id)).is_dialling]
         reached = False
 
         async def reach(link: Link) -> None:

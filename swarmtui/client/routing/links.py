@@ -27,7 +27,7 @@ from swarmtui.wire.node_calls import (
 )
 from swarmtui.wire.rpc import Broken, Caller, CallRefused, NotSent
 
-PATIENCE_S = 2.0  # how long a call waits for a connection
+CONNECT_WAIT_S = 2.0  # how long a call waits for a connection
 DIAL_TIMEOUT_S = 30.0  # for the dial itself; a node admits a thousand simultaneous clients one at a time
 
 READS: tuple[type, ...] = (GetStatus, ListRecords, GetKey, GetKeys, Attest, LogRange, GetHost)
@@ -65,7 +65,7 @@ class Link:
         return self._caller is not None and self._caller.connection.ended is None
 
     @property
-    def is_dialled(self) -> bool:
+    def is_dialling(self) -> bool:
         """Whether a dial is in progress."""
         return self._dialling is not None
 
@@ -81,7 +81,7 @@ class Link:
         caller = self._caller
         return caller.connection.heard_at if caller is not None else -math.inf
 
-    async def caller(self, timeout_s: float = PATIENCE_S) -> Caller:
+    async def caller(self, timeout_s: float = CONNECT_WAIT_S) -> Caller:
         """Return the connection's caller, dialling first if necessary. Raises NotReached."""
         timeout_s = max(0.0, timeout_s)
         with trio.move_on_after(timeout_s):
@@ -113,7 +113,7 @@ class Link:
         deadline = trio.current_time() + timeout_s
         may_repeat = isinstance(call, READS)
         while True:
-            caller = await self.caller(min(PATIENCE_S, deadline - trio.current_time()))
+            caller = await self.caller(min(CONNECT_WAIT_S, deadline - trio.current_time()))
             try:
                 return await caller.call(call, deadline - trio.current_time())
             except CallRefused as error:

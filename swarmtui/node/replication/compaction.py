@@ -19,7 +19,7 @@ from typing import TypeVar
 from outcome import Outcome
 
 from swarmtui.node.replication.consensus import Consensus
-from swarmtui.node.replication.heap import give_back
+from swarmtui.node.replication.heap import trim_heap
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.manifest import RaftSettings
@@ -33,12 +33,12 @@ from swarmtui.store.snapshot import Frozen
 
 T = TypeVar("T")
 
-REST_MAX_S = 0.01
+THROTTLE_SLEEP_MAX_S = 0.01
 LOG_BYTES_MIN = 32 * 1024 * 1024
 LOG_BYTES_MAX = 64 * 1024 * 1024  # for a log of few, large transactions
-ENTRIES_AT_ONCE = 256  # freed in one slice
-GIVEN_BACK_BYTES = 32 * 1024 * 1024  # returned to the system at a time, which takes about 5 ms
-TURNS_SHARE = 0.5  # the managers' margins are spread over this share of the threshold
+ENTRIES_PER_SLICE = 256  # freed in one slice
+TRIM_AFTER_BYTES = 32 * 1024 * 1024  # returned to the system at a time, which takes about 5 ms
+STAGGER_SHARE = 0.5  # the managers' margins are spread over this share of the threshold
 
 
 class Compaction:
@@ -62,7 +62,7 @@ class Compaction:
         self._last_bytes = newest.size_bytes if newest else 0
         self._last_transactions = 0
         self._wakeup = Wakeup()
-        self._asked = False
+        self._requested = False
 
     def installed(self, mark: SnapshotMark) -> None:
         """Count towards the next snapshot from one that was received from the leader."""
@@ -82,51 +82,51 @@ class Compaction:
         due_bytes = max(LOG_BYTES_MIN if enough else LOG_BYTES_MAX, self._last_bytes)
         if log_bytes < due_bytes:
             return False  # the common case, which must be cheap because it runs for every entry
-        return log_bytes >= due_bytes * (1 + self._turn())
+        return log_bytes >= due_bytes * (1 + self._stagger_margin())
 
-    def _turn(self) -> float:
+    def _stagger_margin(self) -> float:
         """Return this manager's margin, as a share of the threshold."""
         core = self._consensus.core
         ids = sorted(core.members.ids)
-        return TURNS_SHARE * ids.index(core.node_id) / len(ids) if core.node_id in ids else 0.0
+        return STAGGER_SHARE * ids.index(core.node_id) / len(ids) if core.node_id in ids else 0.0
 
-    def ask(self) -> None:
+    def request_snapshot(self) -> None:
         """Request a snapshot even if none is due."""
-        self._asked = True
+        self._requested = True
         self._wakeup.ring()
 
-    def let_go(self, frozen: Frozen) -> None:
+    def release(self, frozen: Frozen) -> None:
         """Free a frozen state in the background, and return its memory to the system."""
-        self._worker.begin(_over, _forget, resting(frozen.release_incrementally()))
+        self._worker.begin(_ignore_result, _run_steps_and_trim, throttled(frozen.release_incrementally()))
 
-    def discarded(self, forgotten: list[Entry]) -> None:
+    def discarded(self, dropped: list[Entry]) -> None:
         """Free the disk space of discarded log segments and snapshots, and the dropped entries, in the background."""
-        self._worker.begin(_over, _carry_out, resting(self._snapshots.discarded.free()))
-        self._worker.begin(_over, _carry_out, resting(_forget_entries(forgotten)))
+        self._worker.begin(_ignore_result, _run_steps, throttled(self._snapshots.discarded.free()))
+        self._worker.begin(_ignore_result, _run_steps, throttled(_free_entries(dropped)))
 
     async def run(self) -> None:
         """Take snapshots when they are due or requested, until cancelled."""
         while True:
             await self._wakeup.heard()
             store = self._consensus.store
-            asked, self._asked = self._asked, False  # a request during the snapshot gets another one
-            if (asked or self._is_due(store.index)) and store.index > self._last_index:
-                await self._take()
+            requested, self._requested = self._requested, False  # a request during the snapshot gets another one
+            if (requested or self._is_due(store.index)) and store.index > self._last_index:
+                await self._take_snapshot()
 
-    async def _take(self) -> None:
+    async def _take_snapshot(self) -> None:
         store, core = self._consensus.store, self._consensus.core
         index, term = store.index, store.term
         self._last_transactions = self._consensus.transactions_applied
         configuration = core.configuration_at(index)
         frozen = store.freeze()
         try:
-            mark = await self._worker.run(self._snapshots.save, index, term, configuration, resting(frozen.chunks()))
+            mark = await self._worker.run(self._snapshots.save, index, term, configuration, throttled(frozen.chunks()))
         except DiskRefuses as refusal:
             self._last_index = index  # retry when the next one is due
             self._events.tell("raft", f"{refusal}; the log keeps growing until then", term=term, index=index)
             return
         finally:
-            self.let_go(frozen)
+            self.release(frozen)
         self._last_index, self._last_bytes = mark.index, mark.size_bytes
         self._consensus.feed(SnapshotTaken(mark))
         self._events.tell(
@@ -138,7 +138,7 @@ class Compaction:
         )
 
 
-def resting(steps: Iterator[T]) -> Iterator[T]:
+def throttled(steps: Iterator[T]) -> Iterator[T]:
     """Throttle work in a background thread: after each step, sleep for as long as the step computed.
 
     This leaves the GIL free at least half of the time. Otherwise the event loop could wait 5 ms for it after each
@@ -147,32 +147,32 @@ def resting(steps: Iterator[T]) -> Iterator[T]:
     worked_until = time.thread_time()
     for step in steps:
         yield step
-        time.sleep(min(time.thread_time() - worked_until, REST_MAX_S))
+        time.sleep(min(time.thread_time() - worked_until, THROTTLE_SLEEP_MAX_S))
         worked_until = time.thread_time()
 
 
-def _carry_out(steps: Iterator[None]) -> None:
+def _run_steps(steps: Iterator[None]) -> None:
     for _ in steps:
         continue
 
 
-def _forget(steps: Iterator[None]) -> None:
-    _carry_out(steps)
-    give_back()
+def _run_steps_and_trim(steps: Iterator[None]) -> None:
+    _run_steps(steps)
+    trim_heap()
 
 
-def _forget_entries(entries: list[Entry]) -> Iterator[None]:
+def _free_entries(entries: list[Entry]) -> Iterator[None]:
     """Free entries in slices from the end, trimming the heap as it goes, because one large trim would block."""
     freed_bytes = 0
     while entries:
-        freed_bytes += sum(len(entry.data) for entry in entries[-ENTRIES_AT_ONCE:])
-        del entries[-ENTRIES_AT_ONCE:]
-        if freed_bytes >= GIVEN_BACK_BYTES:
+        freed_bytes += sum(len(entry.data) for entry in entries[-ENTRIES_PER_SLICE:])
+        del entries[-ENTRIES_PER_SLICE:]
+        if freed_bytes >= TRIM_AFTER_BYTES:
             freed_bytes = 0
-            give_back()
+            trim_heap()
         yield
-    give_back()
+    trim_heap()
 
 
-def _over(result: Outcome[None]) -> None:
+def _ignore_result(result: Outcome[None]) -> None:
     """Ignore the result of background work."""

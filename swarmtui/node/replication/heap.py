@@ -11,7 +11,7 @@ import ctypes
 _malloc_trim = getattr(ctypes.CDLL(None), "malloc_trim", None)
 
 
-def give_back() -> None:
+def trim_heap() -> None:
     """Release free heap memory. Call this in a background thread.
 
     It releases the GIL but locks the heap, which delays allocations over 1 kB by at least 0.15 ms per MB released.

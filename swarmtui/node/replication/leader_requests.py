@@ -8,7 +8,7 @@ from swarmtui.raft.changes import Change
 from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.inputs import Input, MembersAsked, TransferAsked
 
-Told = Callable[[Refused | None], None]
+RequestCallback = Callable[[Refused | None], None]
 """Called with the refusal, or with None once the change is appended or the transfer has begun."""
 
 
@@ -17,25 +17,25 @@ class LeaderRequests:
 
     def __init__(self, feed: Callable[[Input], None]) -> None:
         self._feed = feed
-        self._waiting: dict[int, Told] = {}  # keyed by ticket
+        self._waiting: dict[int, RequestCallback] = {}  # keyed by ticket
         self._ticket = 0
 
-    def change_members(self, term: int, changes: tuple[Change, ...], told: Told) -> None:
-        self._feed(MembersAsked(self._wait(told), term, changes))
+    def change_members(self, term: int, changes: tuple[Change, ...], callback: RequestCallback) -> None:
+        self._feed(MembersAsked(self._new_ticket(callback), term, changes))
 
-    def transfer(self, target: str, told: Told) -> None:
+    def transfer(self, target: str, callback: RequestCallback) -> None:
         """Request a transfer to the member `target`, or to the most up-to-date one if it is ""."""
-        self._feed(TransferAsked(self._wait(told), target))
+        self._feed(TransferAsked(self._new_ticket(callback), target))
 
-    def _wait(self, told: Told) -> int:
+    def _new_ticket(self, callback: RequestCallback) -> int:
         self._ticket -= 1
-        self._waiting[self._ticket] = told
+        self._waiting[self._ticket] = callback
         return self._ticket
 
     def settle(self, effect: Accepted | Refused) -> bool:
         """Pass the core's response to its request. Return False if the ticket is not one of these."""
-        told = self._waiting.pop(effect.ticket, None)
-        if told is None:
+        callback = self._waiting.pop(effect.ticket, None)
+        if callback is None:
             return False
-        told(effect if isinstance(effect, Refused) else None)
+        callback(effect if isinstance(effect, Refused) else None)
         return True

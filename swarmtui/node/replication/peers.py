@@ -25,9 +25,9 @@ from swarmtui.wire.connection import Connection
 from swarmtui.wire.dial import DialFailed, HungUp, Refused
 
 REDIAL_FIRST_S = 0.02
-REDIAL_MOST_S = 0.5
+REDIAL_MAX_S = 0.5
 REDIAL_HUNG_UP_S = 0.001  # a dying process starts refusing within a few of these
-SAME_MOMENT_S = 0.5  # two connections within this time are a race; a later one means the peer restarted
+RACE_WINDOW_S = 0.5  # two connections within this time are a race; a later one means the peer restarted
 
 Dial = Callable[[str, str], Awaitable[Connection]]
 """Dials a node, given its ID and address. Raises Refused or DialFailed."""
@@ -42,7 +42,7 @@ class PeerEvents:
     refused: Callable[[str], None]  # the peer is disconnected and a dial was refused
 
 
-class Outgoing:
+class UnflushedConnections:
     """The connections that have queued Raft messages and are waiting for a flush."""
 
     def __init__(self) -> None:
@@ -64,8 +64,8 @@ class _Peer:
     dialled_here: bool = False
     since: float = 0.0
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
-    missing: Wakeup = attrs.field(factory=Wakeup)
-    is_kept: bool = False  # a task is running that redials this peer
+    redial: Wakeup = attrs.field(factory=Wakeup)
+    has_dial_task: bool = False  # a task is running that redials this peer
 
 
 class Peers:
@@ -81,7 +81,7 @@ class Peers:
         self._peers: dict[str, _Peer] = {}
         self._wanted: dict[str, str] = {}
         self._wants_changed = Wakeup()
-        self.outgoing = Outgoing()
+        self.outgoing = UnflushedConnections()
 
     # --------------------------------------------------------------------------------------------------- sending
 
@@ -127,12 +127,12 @@ class Peers:
         peer = self._peers.setdefault(node_id, _Peer(node_id, ""))
         now = trio.current_time()
         if peer.connection is not None:
-            race = now - peer.since < SAME_MOMENT_S
-            if race and self._kept(node_id, peer.dialled_here) and not self._kept(node_id, dialled_here):
+            race = now - peer.since < RACE_WINDOW_S
+            if race and self._wins_race(node_id, peer.dialled_here) and not self._wins_race(node_id, dialled_here):
                 await connection.aclose("these nodes are already connected")
                 return
             peer.scope.cancel()
-            self._lose(peer)
+            self._disconnect(peer)
         scope = trio.CancelScope()
         peer.connection, peer.dialled_here, peer.since, peer.scope = connection, dialled_here, now, scope
         self._events.connected(node_id)
@@ -141,25 +141,25 @@ class Peers:
                 await self._serve(connection)
         finally:
             if peer.connection is connection:
-                self._lose(peer)
-                peer.missing.ring()
+                self._disconnect(peer)
+                peer.redial.ring()
 
-    def _lose(self, peer: _Peer) -> None:
+    def _disconnect(self, peer: _Peer) -> None:
         peer.connection = None
         self._events.disconnected(peer.node_id)
 
-    def _kept(self, peer_id: str, dialled_here: bool) -> bool:
+    def _wins_race(self, peer_id: str, dialled_here: bool) -> bool:
         """Whether a connection in this direction wins a dial race: the one dialled by the lower node ID does."""
         return dialled_here == (self._node_id < peer_id)
 
-    def want(self, members: Mapping[str, str]) -> None:
+    def set_wanted(self, members: Mapping[str, str]) -> None:
         """Set the peers to keep dialling, as addresses by node ID."""
         wanted = {node_id: address for node_id, address in members.items() if node_id != self._node_id}
         if wanted != self._wanted:
             self._wanted = wanted
             self._wants_changed.ring()
 
-    def part(self) -> None:
+    def close_all(self) -> None:
         """Close every connection, so that the new ones use this node's current certificate."""
         for peer in self._peers.values():
             if peer.connection is not None:
@@ -173,22 +173,22 @@ class Peers:
                     peer = self._peers.setdefault(node_id, _Peer(node_id, address))
                     if peer.address != address:
                         peer.address = address
-                        peer.missing.ring()
-                    if not peer.is_kept:
-                        peer.is_kept = True
-                        nursery.start_soon(self._keep, peer)
+                        peer.redial.ring()
+                    if not peer.has_dial_task:
+                        peer.has_dial_task = True
+                        nursery.start_soon(self._keep_dialling, peer)
                 await self._wants_changed.heard()
 
-    async def _keep(self, peer: _Peer) -> None:
+    async def _keep_dialling(self, peer: _Peer) -> None:
         """Redial a peer with exponential backoff whenever it is disconnected, until it is no longer wanted."""
         pause_s = REDIAL_FIRST_S
         while True:
             if peer.connection is not None:
-                await peer.missing.heard()
+                await peer.redial.heard()
                 pause_s = REDIAL_FIRST_S
                 continue
             if peer.node_id not in self._wanted:
-                peer.is_kept = False
+                peer.has_dial_task = False
                 return
             try:
                 connection = await self._dial(peer.node_id, peer.address)
@@ -208,5 +208,5 @@ class Peers:
                     await trio.sleep(REDIAL_FIRST_S)  # the connection ended at once; avoid a tight loop
                 continue
             with trio.move_on_after(pause_s):
-                await peer.missing.heard()
-            pause_s = min(2 * pause_s, REDIAL_MOST_S)
+                await peer.redial.heard()
+            pause_s = min(2 * pause_s, REDIAL_MAX_S)

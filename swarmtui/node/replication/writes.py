@@ -17,7 +17,7 @@ from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, Outcome, Prop
 from swarmtui.wire.rules import LOST, NO_LEADER, NO_QUORUM, NOT_LEADER, TRANSFER, WRONG_TERM
 
 ELECTION_TIMEOUTS_MAX = 2  # how long a write waits for a leader
-LOOK_AGAIN_S = 0.005  # before retrying a leader that is unreachable or refusing; a new leader ends the wait
+RETRY_INTERVAL_S = 0.005  # before retrying a leader that is unreachable or refusing; a new leader ends the wait
 LOST_LEADER_S = 0.1  # how long to wait for a new leader after a client reports the current one as dead
 # After these refusals nothing was appended, so the write can be retried with the next leader.
 RETRY_RULES = frozenset({NOT_LEADER, WRONG_TERM, TRANSFER})
@@ -50,43 +50,43 @@ class Writes:
         self._consensus = consensus
         self._forward = forward
         self._reachable = reachable
-        self._patience_s = ELECTION_TIMEOUTS_MAX * election_timeout_s
+        self._leader_timeout_s = ELECTION_TIMEOUTS_MAX * election_timeout_s
 
     async def propose(self, call: Propose) -> Proposed:
         """Get the call's transactions into the leader's log, and return their outcomes."""
         timeout_s = min(call.timeout_s, PROPOSAL_TIMEOUT_MAX_S)
         deadline = NODE_CLOCK.now() + timeout_s
-        give_up = min(deadline, NODE_CLOCK.now() + self._patience_s)
+        leader_deadline = min(deadline, NODE_CLOCK.now() + self._leader_timeout_s)
         reason = ""
         while True:
             left_s = deadline - NODE_CLOCK.now()
-            await self._let_lost_leader_go(call)
-            outcomes = await self._once(call, left_s)
+            await self._wait_out_lost_leader(call)
+            outcomes = await self._attempt(call, left_s)
             if isinstance(outcomes, tuple):
                 return Proposed(outcomes)
             reason = outcomes or reason
-            if NODE_CLOCK.now() >= give_up or call.forwarded:
-                return Proposed((self._refusal(reason),) * call.count)
+            if NODE_CLOCK.now() >= leader_deadline or call.forwarded:
+                return Proposed((self._no_leader_outcome(reason),) * call.count)
             with NODE_CLOCK.move_on_at(
-                give_up if not self._consensus.leadership[0] else NODE_CLOCK.now() + LOOK_AGAIN_S
+                leader_deadline if not self._consensus.leadership[0] else NODE_CLOCK.now() + RETRY_INTERVAL_S
             ):
                 await self._consensus.leadership_changed()
 
-    async def _let_lost_leader_go(self, call: Propose) -> None:
+    async def _wait_out_lost_leader(self, call: Propose) -> None:
         """If the client saw the leader die before this node did, wait briefly for the leader to change."""
         if call.lost and call.lost != self._node_id:
             with trio.move_on_after(LOST_LEADER_S):
                 while self._consensus.leadership[0] == call.lost:
                     await self._consensus.leadership_changed()
 
-    async def _once(self, call: Propose, left_s: float) -> tuple[Outcome, ...] | str:
+    async def _attempt(self, call: Propose, left_s: float) -> tuple[Outcome, ...] | str:
         """Propose or forward the call once. Return its outcomes, or a string with the reason if it should be
         retried.
         """
         leader, term = self._consensus.leadership
         if leader == self._node_id:
             outcomes = await self._consensus.proposals.submit_encoded(call.bundle, term, left_s)
-            return self._or_retry(self._with_arithmetic(outcomes))
+            return self._outcomes_or_retry_reason(self._with_quorum_counts(outcomes))
         if call.forwarded or not leader:
             return "no leader is known"
         try:
@@ -102,36 +102,36 @@ class Writes:
                 reason=f"sent to the leader, but {error}; check whether it was applied before retrying",
             )
             return (unknown,) * call.count
-        return self._or_retry(answer.outcomes)
+        return self._outcomes_or_retry_reason(answer.outcomes)
 
     @staticmethod
-    def _or_retry(outcomes: tuple[Outcome, ...]) -> tuple[Outcome, ...] | str:
+    def _outcomes_or_retry_reason(outcomes: tuple[Outcome, ...]) -> tuple[Outcome, ...] | str:
         """Return the reason for the refusal if the whole call should be retried, otherwise the outcomes."""
         if outcomes and all(outcome.fate is Fate.REFUSED and outcome.rule in RETRY_RULES for outcome in outcomes):
             return outcomes[0].reason
         return outcomes
 
-    def _with_arithmetic(self, outcomes: tuple[Outcome, ...]) -> tuple[Outcome, ...]:
+    def _with_quorum_counts(self, outcomes: tuple[Outcome, ...]) -> tuple[Outcome, ...]:
         """Add the counts of reachable and needed managers to a leader's no-quorum refusals."""
         if outcomes[0].rule != NO_QUORUM:  # this refusal applies to a whole call
             return outcomes
         status = self._consensus.status()
-        found = self._no_quorum(len(set(self._reachable()) & set(status.configuration.voter_ids)))
+        found = self._no_quorum_outcome(len(set(self._reachable()) & set(status.configuration.voter_ids)))
         return tuple([found if outcome.rule == NO_QUORUM else outcome for outcome in outcomes])
 
-    def _no_quorum(self, reachable: int) -> Outcome:
+    def _no_quorum_outcome(self, reachable: int) -> Outcome:
         voters = len(self._consensus.status().configuration.voters)
         needed = voters // 2 + 1
         text = f"no quorum: {reachable} of {voters} managers reachable, {needed} needed"
         return Outcome(Fate.REFUSED, rule=NO_QUORUM, reason=text, reachable=reachable, needed=needed, voters=voters)
 
-    def _refusal(self, reason: str) -> Outcome:
+    def _no_leader_outcome(self, reason: str) -> Outcome:
         """Return the refusal for a write that found no leader: either there is no quorum, or an election is running."""
         configuration = self._consensus.status().configuration
         voters = len(configuration.voters)
         needed = voters // 2 + 1
         reachable = len(set(self._reachable()) & set(configuration.voter_ids))
         if reachable < needed:
-            return self._no_quorum(reachable)
+            return self._no_quorum_outcome(reachable)
         text = f"no leader yet ({reason}): {reachable} of {voters} managers reachable, an election is in progress; try again"
         return Outcome(Fate.REFUSED, rule=NO_LEADER, reason=text, reachable=reachable, needed=needed, voters=voters)

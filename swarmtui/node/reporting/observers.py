@@ -57,14 +57,14 @@ class Observers:
         self._event_marks: dict[int, Mark] = {}  # keyed by the event's sequence number
         self._last_checked_seq = 0
 
-    def manage(self, status: Callable[[], Status | None], store: Store | None) -> None:
+    def set_manager(self, status: Callable[[], Status | None], store: Store | None) -> None:
         """Switch to a manager's status and store, or to None when the node becomes a worker."""
         self._status, self._store = status, store
-        self.moved()
+        self.status_changed()
         for wakeup in self._watchers:
             wakeup.ring()
 
-    def moved(self) -> None:
+    def status_changed(self) -> None:
         """Wake the observers after a possible change of the Raft status, and save a mark if an event needs one."""
         if self._last_checked_seq != self._events.seq:
             if seq := self._events.first_of(MARKED_KINDS, self._last_checked_seq):
@@ -105,8 +105,8 @@ class Observers:
 
     async def observe(self, call: Observe) -> AsyncIterator[Mark | Event]:
         """Yield events and marks until closed or, without `follow`, until the buffered events are sent."""
-        wakeup, moved = Wakeup(), Wakeup()
-        ring_moved = self._ring_both(wakeup, moved)
+        wakeup, status_changed = Wakeup(), Wakeup()
+        ring_moved = self._ring_both(wakeup, status_changed)
         self._events.listen(wakeup.ring)
         if call.marks:
             self._mark_listeners.add(ring_moved)
@@ -129,11 +129,11 @@ class Observers:
                     mark = self.mark(mark)
                     yield mark
                     mark_due = trio.current_time() + IDLE_MARK_INTERVAL_S
-                    moved.clear()
+                    status_changed.clear()
                     await trio.sleep(MARK_INTERVAL_S)
                 with trio.move_on_at(mark_due):
                     await wakeup.heard()
-                if moved.rung:
+                if status_changed.rung:
                     mark_due = trio.current_time()
         finally:
             self._events.unlisten(wakeup.ring)
