@@ -272,7 +272,8 @@ class Agent:
         """Start, stop and drop tasks as the leader's assignment says, unless the assignment is stale."""
         if self._fence.is_stale(assignment.term, assignment.index):
             term, index = self.last_applied
-            text = f"ignored stale assignment (term {assignment.term} index {assignment.index}): already applied term {term} index {index}"
+            stale = f"term {assignment.term} index {assignment.index}"
+            text = f"ignored stale assignment ({stale}): already applied term {term} index {index}"
             self._narrate("refused", text, object=self._node.id)
             return
         try:

@@ -28,7 +28,7 @@ import attrs
 import trio
 
 from swarmtui.agent.health import HealthState, TaskHealth
-from swarmtui.agent.task.executor import Executor, Exit, OnProgress, TaskAction, TaskFailed, TaskRejected, Workload
+from swarmtui.agent.task.executor import Executor, Exit, TaskAction, TaskFailed, TaskRejected, Workload
 from swarmtui.agent.task.volume_claims import VolumeClaims, WritableVolume
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.objects.compose_containers import follows_compose
@@ -145,7 +145,7 @@ class TaskRunner:
             return
         self._set_state(TaskState.ACCEPTED)
         self._set_state(TaskState.PREPARING)
-        self._workload = await self._prepare(self._executor.prepare, self.task, self._addresses())
+        self._workload = await self._prepare()
         if self._workload is not None:
             for note in self._workload.notes:
                 self._warn(self.task, note)
@@ -298,13 +298,9 @@ class TaskRunner:
         while not condition():
             await self._changed.wait()
 
-    async def _prepare(
-        self,
-        prepare: Callable[[Task, Mapping[str, str], OnProgress], Awaitable[Workload]],
-        task: Task,
-        addresses: Mapping[str, str],
-    ) -> Workload | None:
+    async def _prepare(self) -> Workload | None:
         """Fetch the secrets and prepare the task. Return None if the task is shut down in the meantime."""
+        addresses = self._addresses()
         workload: Workload | None = None
         rejected: TaskRejected | None = None
 
@@ -316,8 +312,8 @@ class TaskRunner:
             nursery.start_soon(cancel_on_shutdown, nursery.cancel_scope)
             try:
                 if self._secrets is not None:
-                    await self._secrets.install(task)
-                workload = await prepare(task, addresses, self._on_progress)
+                    await self._secrets.install(self.task)
+                workload = await self._executor.prepare(self.task, addresses, self._on_progress)
             except TaskRejected as error:
                 rejected = error
             nursery.cancel_scope.cancel()

@@ -22,7 +22,8 @@ def check_name(text: str, what: str = "name") -> str:
     """Validate a name that must be usable as a DNS label."""
     if not _NAME.fullmatch(text) or len(text) > NAME_LENGTH_MAX:
         raise ValueError(
-            f"invalid {what} {text!r}: expected at most {NAME_LENGTH_MAX} letters, digits, - and _, starting and ending with a letter or digit"
+            f"invalid {what} {text!r}: expected at most {NAME_LENGTH_MAX} letters, digits, - and _, "
+            "starting and ending with a letter or digit"
         )
     return text
 
@@ -30,7 +31,8 @@ def check_name(text: str, what: str = "name") -> str:
 def check_service_name(text: str) -> str:
     if len(text) > NAME_LENGTH_MAX or not SERVICE_NAME.fullmatch(text):
         raise ValueError(
-            f"invalid service name {text!r}: expected at most {NAME_LENGTH_MAX} letters, digits, dots, _ and -, not starting with -"
+            f"invalid service name {text!r}: expected at most {NAME_LENGTH_MAX} letters, digits, dots, _ and -, "
+            "not starting with -"
         )
     return text
 

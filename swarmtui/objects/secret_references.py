@@ -37,7 +37,8 @@ def check_value_name(name: str) -> str:
     """Validate the name of a secret or config. Raises ValueError."""
     if len(name) > NAME_LENGTH_MAX or not NAME.fullmatch(name):
         raise ValueError(
-            f"invalid name {name!r}: expected 1 to {NAME_LENGTH_MAX} letters, digits, dots, - and _, starting and ending with a letter or digit"
+            f"invalid name {name!r}: expected 1 to {NAME_LENGTH_MAX} letters, digits, dots, - and _, "
+            "starting and ending with a letter or digit"
         )
     return name
 

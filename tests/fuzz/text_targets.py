@@ -81,9 +81,11 @@ def _project(name: str, text: str) -> None:
 def compose_file_seeds() -> list[bytes]:
     return [
         b"include: [{path: lib.yaml, env_file: a.env}]\nservices: {web: {command: serve $PORT, ports: [80, 81:81]}}\n",
-        b"x-a: &a {environment: {A: 1, B: }}\nservices:\n  web: {<<: *a, command: x, extends: {service: db, file: b.yaml}}\n"
+        b"x-a: &a {environment: {A: 1, B: }}\nservices:\n"
+        b"  web: {<<: *a, command: x, extends: {service: db, file: b.yaml}}\n"
         b"  db: {command: [a, b], profiles: [p], depends_on: {web: {required: false}}, env_file: c.env}\n",
-        b"name: x\nx-swarmtui: {managers: 3}\nservices:\n  web:\n    image: x\n    x-swarmtui: {command: y}\n    restart: no\n",
+        b"name: x\nx-swarmtui: {managers: 3}\nservices:\n"
+        b"  web:\n    image: x\n    x-swarmtui: {command: y}\n    restart: no\n",
     ]
 
 

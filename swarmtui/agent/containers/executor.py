@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import functools
 import secrets
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 import attrs
@@ -56,15 +56,15 @@ class ContainerExecutor:
         reference, image_id, image = await retry_while_engine_down(
             engine, on_progress, functools.partial(self._resolve_image, engine, task, on_progress)
         )
-        taken: list[int] = []
+        ports = self._choose_ports(task)
+        release = functools.partial(self._release, ports)
         try:
-            ports = self._choose_ports(task, taken)
             config = make_config(task, self._env, self._run, ports, image)
             set_image(config, reference)
             add_secrets(config, task, directory.path, image)
             add_slot_volumes(config, task, self._env, image)
         except BaseException:
-            self._release(taken)
+            release()
             raise
         plan = ContainerPlan(
             task,
@@ -83,7 +83,7 @@ class ContainerExecutor:
             self._launcher,
             self._env,
             on_progress,
-            functools.partial(self._release, taken),
+            release,
             self._stopped,
         )
 
@@ -127,20 +127,22 @@ class ContainerExecutor:
                 raise TaskRejected(str(error)) from None
         return self._engine
 
-    def _choose_ports(self, task: Task, taken: list[int]) -> tuple[PortConfig, ...]:
+    def _choose_ports(self, task: Task) -> tuple[PortConfig, ...]:
         """Allocate a host port for each container port that the cluster's host process forwards to."""
         found: dict[int, PortConfig] = {}
-        for port in task.ports:
-            if port.publish_mode is not PublishMode.HOST and port.target_port not in found:
-                number = self._ports.take(f"{task.id}{len(found)}", 0 if found else task.port_hint)
-                taken.append(number)
-                found[port.target_port] = PortConfig(number, port.target_port, publish_mode=PublishMode.HOST)
+        try:
+            for port in task.ports:
+                if port.publish_mode is not PublishMode.HOST and port.target_port not in found:
+                    number = self._ports.take(f"{task.id}{len(found)}", 0 if found else task.port_hint)
+                    found[port.target_port] = PortConfig(number, port.target_port, publish_mode=PublishMode.HOST)
+        except BaseException:
+            self._release(found.values())
+            raise
         return tuple(found.values())
 
-    def _release(self, taken: list[int]) -> None:
-        for port in taken:
-            self._ports.release(port)
-        taken.clear()
+    def _release(self, ports: Iterable[PortConfig]) -> None:
+        for port in ports:
+            self._ports.release(port.published_port)
 
     async def remove(self, task_id: str) -> None:
         """Remove the task's stopped container, if it was kept."""

@@ -13,14 +13,13 @@ import contextlib
 import os
 import signal as signals
 import tempfile
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, TypeVar
 
 import attrs
 import trio
 
 from swarmtui.agent.containers.cleanup import record_engine, register_removal
-from swarmtui.agent.containers.hooks import run_hooks
 from swarmtui.agent.containers.naming import take_name
 from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
@@ -37,7 +36,7 @@ from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.specs import HealthConfig, PortConfig
+from swarmtui.objects.specs import HealthConfig, Hook, PortConfig
 from swarmtui.objects.synced_files import outside_binds, pack, read_synced
 from swarmtui.util.threads import run_in_thread
 
@@ -49,6 +48,7 @@ REMOVE_LIMIT_S = 10.0
 SHUTDOWN_LIMIT_S = 15.0  # how long an engine that shuts down waits for its containers
 RESTART_LIMIT_S = 2.0  # between the stop and the start of a `docker restart` that sends no stop signal
 RESTART_POLL_S = 0.2
+HOOK_LIMIT_S = 300.0  # A limit is needed because a task cannot be stopped while it starts.
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # Linux's numbers, which engines use on every platform
 KILLED_CODES = (137, 143, 255)  # SIGKILL, SIGTERM, and an engine's code after its machine went down
 CANNOT_RUN = 125  # the exit code of `docker run` in this case
@@ -105,9 +105,7 @@ class ContainerWorkload:
         self._reused: ReusedContainer | None = None
         self._id = ""
         self._recording: Child | None = None
-        self._pipes: dict[
-            int, trio.lowlevel.FdStream
-        ] = {}  # keyed by the engine's stream number: 1 is stdout, 2 is stderr
+        self._pipes: dict[int, trio.lowlevel.FdStream] = {}  # 1 is stdout and 2 is stderr, as in the engine
         self._output: Output | None = None
         self._networking = Networking()
         self._failure = ""  # why this class stopped the container on its own
@@ -198,7 +196,7 @@ class ContainerWorkload:
             await self._networking.connect(self._engine, self._id)
             await self._copy_synced()
             await self._engine.start(self._id)
-            await run_hooks(self._engine, self._id, "post_start", self._plan.task.spec.container_spec.post_start)
+            await _run_hooks(self._engine, self._id, "post_start", self._plan.task.spec.container_spec.post_start)
         self._interrupted = False
 
     async def _has_finished(self, state: dict[str, Any] | None) -> bool:
@@ -407,7 +405,7 @@ class ContainerWorkload:
         with trio.move_on_after(spec.stop_grace_period_ns / SECOND_NS):
             try:
                 self._stop_requested = True  # The hook itself may make the container exit.
-                await run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
+                await _run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
             except (EngineAway, EngineRefused) as error:
                 self._on_progress(f"stopping anyway: {error}")
         for action, limit_s in (
@@ -446,3 +444,17 @@ class ContainerWorkload:
 
     def release(self) -> None:
         self._release()
+
+
+async def _run_hooks(engine: Engine, container: str, key: str, hooks: Iterable[Hook]) -> None:
+    """Run `post_start` or `pre_stop` commands in the container. Raises EngineRefused and EngineAway."""
+    for hook in hooks:
+        settings = {"User": hook.user, "Privileged": hook.privileged, "WorkingDir": hook.dir, "Env": list(hook.env)}
+        program = await engine.create_exec(container, hook.command, settings)
+        with trio.move_on_after(HOOK_LIMIT_S) as limit:
+            last_line = await engine.run_exec(program)
+        if limit.cancelled_caught:
+            raise EngineRefused(500, f"{key} hook {hook.command[0]} timed out after {HOOK_LIMIT_S:g} s")
+        if code := await engine.exec_exit_code(program):
+            text = f"{key} hook {hook.command[0]} exited with code {code}: {last_line}"
+            raise EngineRefused(500, text.removesuffix(": "))

@@ -10,11 +10,11 @@ import binascii
 import codecs
 import contextlib
 import os
+import re
 import time
 from itertools import islice
 from json.encoder import encode_basestring_ascii as quote  # implemented in C where available
 
-from swarmtui.agent.launcher.error_line import error_line
 from swarmtui.util.screen_text import one_line
 
 TYPE_CHECKING = False
@@ -32,6 +32,17 @@ FLUSH_AFTER_S = 1.0  # how long an unfinished line, such as a prompt, waits befo
 LAST_LINE_CHARACTERS_MAX = 200
 ERROR_LINES_KEPT = 60  # enough to reach the message above a stack trace
 PARTIAL = ',"partial":true'
+
+# Pairs of patterns: the last line of a trace or footer, and the message before it. Compiled only when a task exits.
+_ENDINGS = (
+    # Node.js and Java
+    (r"Node\.js v\d|\s+at \S.*(:\d+|\))$|\s+\.\.\. \d+ (more|common)", r"(Caused by: )?[\w.$]*(Error|Exception)\b"),
+    (r"npm (error|ERR!) A complete log", r"npm (error|ERR!) (Missing script|code )"),
+    (r"\s+\^$|(DETAIL|HINT|CONTEXT): |\s+Is the server running", r"(?i).*\b(error|fatal): "),  # psql
+    (r"\s+\S+\.go:\d+|exit status 2$", r"panic: |fatal error: "),  # Go
+    (r"\s+from \S.*:\d+", r"\S.*:\d+:in "),  # Ruby
+    (r"note: run with `RUST_BACKTRACE", r""),
+)
 
 
 class Recorder:
@@ -63,7 +74,7 @@ class Recorder:
 
     @property
     def last_error_line(self) -> str:
-        return error_line(self._error_lines)
+        return _pick_error_line(self._error_lines)
 
     @property
     def unfinished(self) -> bytes:
@@ -209,3 +220,12 @@ def _split_long_line(line: bytes) -> list[tuple[bytes, bool]]:
         pieces.append((line[:end], True))
         line = line[end:]
     return [*pieces, (line, False)]
+
+
+def _pick_error_line(lines: list[str]) -> str:
+    """Return the last of `lines`, or the message before it if it ends a stack trace or a footer."""
+    *before, last = lines or [""]
+    for ending, message in _ENDINGS if before else ():
+        if re.match(ending, last):
+            return next((line for line in reversed(before) if re.match(message, line)), last).strip()
+    return last.strip()

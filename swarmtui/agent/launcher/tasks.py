@@ -227,7 +227,10 @@ class Tasks:
         """Record a hint if the program daemonized itself, because its successful exit would otherwise be puzzling."""
         daemons = [one.pid for one in left if one.group != running.root.pid]
         if daemons and running.status == 0 and not running.stop_signal and not running.reason:
-            running.reason = f"{_format_pids(daemons)} went into the background and stopped with the task; run the program in the foreground"
+            running.reason = (
+                f"{_format_pids(daemons)} went into the background and stopped with the task; "
+                "run the program in the foreground"
+            )
 
     def _give_up(self, running: RunningTask, unkillable: list[int], stuck: list[int]) -> None:
         """Stop waiting for processes that cannot be killed, and keep them from being attributed to another task."""

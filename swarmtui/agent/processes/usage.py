@@ -26,13 +26,12 @@ class Usage:
     read_bytes: int = 0
     written_bytes: int = 0
     processes: int = 0
+    network_bytes: tuple[int, int] | None = None  # (received, sent); None for processes
 
     def cpu_percent(self, before: Usage) -> float:
         """Return the CPU usage since an earlier sample, where 100 is one core."""
         seconds = self.at - before.at
         return max(0.0, 100 * (self.cpu_s - before.cpu_s) / seconds) if seconds > 0 else 0.0
-
-    network_bytes: tuple[int, int] | None = None  # (received, sent); None for processes
 
 
 def memory_bytes_of_machine() -> int:

@@ -51,7 +51,8 @@ async def check_http(connect: Connect, address: str) -> str:
         stream, port = await connect(0 if is_path else _port_number(named or "80"))
     except NotConnected as error:
         return str(error)
-    request = f"GET {path} HTTP/1.1\r\nHost: {host}:{port}\r\nUser-Agent: swarmtui\r\nAccept: */*\r\nConnection: close\r\n\r\n"
+    headers = f"Host: {host}:{port}\r\nUser-Agent: swarmtui\r\nAccept: */*\r\nConnection: close\r\n"
+    request = f"GET {path} HTTP/1.1\r\n{headers}\r\n"
     async with stream:
         try:
             await stream.send_all(request.encode())

@@ -80,8 +80,8 @@ def test_the_interpreters_directory_comes_last_in_path(tmp_path: Path) -> None:
 
 def test_templates_are_filled_in_as_docker_does(tmp_path: Path) -> None:
     text = (
-        "{{.Service.ID}} {{.Service.Name}} {{.Node.ID}} {{ .Node.Hostname }} {{.Task.ID}} {{.Task.Name}} {{.Task.Slot}} "
-        '{{.Task.Port}} {{index .Service.Labels "tier"}} {{add 4999 .Task.Slot}} {{"{{"}}.Task.Slot}}'
+        "{{.Service.ID}} {{.Service.Name}} {{.Node.ID}} {{ .Node.Hostname }} {{.Task.ID}} {{.Task.Name}} "
+        '{{.Task.Slot}} {{.Task.Port}} {{index .Service.Labels "tier"}} {{add 4999 .Task.Slot}} {{"{{"}}.Task.Slot}}'
     )
     argv = make(task_of("echo", text, labels={"tier": "front"}), surroundings(tmp_path), port=20_001).argv
     assert argv[1] == "s1 web node1 n1 t1 web.1.t1 1 20001 front 5000 {{.Task.Slot}}"
