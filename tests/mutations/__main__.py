@@ -1,9 +1,8 @@
-"""`python -m tests.mutations [NAME…] [--list]`: plant known bugs, one at a time, and show which test turns red.
+"""`python -m tests.mutations [NAME…] [--list]`: plant known bugs, one at a time, and show which test fails.
 
-Each bug is planted in a temporary copy of the package and its tests, so nothing here is touched. First the same tests run
-without any bug: they must be green, so that what turns red later is red because of its bug. Tables are the modules
-`*_mutations.py` beside this file, one per room and one of the scenarios of docs/internals/raft-tests.md, which name the one test that must
-turn red; each has a tuple MUTATIONS. Exit code 1 if a bug went unnoticed.
+Each bug is planted in a temporary copy of the package and its tests. The tests first run without any bug and must pass,
+so that a later failure is due to the bug. The bugs are listed in the `MUTATIONS` tuple of each `*_mutations.py` module.
+The exit code is 1 if a bug goes unnoticed.
 """
 
 from __future__ import annotations
@@ -31,11 +30,11 @@ COPIED = ("swarmtui", "tests", "docs", "pyproject.toml", "cluster.toml", "themes
 TEST_TIMEOUT_S = 180
 BASELINE_TIMEOUT_S = 1800
 SIMULATION = {"SWARMTUI_SIM_SEED": str(ATTESTED_FROM), "SWARMTUI_SIM_SEEDS": "2000", "SWARMTUI_SIM_SECONDS": "150"}
-"""The same runs every time, of the newest kind: those before know no older directory that is put back."""
+"""Fixed seeds for repeatable runs. Lower seeds do not simulate restored directories."""
 
 
 def load() -> list[Mutation]:
-    """Every mutation of every table, by name of the table, then in its order."""
+    """Return all mutations, ordered by module name and then by position."""
     found: list[Mutation] = []
     for path in sorted(HERE.glob("*_mutations.py")):
         if not path.name.startswith("test_"):
@@ -44,18 +43,18 @@ def load() -> list[Mutation]:
 
 
 def plant(mutation: Mutation, root: Path) -> None:
-    """Replace the text in the copy; it must be there exactly once."""
+    """Apply the mutation to the copy. Its old text must occur exactly once."""
     path = root / mutation.file
     text = path.read_text()
     if text.count(mutation.old) != 1:
         raise SystemExit(f"{mutation.name}: its text occurs {text.count(mutation.old)} times in {mutation.file}")
     path.write_text(text.replace(mutation.old, mutation.new))
-    Path(cache_from_source(str(path))).unlink(missing_ok=True)  # the last bug's may have the same size and second
+    Path(cache_from_source(str(path))).unlink(missing_ok=True)  # the stale bytecode may match in size and timestamp
 
 
 @contextmanager
 def copied() -> Iterator[Path]:
-    """A copy of everything that the tests need, for as long as it is wanted."""
+    """Copy everything that the tests need into a temporary directory."""
     with tempfile.TemporaryDirectory(prefix="swarmtui-mutation-") as directory:
         copy = Path(directory)
         for name in COPIED:
@@ -68,24 +67,24 @@ def copied() -> Iterator[Path]:
 
 
 def red_test(mutation: Mutation, copy: Path) -> str | None:
-    """The first test that turns red with this bug, with its reason; None if all stay green."""
+    """Return the first test that fails with this bug, and its reason, or None if all pass."""
     plant(mutation, copy)
     try:
-        # One at a time, in the table's order: pytest would run the simulator, which is slow, first.
+        # Run them in the listed order, because pytest would run the slow simulator first.
         return next(filter(None, (first_failure(copy, (test,)) for test in mutation.tests)), None)
     finally:
         shutil.copy2(ROOT / mutation.file, copy / mutation.file)
 
 
 def red_without_a_bug(mutations: list[Mutation], copy: Path) -> str | None:
-    """The first of all their tests that is red anyway; None if all are green."""
+    """Return the first of the mutations' tests that fails without any bug, or None."""
     tests = {test for mutation in mutations for test in mutation.tests}
     outermost = [test for test in sorted(tests) if not any(test.startswith((f"{one}/", f"{one}::")) for one in tests)]
     return first_failure(copy, tuple(outermost), BASELINE_TIMEOUT_S)
 
 
 def first_failure(root: Path, tests: tuple[str, ...], timeout_s: float = TEST_TIMEOUT_S) -> str | None:
-    """Run these tests there, up to the first failure."""
+    """Run the tests in `root` and return the first failure, if any."""
     environment = os.environ | SIMULATION | {"PYTHONPATH": str(root), "COLUMNS": "400"}
     command = [sys.executable, "-m", "pytest", "-x", "-q", "--tb=short", "-m", "", "-p", "no:cacheprovider", *tests]
     try:

@@ -1,4 +1,4 @@
-"""Bugs that were planted one by one to see whether anything notices, and that nothing but `test_raft_guards` did."""
+"""Bugs that only tests/raft/test_guards.py detects."""
 
 from __future__ import annotations
 

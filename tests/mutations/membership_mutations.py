@@ -1,4 +1,4 @@
-"""Bugs of changing members, each of which some implementation once had, or which the guards of ours are there for."""
+"""Bugs in membership changes, taken from other implementations or aimed at our own guards."""
 
 from __future__ import annotations
 

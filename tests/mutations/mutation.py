@@ -1,4 +1,4 @@
-"""What a planted bug is: one replacement of source text, and the tests of which at least one must turn red."""
+"""A planted bug: one replacement of source text, and the tests of which at least one must fail."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import attrs
 
 @attrs.frozen(kw_only=True)
 class Mutation:
-    """`old` occurs exactly once in `file`. `rule` says, in words, which safety rule the bug breaks."""
+    """`old` occurs exactly once in `file`. `rule` describes the safety rule that the bug breaks."""
 
     name: str
     rule: str

@@ -1,4 +1,4 @@
-"""Bugs of consensus, each of which some implementation once had (reference: the issues named in swarmtui/raft)."""
+"""Consensus bugs that other implementations have had. The comments in swarmtui/raft cite their issues."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The bugs that scenarios of docs/internals/raft-tests.md guard against: each turns exactly the tests of its own number red."""
+"""The bugs that the scenarios of docs/internals/raft-tests.md guard against. Each fails the tests of its own number."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
-"""Bugs that the simulator alone has to find: each test is its run over seeds, fresh ones or a few that are made for the rule.
+"""Membership, session and storage bugs that the simulator must find by itself.
 
-What it found in earnest is in tests/sim/seeds.txt. Here are bugs of membership, sessions and storage that were
-planted to see whether it would; most of those in raft_mutations.py name it as well.
+Most bugs in raft_mutations.py list the simulator too. The real bugs that it has found are in tests/sim/seeds.txt.
 """
 
 from __future__ import annotations
@@ -14,11 +13,11 @@ from tests.mutations.mutation import Mutation
 SIMULATOR = ("tests/sim/test_seeds.py::test_fresh_seeds",)
 
 MEMBERSHIP = ("removal-waits-for-the-change-behind-it",)
-"""Bugs of the members' table that the simulator finds too."""
+"""The bugs from membership_mutations.py that the simulator also finds."""
 
 STORAGE = ("S57-noted-commit-forgotten", "S57-start-counted-outside-first", "S57-note-in-place-of-the-count")
 EPOCHS = ("epoch-repeats-versions", "epoch-lets-old-members-speak", "epoch-puts-the-log-away-first")
-"""Bugs of the storage's table that the simulator finds too."""
+"""The bugs from storage_mutations.py that the simulator also finds."""
 
 ATTESTED = (
     "attested-whatever-the-term",
@@ -27,7 +26,7 @@ ATTESTED = (
     "attested-without-quorum",
     "attested-before-own-commit",
 )
-"""Bugs of consensus that the simulator finds too, in its runs full of attested reads."""
+"""The consensus bugs that the simulator finds in runs with many quorum reads."""
 
 MUTATIONS = (
     *(

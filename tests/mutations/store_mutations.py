@@ -1,4 +1,4 @@
-"""Bugs of the replicated state machine: each breaks a rule of `swarmtui/store` or of the operations' docstrings."""
+"""Bugs in the replicated state machine. Each breaks a documented rule of the store or of an operation."""
 
 from __future__ import annotations
 

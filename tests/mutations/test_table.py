@@ -1,4 +1,4 @@
-"""The tables of planted bugs are in order: every text is there to be replaced, every test to turn red."""
+"""Every mutation still matches the source and names existing tests."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def text_of(file: str) -> str:
 
 
 def faults_of(mutation: Mutation) -> list[str]:
-    """What keeps it from being planted and noticed."""
+    """Return the problems that keep a mutation from being planted or detected."""
     faults = []
     found = text_of(mutation.file).count(mutation.old)
     if found != 1:

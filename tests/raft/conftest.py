@@ -1,4 +1,4 @@
-"""Helpers of the raft tests: a cluster of cores in one process, with a perfect network and disk unless told otherwise."""
+"""A cluster of Raft cores in one process, with a perfect network and disk unless a test cuts them."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def genesis(members: Configuration) -> Restored:
 
 
 class Trio:
-    """Cores n1..nN that answer one another at once; `run` lets time pass up to the next deadline or a given moment."""
+    """Cores n1 to nN, whose messages and writes complete immediately. Time passes only in `run`."""
 
     def __init__(self, count: int = 3, seed: int = 1, options: RaftOptions | None = None) -> None:
         self.now = 0.0
@@ -54,7 +54,7 @@ class Trio:
         )
 
     def feed(self, id: str, event: Input) -> None:
-        """Feed one node and carry out everything that follows, to the end."""
+        """Feed one node an input, and carry out all resulting effects in the cluster."""
         self.cores[id].feed(event, self.now)
         self.settle()
 
@@ -95,30 +95,30 @@ class Trio:
             self.feed(id, Tick())
 
     def ask(self, *changes: Change, ticket: int = 99) -> Accepted | Refused:
-        """Ask the leader for these changes of members; its answer."""
+        """Request membership changes from the leader, and return its response."""
         leader = self.leader
         before = len(self.effects[leader])
         self.feed(leader, MembersAsked(ticket, self.cores[leader].term, changes))
         return next(e for e in self.effects[leader][before:] if isinstance(e, Accepted | Refused))
 
     def join(self, member: Member) -> None:
-        """Start a node that knows the cluster's members, and nothing of its log."""
+        """Start a node that knows the cluster's members and has an empty log."""
         known = next(iter(self.cores.values())).members.current
         self.applied[member.id], self.effects[member.id] = [], []
         self.cores[member.id] = self.make(member.id, Restored(HardState(), None, known))
 
     def isolate(self, *ids: str) -> None:
-        """Cut these off from all others, both ways."""
+        """Cut these nodes off from all others, in both directions."""
         self.cut = {(a, b) for a in self.cores for b in self.cores if (a in ids) != (b in ids)}
 
     def voters(self, id: str) -> str:
-        """Who votes as this node knows it: `n1 n2`, or `n1 n2 / n2 n3` while joint."""
+        """Return the voters in this node's configuration: `n1 n2`, or `n1 n2 / n2 n3` while it is joint."""
         current = self.cores[id].members.current
         halves = (current.voters, current.outgoing) if current.outgoing else (current.voters,)
         return " / ".join(" ".join(member.id for member in half) for half in halves)
 
     def told(self, id: str, kind: type) -> list[Any]:
-        """The effects of one kind that this node has emitted."""
+        """Return the effects of one kind that this node has emitted."""
         return [effect for effect in self.effects[id] if isinstance(effect, kind)]
 
     @property

@@ -1,34 +1,34 @@
-"""Golden scripts: commands on a small cluster in slow motion, and beside each the lines that it causes.
+"""Golden scripts: commands that step a small cluster by hand, each followed by its expected output.
 
-A script is a text file. A line that begins with `> ` is a command; the lines after it, up to an empty one, are what the
-cores then say; everything else is comment. Nothing moves by itself: messages wait in queues until delivered, writes until
-synced, time stands still until told. SWARMTUI_REWRITE=1 writes the lines anew; their diff is the review.
+In a script, a line that starts with `> ` is a command. The lines after it, up to an empty one, are its output, and all
+others are comments. Messages wait until they are delivered, writes until they are synced, and time until it is
+advanced. SWARMTUI_REWRITE=1 regenerates the output, so that the diff can be reviewed.
 
-    cluster 3 [option=value ...]      n1..n3 with a genesis log
-    node n1 term=3 vote=n2 commit=1 log=1,1,2     that disk instead, terms of the entries from index 1 on; then started
-    campaign n1                       the first manager of a new cluster
-    lead n1                           campaign and settle, silently: where a script begins
-    expire n1                         time passes up to its deadline, which is then fed
-    pass 0.2 [n1 ...]                 time passes; then everybody (or only these) looks whether something is due
+    cluster 3 [option=value ...]      create n1..n3, each with the initial log
+    node n1 term=3 vote=n2 commit=1 log=1,1,2     restart n1 from this disk; `log` lists the entries' terms
+    campaign n1                       start an election, as the first manager of a new cluster does
+    lead n1                           campaign and settle, without output
+    expire n1                         advance the time to n1's deadline, and tick
+    pass 0.2 [n1 ...]                 advance the time, and tick all nodes or only these
     propose n1 a b / read n1 7 / transfer n1 9 [n2] / hint n2 n1 / unreachable n1 n2 / reachable n1 n2 / gap n1
-    deliver [n1>n2] [count]           the oldest messages of one path; of all paths, those that wait now
-    drop n1>n2 [count] / twice n1>n2  lose messages; duplicate the oldest one
-    cut n1>n2 ... / uncut n1>n2 ...   nothing new passes there / again
-    live 0.7                          time passes in small steps, everything moves
-    hold n1>n2 / late                 set the oldest aside / put all that were set aside at the end of their paths
-    sync [n1 ...]                     what these disks work on becomes durable
-    settle                            sync and deliver until nothing moves
-    quietly COMMAND                   without its lines
-    crash n1 / start n1               what was not synced is gone / from its disk
-    snapshot n1                       takes one of its applied state
-    ask n2>n3 5 4/2 [pre]             a question for a vote in term 5 by one whose log ends at index 4 of term 2
-    join n4                           starts a node that knows the members, and nothing of the log
-    members n1 9 +n4 ?n5 ~n3 -n2 n1@b1     wishes: a voter, a learner; demote, remove, move. Told: MembersChanged of everybody
-    draw n1 0.5 0.1                   its next election timers: 1.5 and 1.1 election timeouts
-    stall n1 / unstall n1             its state machine applies nothing / again, beginning with what waited
-    state [n1 ...] / log [n1 ...] / waiting     lines of state; terms of the log; messages on their way
-    who [n1 ...]                      the members as each knows them
-    data [n1 ...]                     what was proposed and is committed there
+    deliver [n1>n2] [count]           deliver the oldest messages of one path, or those waiting on all paths
+    drop n1>n2 [count] / twice n1>n2  lose messages / duplicate the oldest
+    cut n1>n2 ... / uncut n1>n2 ...   drop all new messages on these paths / stop doing so
+    live 0.7                          advance the time in small steps, settling after each
+    hold n1>n2 / late                 hold back the oldest message / requeue all held messages
+    sync [n1 ...]                     complete the pending disk writes
+    settle                            sync and deliver until nothing more happens
+    quietly COMMAND                   run a command without output
+    crash n1 / start n1               lose what was not synced / restart from the disk
+    snapshot n1                       snapshot the applied state
+    ask n2>n3 5 4/2 [pre]             queue a RequestVote for term 5, with a last entry of index 4 and term 2
+    join n4                           start a node that knows the members and has an empty log
+    members n1 9 +n4 ?n5 ~n3 -n2 n1@b1     add a voter, add a learner, demote, remove, move
+    draw n1 0.5 0.1                   set its next election timers to 1.5 and 1.1 election timeouts
+    stall n1 / unstall n1             stop / resume applying entries
+    state [n1 ...] / log [n1 ...] / waiting     print the status / the log's terms / the queued messages
+    who [n1 ...]                      print each node's configuration
+    data [n1 ...]                     print each node's committed proposals
 """
 
 from __future__ import annotations
@@ -228,7 +228,6 @@ class Script(Messages):
             self.feed(id, Tick())
 
     def do_live(self, seconds: str) -> None:
-        """Time passes in small steps; everything moves."""
         for _ in range(round(float(seconds) / LIVE_STEP_S)):
             self.now += LIVE_STEP_S
             for id in self.up:
@@ -323,7 +322,7 @@ class Script(Messages):
         mark = SnapshotMark(machine.index, term, core.configuration_at(machine.index), len(data), checksum(data))
         self.disks[id].waiting.append(SaveSnapshot(mark, data))
 
-    # ---- looking ----
+    # ---- output ----
 
     def do_state(self, *ids: str) -> None:
         for id in ids or self.up:
@@ -348,7 +347,7 @@ class Script(Messages):
 
 
 def _change(wish: str) -> Change:
-    """`+n4` `?n4` `~n4` `-n4` `n4@address`."""
+    """Parse a membership change: `+n4`, `?n4`, `~n4`, `-n4` or `n4@address`."""
     id, _, address = wish.strip("+?~-").partition("@")
     member = Member(id, id, address or f"a{id[1:]}")
     if address:
@@ -358,7 +357,7 @@ def _change(wish: str) -> Change:
 
 
 def run_script(text: str) -> str:
-    """The script with the lines that its commands cause now."""
+    """Run a script, and return its text with the actual output in place of the expected one."""
     script, output, expected = Script(), [], False
     for line in text.splitlines():
         if line.startswith("> "):

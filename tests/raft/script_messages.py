@@ -1,4 +1,4 @@
-"""The network of golden scripts: messages wait on their paths until a script says what becomes of them."""
+"""The network of the golden scripts: messages wait in queues until a command delivers or drops them."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarmtui.raft.text import message_line
 
 
 class Messages:
-    """The commands about messages; the script itself (`script.py`) feeds the nodes and keeps the lines."""
+    """The script commands that handle messages. `Script` provides `feed` and `say`."""
 
     cores: Mapping[str, RaftCore | None]
     paths: dict[str, deque[AnyMessage]]

@@ -7,7 +7,9 @@ from swarmtui.raft.text import catch_up_line
 
 
 def status_line(status: Status) -> str:
-    """`n1 leader t3 vote n1 leader n1 log 1..7 durable 7 commit 7 applied 7`, then a leader's view of its peers."""
+    """Format a status: `n1 leader t3 vote n1 leader n1 log 1..7 durable 7 commit 7 applied 7`, then a leader's
+    peers.
+    """
     line = (
         f"{status.node} {status.role.value} t{status.term} vote {status.vote or '-'} leader {status.leader or '-'} "
         f"log {status.first}..{status.last} durable {status.durable} commit {status.commit} applied {status.applied}"
@@ -20,7 +22,7 @@ def status_line(status: Status) -> str:
 
 
 def peer_line(status: PeerStatus) -> str:
-    """`replicate match 7 next 8`, or for a learner that is to vote `probe match 2 next 3 learner round 1 to 9`."""
+    """Format a peer: `replicate match 7 next 8`, or `probe match 2 next 3 learner round 1 to 9`."""
     line = f"{status.state} match {status.match} next {status.next}"
     if status.in_flight:
         line += f" in flight {status.in_flight}"

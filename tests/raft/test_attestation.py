@@ -1,4 +1,4 @@
-"""Reads that ask a quorum themselves: what each member says, and what is enough."""
+"""Quorum reads: what each member attests, and which attestations allow a read."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def words(cluster, *ids: str) -> list[Attestation]:
     return [attest(cluster.cores[id], ids) for id in ids]
 
 
-# ---- what is enough ----
+# ---- sufficient attestations ----
 
 
 def test_the_leader_and_a_voter_of_three_are_enough():
@@ -87,7 +87,7 @@ def test_all_of_the_quorum_must_have_answered():
     assert may_serve(9, [leader, WITNESS, Attestation("n3", 5)])
 
 
-# ---- what each says ----
+# ---- what members attest ----
 
 
 def test_members_say_what_they_know(led):
@@ -138,7 +138,7 @@ def test_members_say_what_they_know(led):
     ],
 )
 def test_whom_a_leader_counts(led, count, changes, asked, quorum):
-    """It is cut off; the change is in force, and not committed."""
+    """The leader is isolated, so the change is in effect but not committed."""
     cluster = led(count)
     cluster.isolate("n1")
     if changes:
@@ -149,7 +149,7 @@ def test_whom_a_leader_counts(led, count, changes, asked, quorum):
 
 
 def test_a_leader_that_leaves_does_not_count_itself(led):
-    """Should it be made to: it leads until the change that removes it is committed, and is no part of its own majority."""
+    """A leader that is being removed leads until that is committed, but is not part of its own quorum."""
     cluster = led(3)
     core = cluster.cores["n1"]
     cluster.isolate("n1")
@@ -179,7 +179,7 @@ def test_a_leader_that_has_committed_nothing_of_its_own_term_is_no_leader_to_rea
 
 def test_a_deposed_leader_that_does_not_know_it_is_outvoted_by_any_of_the_others(led):
     cluster = led(3)
-    cluster.down = {"n1"}  # paused: no time passes there
+    cluster.down = {"n1"}  # paused, so no time passes for it
     successor = cluster.elect()
     cluster.run(0.5)
     old = cluster.cores["n1"]

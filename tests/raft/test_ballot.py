@@ -1,4 +1,4 @@
-"""The term and the vote: one vote in a term, and nothing told of it before the Write that carries it is durable."""
+"""One vote per term, which counts as durable only once its Write has completed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The plain life of a small cluster: elect, replicate, commit, lose a leader."""
+"""The basics on a small cluster: election, replication, commit and the loss of a leader."""
 
 from __future__ import annotations
 
@@ -118,7 +118,7 @@ def test_leader_without_quorum_refuses_then_steps_down(trio):
 
 
 def test_leader_tells_within_two_heartbeats_that_no_majority_answers_and_that_it_does_again(make_cluster):
-    """With slow elections a leader that is cut off leads on for seconds: whoever looks on must not take it for healthy."""
+    """With a long election timeout, an isolated leader keeps its role for seconds but must not look healthy."""
     trio = make_cluster(5, options=RaftOptions(heartbeat_s=0.5, election_timeout_s=3.0))
     leader = trio.elect()
     trio.run(2)

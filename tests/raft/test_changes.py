@@ -1,4 +1,4 @@
-"""The algebra of members: whatever is wished, every quorum of one configuration meets every quorum of the next."""
+"""Membership changes: every quorum of one configuration intersects every quorum of the next."""
 
 from __future__ import annotations
 
@@ -52,11 +52,11 @@ def after(current: Configuration, *changes) -> str:
     return str(next_configuration(current, changes))
 
 
-# ---- what the oracle believes ----
+# ---- against an oracle ----
 
 
 def majorities(ids: tuple[Member, ...]) -> list[set[str]]:
-    """Every majority of these members, by trying all groups."""
+    """Return every majority of these members, by brute force."""
     names = [one.id for one in ids]
     groups = [set(group) for size in range(len(names) + 1) for group in combinations(names, size)]
     return [group for group in groups if 2 * len(group) > len(names)]
@@ -74,7 +74,7 @@ def quorums_meet(one: Configuration, other: Configuration) -> bool:
 
 @st.composite
 def configurations(draw) -> Configuration:
-    """Voters, learners (some to be promoted), removed and strangers among six ids."""
+    """Generate a configuration of six IDs: voters, learners (some being promoted), removed and unknown."""
     roles = draw(st.lists(st.sampled_from("vvvllr."), min_size=6, max_size=6))
     roles[draw(st.integers(0, 5))] = "v"
     by_role = {role: [id for id, its in zip(IDS, roles, strict=True) if its == role] for role in "vlr"}
@@ -103,7 +103,7 @@ wishes = st.lists(st.sampled_from(IDS), unique=True, max_size=6).flatmap(
 
 
 def check_step(now: Configuration, then: Configuration) -> None:
-    """`then`, and what it is left for if it is joint: safe steps, nobody removed comes back, bytes read as they were."""
+    """Assert that the step, and leaving it if it is joint, is safe, keeps all removals and survives encoding."""
     assert not why_not_next(now, then)
     assert quorums_meet(now, then)
     if then.is_joint:
@@ -126,7 +126,7 @@ def test_any_wish_is_refused_or_a_safe_step(now, wished):
 
 @given(configurations(), wishes)
 def test_a_wish_does_what_it_says(now, wished):
-    """By role of each id in the end, promotions made: the naive account of what was wished."""
+    """After all promotions, each ID has the role that was requested."""
     try:
         then = leave_joint(next_configuration(now, wished))
     except InvalidChange:
@@ -174,7 +174,7 @@ def test_second_look_permits_only_what_the_oracle_does(now, then):
         assert quorums_meet(now, then)
 
 
-# ---- each wish ----
+# ---- each kind of change ----
 
 
 def test_voter_enters_as_a_learner():
@@ -247,7 +247,7 @@ def test_wish_without_sense_is_refused(change, reason):
 
 
 def test_members_are_told_in_the_order_of_their_names():
-    """Their ids are drawn by lot, and the log of a new cluster said: voters n6 n5 n4 n1 n3 n2."""
+    """IDs are random, so their order would look arbitrary."""
     named = tuple(Member(id, name, "") for id, name in (("a", "n10"), ("b", "n2"), ("c", "n1")))
     learner = Member("d", "n3", "")
     assert str(Configuration(named, outgoing=named[1:], learners=(learner,))) == (
@@ -256,7 +256,7 @@ def test_members_are_told_in_the_order_of_their_names():
 
 
 def test_removals_are_kept_for_ever_and_bounded():
-    """At 26 bytes each: the bound and its bytes are what docs/internals/raft.md says, and the configuration still fits into an entry."""
+    """The limit and the size per ID match docs/internals/raft.md, and the configuration still fits into one entry."""
     ids = tuple(f"{number:025}" for number in range(REMOVED_MAX))
     almost = configuration("123", removed=ids[1:])
     full = next_configuration(almost, (Remove("n3"),))
@@ -281,7 +281,7 @@ def test_nothing_is_changed_before_a_joint_configuration_is_left():
         next_configuration(joint, (AddLearner(member("n6")),))
 
 
-# ---- the second look ----
+# ---- the independent safety check ----
 
 
 @pytest.mark.parametrize(
@@ -305,7 +305,7 @@ def test_unsafe_step_is_seen(now, wanted, reason):
     assert why_not_next(now, wanted) == reason
 
 
-# ---- bytes ----
+# ---- encoding ----
 
 
 def test_configuration_of_before_promotions_is_read():

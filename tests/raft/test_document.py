@@ -18,7 +18,7 @@ BUGS = [f"B{number:02}" for number in range(1, 35)]
 
 @cache
 def named_tests() -> frozenset[str]:
-    """The names of all tests of the project: functions, state machines, and golden scripts by their file."""
+    """Return the names of all test functions, state machines and golden scripts."""
     named = re.compile(r"^\s*(?:async )?def (test_\w+)|^(Test\w+)\s*=", re.MULTILINE)
     found = {path.stem for path in scripts()}
     for path in sorted((ROOT / "tests").rglob("test_*.py")):
@@ -28,7 +28,7 @@ def named_tests() -> frozenset[str]:
 
 @cache
 def invariants() -> frozenset[str]:
-    """The rule of every invariant that stops a node or a simulation."""
+    """Return the rule of every invariant that stops a node or a simulation."""
     rules = set()
     for path in sorted((ROOT / "swarmtui").rglob("*.py")):
         if "require(" not in (text := path.read_text()) and "InvariantViolation(" not in text:
@@ -42,7 +42,7 @@ def invariants() -> frozenset[str]:
 
 
 def rows(prefix: str) -> dict[str, list[str]]:
-    """The rows of a table whose first cell is such a number, as cells."""
+    """Return the cells of the table rows whose first cell is `prefix` and two digits."""
     cells = [[cell.strip() for cell in line.strip("|").split("|")] for line in PAGE.splitlines()]
     return {row[0]: row[1:] for row in cells if re.fullmatch(prefix + r"\d\d", row[0])}
 
@@ -52,7 +52,7 @@ def quoted(text: str) -> list[str]:
 
 
 def exists(name: str) -> bool:
-    """What the page names so: a command, a file, a message, or a test, an invariant or a planted bug."""
+    """Whether a quoted name is an existing command, file, test, invariant or mutation."""
     if name.startswith("python -m "):
         return (ROOT / name.split()[2].replace(".", "/") / "__main__.py").exists()
     if "/" in name:

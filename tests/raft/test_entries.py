@@ -1,4 +1,4 @@
-"""The one byte form of entries: what is encoded comes back, and rubbish is refused by name."""
+"""The binary encoding of entries: round trips, and errors for invalid input."""
 
 import pytest
 from hypothesis import given

@@ -1,4 +1,4 @@
-"""Guards that belong to no scenario: each was missing once in a copy of this code, and nothing else noticed."""
+"""Safety checks that no numbered scenario covers. Each has a mutation that only these tests detect."""
 
 from __future__ import annotations
 
@@ -70,11 +70,11 @@ def why_not(effects) -> list[str]:
     return [e.why.rule for e in effects if isinstance(e, Narrate) and e.what == "no pre-vote asked" and e.why]
 
 
-# ---- who stands ----
+# ---- who may campaign ----
 
 
 def piece_of(mark: SnapshotMark) -> SnapshotChunk:
-    """All of it."""
+    """Return a chunk that holds the whole snapshot."""
     data = bytes(mark.size_bytes)
     return SnapshotChunk(
         cluster="c", source="n2", target="n1", term=2, session=1, mark=mark, offset=0, data=data,
@@ -83,21 +83,21 @@ def piece_of(mark: SnapshotMark) -> SnapshotChunk:
 
 
 def receive_all_of(core, mark: SnapshotMark) -> None:
-    """In one piece, which the disk is to write now."""
+    """Feed the whole snapshot in one chunk, which is then waiting to be written."""
     core.feed(Received(piece_of(mark)), 0.0)
     assert [effect for effect in core.drain() if isinstance(effect, WriteChunk)]
 
 
 def begin_installing(core, mark: SnapshotMark) -> None:
-    """It is whole, and is being put in the place of the log."""
+    """Receive the whole snapshot, and leave its installation unfinished."""
     receive_all_of(core, mark)
     core.feed(ChunkWritten(mark, 10, ChunkOutcome.COMPLETE), 0.0)
     core.drain()
-    core.feed(Written(core.log.sequence), 0.0)  # what came before
+    core.feed(Written(core.log.sequence), 0.0)  # complete the earlier writes
 
 
 def test_nobody_stands_while_a_snapshot_takes_the_place_of_its_log(trio):
-    """Elected meanwhile it would append to a log that is about to be another one."""
+    """If elected, it would append to a log that is about to be replaced."""
     core, mark = trio.cores["n1"], SnapshotMark(5, 2, THREE, 10, "")
     begin_installing(core, mark)
     core.feed(Tick(), 2.0)
@@ -111,10 +111,10 @@ def test_nobody_stands_while_a_snapshot_takes_the_place_of_its_log(trio):
 
 
 def test_nobody_stands_whose_disk_hangs(trio):
-    """It could not even tell its own vote."""
+    """It could not persist its own vote."""
     core = trio.cores["n1"]
     core.feed(append(noop(2, 2)), 0.0)
-    assert [effect for effect in core.drain() if isinstance(effect, Write)]  # and it is never reported
+    assert [effect for effect in core.drain() if isinstance(effect, Write)]  # this write never completes
     core.feed(Tick(), 2.0)
     effects = core.drain()
     assert why_not(effects) == ["disk-hangs"]
@@ -122,8 +122,7 @@ def test_nobody_stands_whose_disk_hangs(trio):
 
 
 def test_a_snapshot_of_a_later_term_than_the_disk_knows_brings_that_term(trio):
-    """As where the power failed between the snapshot that begins a new epoch and the term beside it: no term is led below
-    that of the log."""
+    """This happens if the power fails between a new epoch's snapshot and the write of its term."""
     core = trio.make("n1", Restored(HardState(3, "n2", 3), SnapshotMark(9, 50, THREE, 10, ""), THREE))
     assert (core.term, core.vote) == (50, "")
     core.feed(Tick(), 2.0)
@@ -134,7 +133,7 @@ def test_a_snapshot_of_a_later_term_than_the_disk_knows_brings_that_term(trio):
 
 
 def test_a_late_grant_of_a_pre_vote_is_no_vote(make_cluster):
-    """It names the very term in which the candidate stands by now, and binds nobody."""
+    """The grant carries the candidate's current term, but is not binding."""
     core = make_cluster(5).cores["n1"]
 
     def hears(voter: str, *, pre: bool) -> str:
@@ -153,7 +152,9 @@ def test_a_late_grant_of_a_pre_vote_is_no_vote(make_cluster):
 
 
 def test_a_new_leader_takes_nobody_for_reachable_who_has_not_answered_it(make_cluster):
-    """The guard of a change would count a voter that has been dead for long, for an election timeout after each election."""
+    """Otherwise, for an election timeout after each election, a long-dead voter would count towards a change's
+    quorum.
+    """
     cluster = make_cluster(3)
     cluster.down.add("n3")
     leader = cluster.elect()
@@ -170,7 +171,7 @@ def test_a_new_leader_takes_nobody_for_reachable_who_has_not_answered_it(make_cl
 
 
 def test_a_stale_append_from_before_what_was_compacted_is_harmless(make_cluster):
-    """Its first entries are in the snapshot, the others are here: nothing is appended twice, and nothing is dropped."""
+    """Its first entries are in the snapshot and the rest in the log. Nothing is appended twice or dropped."""
     cluster = make_cluster(3, options=RaftOptions(keep_entries=0))
     entries = tuple(noop(index, 2) for index in range(2, 7))
     cluster.feed("n1", append(*entries, commit=4))
@@ -184,7 +185,7 @@ def test_a_stale_append_from_before_what_was_compacted_is_harmless(make_cluster)
 
 
 def test_a_snapshot_that_the_log_has_overtaken_is_not_installed(trio):
-    """What it holds was committed here while its last piece was written: it would take the commit index back."""
+    """Its entries were committed while its last chunk was being written, so installing it would lower commitIndex."""
     core, mark = trio.cores["n1"], SnapshotMark(3, 2, THREE, 10, "")
     receive_all_of(core, mark)
     core.feed(append(noop(2, 2), noop(3, 2), noop(4, 2), commit=4), 0.0)
@@ -197,7 +198,7 @@ def test_a_snapshot_that_the_log_has_overtaken_is_not_installed(trio):
 
 
 def test_a_snapshot_of_what_is_committed_and_not_durable_is_not_acknowledged(trio):
-    """The leader would count entries that are on no disk here; they are acknowledged themselves when they are."""
+    """Otherwise the leader would count entries that are not on this node's disk."""
     core, mark = trio.cores["n1"], SnapshotMark(3, 2, THREE, 10, "")
     core.feed(append(noop(2, 2), noop(3, 2), commit=3), 0.0)
     core.drain()
@@ -211,7 +212,7 @@ def test_a_snapshot_of_what_is_committed_and_not_durable_is_not_acknowledged(tri
 
 
 def test_whoever_stands_meanwhile_installs_no_snapshot(trio):
-    """It may lead before that is done."""
+    """It might win the election before the installation ends."""
     core, mark = trio.cores["n1"], SnapshotMark(5, 2, THREE, 10, "")
     receive_all_of(core, mark)
     core.feed(Written(core.log.sequence), 0.0)
@@ -223,7 +224,7 @@ def test_whoever_stands_meanwhile_installs_no_snapshot(trio):
 
 
 def test_what_came_before_a_snapshot_is_on_its_way_to_the_disk_before_it(trio):
-    """Behind it the disk would take it for what follows the snapshot."""
+    """Written afterwards, the entries would appear to follow the snapshot."""
     core, mark = trio.cores["n1"], SnapshotMark(5, 2, THREE, 10, "")
     receive_all_of(core, mark)
     core.feed(append(noop(2, 2), noop(3, 2)), 0.0)
@@ -236,7 +237,7 @@ def test_what_came_before_a_snapshot_is_on_its_way_to_the_disk_before_it(trio):
 
 
 def test_a_write_from_before_a_snapshot_vouches_for_nothing_behind_it(trio):
-    """A term that is written while the snapshot takes the log's place; it was to make a longer log durable."""
+    """The Write was issued during the installation, when it covered a longer log."""
     core, mark = trio.cores["n1"], SnapshotMark(3, 2, THREE, 10, "")
     core.feed(append(noop(2, 1), noop(3, 1), noop(4, 1)), 0.0)
     core.drain()
@@ -250,7 +251,7 @@ def test_a_write_from_before_a_snapshot_vouches_for_nothing_behind_it(trio):
 
 
 def test_an_answer_to_a_heartbeat_begins_no_snapshot_again(make_cluster):
-    """Of a peer that is behind the log, and that says so with each heartbeat while it gets the pieces."""
+    """A peer that is receiving a snapshot keeps replying to heartbeats with its old position."""
     cluster = make_cluster(3, options=RaftOptions(keep_entries=0, keep_bytes_max=0))
     leader = cluster.cores[cluster.elect()]
     cluster.run(0.2)
@@ -273,7 +274,7 @@ def test_an_answer_to_a_heartbeat_begins_no_snapshot_again(make_cluster):
 
 
 def test_a_read_of_a_follower_is_refused_when_its_leader_changes(trio):
-    """Nobody would ever answer it."""
+    """The old leader would never answer it."""
     core = trio.cores["n1"]
     core.feed(append(), 0.0)
     core.feed(ReadAsked(7), 0.0)
@@ -283,11 +284,11 @@ def test_a_read_of_a_follower_is_refused_when_its_leader_changes(trio):
     assert refused == [(7, "leader-changed")]
 
 
-# ---- what only rises ----
+# ---- late acknowledgements ----
 
 
 def led_with_three_entries(cluster):
-    """The core that leads, one of its peers, and that peer's acknowledgement of everything."""
+    """Return the leader, one peer's progress, and that peer's acknowledgement of the whole log."""
     leader = cluster.cores[cluster.elect()]
     cluster.run(0.2)
     for ticket in range(3):
@@ -302,14 +303,14 @@ def led_with_three_entries(cluster):
 
 
 def test_a_late_acknowledgement_takes_nothing_back(trio):
-    """The answers of one peer may overtake each other (raft.tla#18, PySyncObj#166)."""
+    """A peer's replies may be reordered (raft.tla#18, PySyncObj#166)."""
     leader, progress, answer = led_with_three_entries(trio)
     trio.feed(leader.node_id, Received(attrs.evolve(answer, match=2, previous_index=2)))
     assert (progress.match, progress.next) == (5, 6)
 
 
 def test_a_late_acknowledgement_takes_no_search_back(trio):
-    """Neither where a new connection made the leader look again how far the logs agree."""
+    """The same holds in the probe state, after a lost connection."""
     leader, progress, answer = led_with_three_entries(trio)
     leader.feed(Unreachable(answer.source), trio.now)
     assert progress.state is ProgressState.PROBE
@@ -318,7 +319,7 @@ def test_a_late_acknowledgement_takes_no_search_back(trio):
     leader.drain()
 
 
-# ---- what stops the node ----
+# ---- invariant violations ----
 
 
 @pytest.mark.parametrize(
@@ -333,7 +334,7 @@ def test_a_late_acknowledgement_takes_no_search_back(trio):
     ],
 )
 def test_markers_out_of_order_stop_the_node(make_cluster, attribute, value, rule):
-    """Whatever bug may have put them so: nothing that follows from it leaves this node."""
+    """Whatever bug caused it, none of its effects may leave this node."""
     cluster = make_cluster(1)
     cluster.elect()
     core = cluster.cores["n1"]

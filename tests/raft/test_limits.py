@@ -1,4 +1,4 @@
-"""What a peer may not do to us, and what a leader does not let itself be asked."""
+"""Invalid messages from peers, the limits on requests, compaction and snapshot installation."""
 
 from __future__ import annotations
 
@@ -96,11 +96,11 @@ def test_acknowledgement_beyond_the_log_is_dropped(trio):
     assert any("acknowledges 50, but the leader's log ends at 2" in line for line in said(trio, leader.node_id))
 
 
-# ---- what is asked of a leader ----
+# ---- limits on requests ----
 
 
 def test_leader_refuses_what_it_cannot_hold(make_cluster):
-    """Also when it is not the quorum but the own state machine that lags."""
+    """The backlog includes entries that are committed but not yet applied."""
     cluster = make_cluster(3, options=RaftOptions(uncommitted_bytes_max=1000))
     leader = cluster.cores[cluster.elect()]
     cluster.run(0.2)
@@ -129,7 +129,7 @@ def test_reads_that_wait_are_bounded(make_cluster):
 
 
 def test_reads_that_wait_to_be_applied_are_bounded(make_cluster):
-    """The state machine hangs, the leader answers, and clients ask again and again."""
+    """The state machine hangs, while the leader keeps confirming reads."""
     cluster = make_cluster(3, options=RaftOptions(reads_waiting_max=2))
     leader = cluster.elect()
     cluster.run(0.2)
@@ -168,12 +168,11 @@ def test_options_that_contradict_each_other_are_refused():
         RaftOptions(election_timeout_s=0.15)
 
 
-# ---- what a peer is sent at once ----
+# ---- flow control ----
 
 
 def test_who_comes_back_is_not_sent_more_at_once_than_a_turn_of_the_leader_can_take(make_cluster):
-    """8 MiB filled the first window of whoever had caught up by snapshot, in one turn of the leader's event loop: to copy them
-    into new memory stopped all writes for 50 ms."""
+    """Copying an 8 MiB window in one turn of the leader's event loop would stop all writes for 50 ms."""
     cluster = make_cluster(3)
     leader = cluster.cores[cluster.elect()]
     away = next(id for id in cluster.cores if id != leader.node_id)
@@ -225,7 +224,7 @@ def test_compaction_keeps(make_cluster, options, down, base):
     cluster = make_cluster(3, options=RaftOptions(**options))
     leader = cluster.elect()
     cluster.run(0.2)
-    if down:  # it just went silent: still counted as in contact
+    if down:  # it has only just gone silent, so it still counts as reachable
         cluster.down.add(next(id for id in cluster.cores if id != leader))
     write(cluster, 20)
     log = cluster.cores[leader].log
@@ -240,7 +239,7 @@ def test_compaction_keeps(make_cluster, options, down, base):
 
 
 def test_every_snapshot_lets_the_disk_discard_what_is_older(make_cluster):
-    """As long as every entry was kept, each snapshot that was asked for stayed beside the others, however large."""
+    """Older snapshots must be deleted even if no entry is dropped."""
     cluster = make_cluster(3, options=RaftOptions(keep_entries=500))
     leader = cluster.elect()
     for _ in range(3):
@@ -295,7 +294,7 @@ def with_log(trio, *terms: int) -> None:
 
 
 def test_S35_snapshot_brings_its_members(trio):
-    """openraft#1808 kept the old ones."""
+    """See openraft#1808, which kept the old configuration."""
     install(trio, mark_of(9, 2, voters=5))
     assert len(trio.cores["n1"].members.voters) == 5
 
@@ -314,7 +313,7 @@ def test_appends_wait_while_a_snapshot_is_installed(trio):
 
 
 def test_who_installs_a_snapshot_still_answers_its_leader(trio):
-    """It may take seconds, and the leader may have nobody else to be a quorum with."""
+    """Installing may take seconds, and the leader may need this node for its quorum."""
     core = trio.cores["n1"]
     with_log(trio, 2, 2)  # 2 and 3, verified and durable
     mark = mark_of(5, 2)
@@ -332,7 +331,7 @@ def test_who_installs_a_snapshot_still_answers_its_leader(trio):
 
 
 def test_the_answer_to_a_read_commits_nothing_while_a_snapshot_is_installed(trio):
-    """The snapshot that takes the log's place ends before what the answer calls committed: found by simulated seed 2000136."""
+    """The snapshot ends before the read index in the reply. Found by simulator seed 2000136."""
     core = trio.cores["n1"]
     with_log(trio, 2, 2, 2)  # 2, 3 and 4, verified
     core.feed(ReadAsked(7), trio.now)

@@ -1,4 +1,4 @@
-"""The log against a naive model: any sequence of appends, truncations, compactions and disk reports."""
+"""The log, compared with a naive model under any sequence of appends, truncations, compactions and completed writes."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def entry(index: int, term: int, size: int = 0) -> Entry:
 
 
 def test_report_of_an_overwritten_write_vouches_for_nothing():
-    """etcd's ABA race: (2, t1) on its way, overwritten by (2, t2), then by (2, t1)-like again."""
+    """This is etcd's ABA race: index 2 is overwritten twice while its first write is pending."""
     log = Log(0, 0, [entry(1, 1)])
     log.append([entry(2, 1)])
     first = log.take_write(None, 0.0)
@@ -125,7 +125,7 @@ class LogAgainstModel(RuleBasedStateMachine):
         forgotten = self.log.compact(index)
         dropped = [item for at, item in sorted(self.model.items()) if at <= index]
         assert forgotten[: len(dropped)] == dropped
-        forgotten.clear()  # is somebody else's list now
+        forgotten.clear()  # the caller owns this list
         if index > self.base[0]:
             self.base = (index, self.model[index].term)
             self.model = {at: item for at, item in self.model.items() if at > index}

@@ -1,4 +1,4 @@
-"""Members: a configuration is in force when appended, taken back by truncation, and counts in both halves while joint."""
+"""A configuration takes effect when appended and is reverted by truncation. Learners never count."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_learner_never_campaigns_and_ignores_timeout_now(trio):
 
 
 def test_learner_that_was_not_told_that_it_votes_grants_its_vote(trio):
-    """B04: votes are by the candidate's request, not by the own view of one's role."""
+    """B04: a node votes regardless of whether it believes itself to be a voter."""
     trio.join(NEW)
     request = VoteRequest(cluster="c", source="n1", target="n4", term=5, last_index=3, last_term=4)
     trio.feed("n4", Received(request))
@@ -75,7 +75,7 @@ def test_learner_that_was_not_told_that_it_votes_grants_its_vote(trio):
 
 
 def test_uncommitted_change_is_taken_back_with_its_entry(trio):
-    """S40."""
+    """Scenario S40."""
     leader = trio.elect()
     trio.run(0.3)
     others = {"n1", "n2", "n3"} - {leader}

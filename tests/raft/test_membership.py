@@ -1,4 +1,4 @@
-"""What a leader does about the members, and what becomes of those who leave."""
+"""Membership changes on the leader, and their effect on the members that leave."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def test_voter_that_joins_is_caught_up_and_promoted_by_itself(led):
 
 
 def test_new_leader_goes_on_with_a_promotion(led):
-    """The wish is in the log: whoever leads next fulfils it."""
+    """The request is in the log, so the next leader completes it."""
     trio = led(3)
     trio.ask(AddVoter(N4))
     trio.run(0.3)
@@ -132,7 +132,7 @@ def test_replaced_leader_hands_over_when_its_replacement_is_ready(led):
 
 
 def test_only_voter_is_replaced(led):
-    """It cannot hand over before its replacement votes: it leads through the joint configuration, then steps down."""
+    """With no voter to hand over to, it leads through the joint configuration and then steps down."""
     one = led(1)
     one.join(member(2))
     assert isinstance(one.ask(AddVoter(member(2)), Remove("n1")), Accepted)
@@ -142,8 +142,7 @@ def test_only_voter_is_replaced(led):
 
 
 def test_who_leaves_with_a_joint_configuration_is_heard_until_that_is_left_and_committed(make_cluster):
-    """Also by who restarts between the two: the simulator's seed 500200068, in which a learner that did told the only voter
-    with the whole log that it was removed, and nobody could ever be elected again."""
+    """This must hold after a restart too, or the only electable voter could be expelled (simulator seed 500200068)."""
     cluster = make_cluster(1)
     one, two, three = member(1), member(2), member(3)
     joint = Configuration((two,), outgoing=(one,), learners=(three,), removed=("n1",))
@@ -192,7 +191,7 @@ def test_silent_learner_is_given_up_once_and_promoted_when_it_comes(led):
 
 
 def test_promotion_waits_for_a_quorum_of_the_voters_then(led):
-    """Two of three answer; with n4 three of four are needed, and n4 fell silent when it was ready."""
+    """Two of three voters reply. With n4, three of four are needed, but n4 has gone silent since it caught up."""
     trio = led(3)
     trio.ask(AddVoter(N4))
     trio.down.add("n3")
@@ -324,7 +323,7 @@ def test_both_halves_of_a_joint_change_must_be_reachable(led):
 
 
 def test_S43_one_of_two_voters_is_removed_while_down(led):
-    """The quorum of the rest is the leader alone: done. Later, when it knows that it lost its quorum, it leads no more."""
+    """The leader alone is the new quorum, so the removal succeeds, unless the leader has already stepped down."""
     duo = led(2)
     duo.down.add("n2")
     assert isinstance(duo.ask(Remove("n2")), Accepted)
@@ -415,7 +414,7 @@ def test_who_was_removed_is_told_whatever_it_says_and_not_listened_to(led):
 
 
 def test_uncommitted_removal_bars_nobody(led):
-    """A new leader may take it back."""
+    """A new leader may still revert it."""
     trio = led(3)
     trio.isolate("n1")
     trio.ask(Remove("n3"))
@@ -427,7 +426,7 @@ def test_uncommitted_removal_bars_nobody(led):
 
 
 def test_removal_is_committed_before_the_change_behind_it_is(trio):
-    """Where both come at once: who lags was told that a change is committed only when no other was in its log behind it."""
+    """A lagging follower receives both changes at once, with only the first committed."""
     first = Configuration((member(1), member(2)), removed=("n3",))
     second = Configuration((member(1), member(2)), learners=(N4,), removed=("n3",))
     entries = tuple(
@@ -464,7 +463,7 @@ def test_removed_node_knows_it_at_its_next_start(led):
 
 
 def test_S41_leader_that_leaves_with_a_joint_configuration_leads_until_that_is_committed(led):
-    """It was elected in the middle of a change that removes it: it finishes that, steps down, and an heir follows at once."""
+    """It is elected during a change that removes it. It completes the change, steps down and hands over."""
     five = led(5)
     five.isolate("n1", "n2")
     five.ask(Remove("n2"), Remove("n3"))
@@ -484,7 +483,7 @@ def test_S41_leader_that_leaves_with_a_joint_configuration_leads_until_that_is_c
 
 
 def test_S41_leader_that_leaves_does_not_count_itself(led):
-    """Voters n2 n3, led by n1: one of them is not enough, whatever the leader's own disk holds."""
+    """n1 leads the voters n2 and n3, and needs both for a commit."""
     trio = led(3)
     trio.down.add("n3")
     leader = trio.cores["n1"]
@@ -504,7 +503,7 @@ def test_S41_leader_that_leaves_does_not_count_itself(led):
 
 @pytest.mark.parametrize("down", [{"n2", "n3"}, {"n3", "n4", "n5"}], ids=["new half lost", "old half lost"])
 def test_S39_joint_configuration_commits_in_both_halves(led, down):
-    """Voters n1 n2 n3, outgoing all five."""
+    """The new voters are n1, n2 and n3, and the outgoing ones all five."""
     five = led(5)
     five.isolate("n1")
     five.ask(Remove("n4"), Remove("n5"))
@@ -521,7 +520,7 @@ def test_S39_joint_configuration_commits_in_both_halves(led, down):
 
 @pytest.mark.parametrize("down", [{"n2", "n3"}, {"n3", "n4", "n5"}], ids=["new half lost", "old half lost"])
 def test_S39_joint_configuration_elects_in_both_halves(led, down):
-    """Voters n1 n2 n3, outgoing all five; everybody knows it, nobody leads."""
+    """The new voters are n1, n2 and n3, and the outgoing ones all five. All nodes know this, and none leads."""
     five = led(5)
     five.cores["n1"].role.membership.advance = lambda: None
     five.ask(Remove("n4"), Remove("n5"))
@@ -540,7 +539,7 @@ def test_S39_joint_configuration_elects_in_both_halves(led, down):
 
 @pytest.mark.parametrize("stage", ["only the leader has it", "a follower has it", "committed"])
 def test_S39_leader_fails_at_each_stage_of_a_joint_change(led, stage):
-    """B03: whoever leads next leaves the joint configuration, or never had it."""
+    """B03: the next leader either leaves the joint configuration or never had it."""
     five = led(5)
     five.isolate("n1", *{"only the leader has it": (), "a follower has it": ("n3",), "committed": ("n2", "n3")}[stage])
     leader = five.cores["n1"]
@@ -570,7 +569,9 @@ def test_leaving_a_joint_configuration_is_idempotent(led):
 
 
 def test_only_log_with_a_configuration_without_its_node_can_still_be_elected(led):
-    """Dissertation 4.2.2: of two voters one leaves, appends that alone, and crashes; nobody else can win then."""
+    """Dissertation 4.2.2: one of two voters appends its own removal, which only it has, so only it can win an
+    election.
+    """
     duo = led(2)
     alone = Configuration((member(2),), removed=("n1",))
     core = duo.cores["n1"]
@@ -591,7 +592,7 @@ def test_only_log_with_a_configuration_without_its_node_can_still_be_elected(led
 
 
 def test_S16_configuration_that_is_not_applied_decides_who_campaigns(led):
-    """Demoted by an entry that is committed and not yet applied after a restart: it does not stand."""
+    """After a restart, a node whose demotion is committed but not yet applied does not campaign."""
     trio = led(3)
     learner = Configuration((member(1), member(2)), learners=(member(3),))
     entries = (Entry(1, 1, EntryKind.NOOP), Entry(2, 2, EntryKind.CONFIGURATION, encode_configuration(learner)))
@@ -645,7 +646,7 @@ def test_two_uncommitted_configurations_stop_the_node(led):
         core.drain()
 
 
-# ---- reads of followers, which need no round where the asker and the leader are a majority ----
+# ---- follower reads ----
 
 FIVE_TO_THREE = (Remove("n4"), Remove("n5"))
 
@@ -682,7 +683,7 @@ FIVE_TO_THREE = (Remove("n4"), Remove("n5"))
 def test_question_of_a_follower_is_as_good_as_its_answer_only_where_two_are_a_majority(
     led, count, changes, asker, at_once
 ):
-    """The leader is cut off, so that no round ends; the change is in force, and not committed."""
+    """The leader is isolated, so no read round completes, and the change is in effect but not committed."""
     cluster = led(count)
     leader = cluster.cores["n1"]
     cluster.isolate("n1")

@@ -1,8 +1,4 @@
-"""Every reason has a rule, its operands and one line; every reason that the core gives is in the table, and says it so.
-
-Method: the table is compared with every place in raft/ that makes a reason (so none can be forgotten, misspelled or given
-without its operands), and the effects that carry reasons take nothing else.
-"""
+"""Every reason that the core gives is in the table, has its operands and formats as one line."""
 
 from __future__ import annotations
 
@@ -32,18 +28,18 @@ PLAIN = {"genesis", "only-voter", "malformed/nothing", "malformed/configuration"
     "damaged-snapshot",
     "members/nothing",
     "members/joint",
-}  # their rule has no operands: there is nothing that they compare
+}  # the reasons without operands
 
 
 def made() -> list[tuple[str, str, set[str]]]:
-    """Each `Why(...)` of the room: where, its name, and the names of its operands."""
+    """Return the location, name and operand names of each `Why(...)` call in the package."""
     found = []
     for path in sorted(ROOM.glob("*.py")):
         for call in ast.walk(ast.parse(path.read_text())):
             if isinstance(call, ast.Call) and getattr(call.func, "id", "") == "Why":
                 name = call.args[0]
                 if path.name == "reasons.py" and isinstance(name, ast.Name):
-                    continue  # what a peer says
+                    continue  # a reason received from a peer
                 assert isinstance(name, ast.Constant), f"{path.name}:{call.lineno} makes up a name"
                 operands = {keyword.arg for keyword in call.keywords if keyword.arg}
                 found.append((f"{path.name}:{call.lineno}", name.value, operands))
@@ -93,7 +89,7 @@ def test_effects_and_steps_take_reasons_and_no_texts():
 
 
 def test_refusals_and_step_downs_of_a_cluster_name_rule_and_operands(trio):
-    """A life with most kinds of refusals: each effect says why, with figures, and costs no text before somebody reads it."""
+    """Each refusal has a rule and operands, and its text is not built until it is read."""
     built = []
     with pytest.MonkeyPatch.context() as patch:
         line = Why.__str__
@@ -121,7 +117,7 @@ def test_refusals_and_step_downs_of_a_cluster_name_rule_and_operands(trio):
 
 
 def refused_vote(trio, why):
-    """n1 stands, and n2 refuses it."""
+    """Make n2 refuse n1's pre-vote for this reason, and return the resulting event."""
     trio.down.update({"n2", "n3"})
     trio.feed("n1", CampaignAsked())
     term = trio.cores["n1"].term + 1

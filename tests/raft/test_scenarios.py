@@ -1,7 +1,4 @@
-"""Scenarios of the core that read better as a program than as a golden script; docs/internals/raft-tests.md has the table of all sixty.
-
-Each is named for its number and opens with given, when, then.
-"""
+"""The scenarios of docs/internals/raft-tests.md that are easier to write in Python than as golden scripts."""
 
 from __future__ import annotations
 
@@ -40,7 +37,7 @@ from swarmtui.raft.messages import (
 )
 from tests.raft.script import Script
 
-HOP_S = 0.04  # what a message takes on its way in the crowded network of S02
+HOP_S = 0.04  # the message delay in S02
 ROUNDS_MAX = 6
 
 
@@ -71,8 +68,7 @@ def sent(effects, kind) -> list:
 
 @pytest.mark.parametrize("seed", range(30))
 def test_S02_split_votes_end_within_a_few_rounds(seed):
-    """Given two voters of three whose timers are equal, and messages that take longer than most differences of timers, when
-    they split the votes, then timers drawn anew elect one of them within a bounded number of rounds."""
+    """Two of three voters start with equal timers on a slow network. Random timers soon elect one of them."""
     rng, script = random.Random(seed), Script()
     script.run("cluster 3 election_timeout_s=0.2")
     for id in ("n1", "n2", "n3"):
@@ -83,7 +79,7 @@ def test_S02_split_votes_end_within_a_few_rounds(seed):
     while not any(script.core(id).role.kind == "leader" for id in script.up):
         script.run(f"pass {HOP_S}")
         script.run("sync")
-        for path in list(script.paths):  # one hop each: an answer leaves at the next step
+        for path in list(script.paths):  # one hop per step: replies wait for the next
             waiting, script.paths[path] = list(script.paths[path]), type(script.paths[path])()
             for message in waiting:
                 script._deliver(message)
@@ -91,8 +87,7 @@ def test_S02_split_votes_end_within_a_few_rounds(seed):
 
 
 def test_S07_grant_of_a_stranger_counts_for_nothing(make_cluster):
-    """Given a candidate of five that has its own vote and one more, when somebody grants it a vote who is no member, or is
-    a learner only, then it does not lead."""
+    """A candidate with two of five votes does not win through grants from a learner or a non-member."""
     cluster = make_cluster(5)
     core = cluster.cores["n1"]
     learner = Member("n6", "n6", "127.0.0.1:7106")
@@ -115,8 +110,7 @@ def grant(voter: str, *, pre: bool = False) -> VoteReply:
 
 
 def test_S10_pre_vote_grant_binds_and_resets_nothing(trio):
-    """Given a follower with part of its timer gone, when it grants a pre-vote, then it has recorded no vote and no term,
-    written nothing, and its timer runs on (hashicorp/raft#609); it may grant another the same."""
+    """Granting a pre-vote changes no term, vote or timer (hashicorp/raft#609), so a second one can be granted too."""
     core = trio.cores["n1"]
     core.feed(Tick(), 0.3)
     core.drain()
@@ -135,8 +129,7 @@ def test_S10_pre_vote_grant_binds_and_resets_nothing(trio):
 
 
 def test_S22_conflict_below_the_commit_index_stops_the_node(trio):
-    """Given an entry that is committed here, when an Append claims another term at its index, then the node stops with the
-    rule and its operands, and never truncates it in silence."""
+    """An AppendEntries that conflicts with a committed entry raises an invariant violation instead of truncating."""
     trio.elect()
     trio.run(0.2)
     core = next(core for id, core in trio.cores.items() if id != trio.leader)
@@ -148,8 +141,9 @@ def test_S22_conflict_below_the_commit_index_stops_the_node(trio):
 
 
 def test_S24_acknowledgement_of_a_former_life_counts_for_nothing(trio):
-    """Given a follower that was removed and added again in one term with an empty disk, when an acknowledgement of its former
-    life arrives late, then its match does not rise: nothing would be on a majority of disks (raft-rejoin-bug)."""
+    """A late acknowledgement from before a peer was removed and added again must not raise matchIndex
+    (raft-rejoin-bug).
+    """
     leader = trio.cores[trio.elect()]
     trio.run(0.2)
     peer, silent = [id for id in trio.cores if id != leader.node_id]
@@ -157,7 +151,7 @@ def test_S24_acknowledgement_of_a_former_life_counts_for_nothing(trio):
     trio.feed(leader.node_id, Proposed(1, leader.term, (b"x",)))
     index, former = leader.log.last, leader.progress[peer].session
     for members in ([leader.node_id, silent], list(trio.cores)):
-        leader.role.replication.set_peers(members)  # whoever was removed for ever cannot, but a demoted one comes back
+        leader.role.replication.set_peers(members)  # drop the peer and add it again
     trio.settle()
     progress = leader.progress[peer]
     assert progress.session != former
@@ -179,9 +173,9 @@ def test_S24_acknowledgement_of_a_former_life_counts_for_nothing(trio):
 
 
 def test_S26_report_of_an_overwritten_write_makes_nothing_durable(trio):
-    """Given an entry (2, t2) on its way to the disk that was overwritten by (2, t3) and then by (2, t2) again, when the
-    report of the first write comes, then nothing is durable or acknowledged but what that very write holds: the third
-    write may still be lost (etcd's ABA race)."""
+    """Entry (2, t2) is overwritten by (2, t3) and then by (2, t2). Only the third write makes it durable (etcd's ABA
+    race).
+    """
     core = trio.cores["n1"]
 
     def hears(term: int, source: str, *entries: Entry) -> int:
@@ -223,7 +217,7 @@ def mark_of(index: int, term: int) -> SnapshotMark:
 
 
 def with_log(trio, *terms: int) -> None:
-    """n1 has these entries behind genesis, on its disk."""
+    """Give n1 durable entries of these terms after its first entry."""
     entries = tuple(noop(i, term) for i, term in enumerate(terms, start=2))
     trio.cores["n1"].feed(Received(append(term=max(terms), entries=entries)), trio.now)
     for effect in trio.cores["n1"].drain():
@@ -232,7 +226,7 @@ def with_log(trio, *terms: int) -> None:
 
 
 def install(trio, mark: SnapshotMark) -> InstallSnapshot:
-    """Let n1 receive and install this snapshot in one piece; what was to be installed."""
+    """Make n1 receive and install this snapshot in one chunk, and return the InstallSnapshot effect."""
     core = trio.cores["n1"]
     core.feed(Received(chunk(mark, bytes(mark.size_bytes))), trio.now)
     assert any(isinstance(e, WriteChunk) for e in core.drain())
@@ -243,8 +237,7 @@ def install(trio, mark: SnapshotMark) -> InstallSnapshot:
 
 
 def test_S32_snapshot_keeps_what_agrees_behind_it(trio):
-    """Given a snapshot whose last (index, term) is an entry here, when it is installed, then the entries behind it stay:
-    else their leader would send them for ever (hashicorp/raft#697)."""
+    """If the log matches the snapshot's last entry, the later entries stay (hashicorp/raft#697)."""
     with_log(trio, 2, 2, 2)
     effect = install(trio, mark_of(3, 2))
     assert [entry.index for entry in effect.kept] == [4]
@@ -253,7 +246,7 @@ def test_S32_snapshot_keeps_what_agrees_behind_it(trio):
 
 
 def test_S32_snapshot_discards_a_log_that_conflicts(trio):
-    """Given a log whose entry at the snapshot's index is of another term, then nothing of it stays."""
+    """If the entry at the snapshot's index has another term, the whole log is discarded."""
     with_log(trio, 1, 1, 1)
     assert install(trio, mark_of(3, 2)).kept == ()
     log = trio.cores["n1"].log
@@ -261,7 +254,6 @@ def test_S32_snapshot_discards_a_log_that_conflicts(trio):
 
 
 def test_S33_snapshot_below_the_commit_index_is_acknowledged_unread(trio):
-    """Given a snapshot that ends below what is committed here, then no byte of it is stored, and it is acknowledged."""
     with_log(trio, 2, 2)
     core = trio.cores["n1"]
     core.feed(Received(append(commit=3, previous_index=3, previous_term=2)), trio.now)
@@ -273,11 +265,11 @@ def test_S33_snapshot_below_the_commit_index_is_acknowledged_unread(trio):
 
 
 STEPS = ("sync n1", "deliver n1>n3 1", "sync n3", "deliver n3>n1 1")
-TRANSFER_STEPS = 20  # of these, until n3 has installed a snapshot of three pieces
+TRANSFER_STEPS = 20  # steps until n3 has installed a snapshot of three chunks
 
 
 def transfer_under_way(steps: int) -> Script:
-    """n1 leads, n3 was away and gets a snapshot of three pieces, of which so many steps are done."""
+    """Return a cluster in which n1 has been sending n3 a snapshot of three chunks for this many steps."""
     script = Script()
     for command in (
         "cluster 3 snapshot_chunk_bytes=100 keep_entries=0 keep_bytes_max=0",
@@ -300,7 +292,7 @@ def transfer_under_way(steps: int) -> Script:
 
 
 def crash(script: Script, seed: int) -> None:
-    """Power fails in the middle of what the disk of n3 does at this moment."""
+    """Cut n3's power in the middle of its current disk operation, and restart it."""
     disk = script.disks["n3"]
     disk.rng = random.Random(seed)
     disk.take_batch()
@@ -322,9 +314,10 @@ def new_term(script: Script, _seed: int) -> None:
 @pytest.mark.parametrize("disturb", [crash, newer_snapshot, new_term])
 @pytest.mark.parametrize("seed", range(2))
 def test_S34_disturbed_installation_leaves_no_gap(disturb, seed):
-    """Given a snapshot that is being received, when after any step of it the term changes, a newer one is taken, or the
-    receiver's power fails, then its log never begins behind what its snapshot holds, also after one more restart, and it
-    gets what all have."""
+    """After any step of a transfer, the term changes, a newer snapshot is taken or the receiver loses power.
+
+    The receiver's log never starts beyond its snapshot, even after another restart, and it catches up in the end.
+    """
     for steps in range(TRANSFER_STEPS):
         script = transfer_under_way(steps)
         disturb(script, seed)
@@ -347,7 +340,7 @@ def no_gap(script: Script) -> None:
     assert disk.base <= (disk.newest.index if disk.newest is not None else 0)
 
 
-# ---- who may speak ----
+# ---- foreign and stale peers ----
 
 
 @pytest.mark.parametrize(
@@ -356,8 +349,7 @@ def no_gap(script: Script) -> None:
     ids=["another cluster", "another addressee", "ourselves", "no term"],
 )
 def test_S58_stranger_is_dropped_before_its_term(trio, broken):
-    """Given a message of another cluster, or for another node, when it comes, then it is dropped, with a word, before its
-    term is looked at."""
+    """A message for another cluster or node is dropped and reported, without affecting the term."""
     message = append(source="n3", term=99)
     trio.feed("n1", Received(attrs.evolve(message, **broken)))
     assert trio.cores["n1"].term == 1
@@ -365,8 +357,9 @@ def test_S58_stranger_is_dropped_before_its_term(trio, broken):
 
 
 def test_S57_voter_that_lost_what_it_acknowledged_is_told_of_and_filled_again(trio):
-    """Its disk was put back to an older state, and nothing on the disk says so. The leader that had its acknowledgement
-    notices when it refuses to follow it, says so, and sends everything again; it used to ask the same for ever."""
+    """A follower's disk is restored to an older state. The leader detects the loss, reports it and resends the
+    entries.
+    """
     leader = trio.elect()
     victim = next(id for id in trio.cores if id != leader)
     term = trio.cores[leader].term

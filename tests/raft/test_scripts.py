@@ -1,4 +1,4 @@
-"""The golden scripts of `tests/raft/scripts`: see `script.py` for their language, SWARMTUI_REWRITE=1 to write them anew."""
+"""Runs the golden scripts in `scripts/`. See `script.py` for their language; SWARMTUI_REWRITE=1 regenerates them."""
 
 from __future__ import annotations
 
@@ -21,6 +21,6 @@ def test_script(path):
 
 
 def difference(before: str, after: str) -> str:
-    """The first line that is not the same, in one line."""
+    """Describe the first line that differs."""
     pairs = zip_longest(before.splitlines(), after.splitlines(), fillvalue="(nothing)")
     return next(f"line {n}: {old!r} is now {new!r}" for n, (old, new) in enumerate(pairs, start=1) if old != new)
