@@ -26,8 +26,8 @@ class Cluster:
     def __init__(self, base: Path) -> None:
         self.manifest: Manifest = create_cluster(small_file(1, 1), base)
         self.layout = Layout(base / ".swarmtui")
-        self.told: list[str] = []
-        self.renewals = Renewals(self.layout, self.told.append)
+        self.logged: list[str] = []
+        self.renewals = Renewals(self.layout, self.logged.append)
 
     def ends(self) -> set[float]:
         """Return when the certificates expire, in days since the cluster's creation."""
@@ -48,7 +48,7 @@ def test_a_cluster_that_runs_for_a_year_always_has_certificates_for_a_month_at_l
         now = begun + hour * 3600
         cluster.renewals.renew_if_due(cluster.manifest, now)
         assert min(cluster.ends()) > hour / 24 + 30
-    assert len(cluster.told) == 7 * (365 // (CERTIFICATE_VALIDITY_DAYS // 2))
+    assert len(cluster.logged) == 7 * (365 // (CERTIFICATE_VALIDITY_DAYS // 2))
 
 
 def test_certificates_are_checked_hourly_and_after_a_clock_jump(cluster: Cluster) -> None:
@@ -56,9 +56,9 @@ def test_certificates_are_checked_hourly_and_after_a_clock_jump(cluster: Cluster
     cluster.renewals.renew_if_due(cluster.manifest, begun)
     cluster.layout.certificate("observer").unlink()
     cluster.renewals.renew_if_due(cluster.manifest, begun + CHECK_INTERVAL_S - 1)
-    assert cluster.told == []
+    assert cluster.logged == []
     cluster.renewals.renew_if_due(cluster.manifest, begun - 1)
-    assert cluster.told == ["the certificate of observer was renewed"]
+    assert cluster.logged == ["the certificate of observer was renewed"]
     cluster.renewals.renew_if_due(cluster.manifest, begun + 100 * DAY_S)  # the machine slept
     assert cluster.ends() == {190}
     cluster.renewals.renew_if_due(cluster.manifest, begun - 1000 * DAY_S)  # a machine without a clock battery
@@ -70,8 +70,8 @@ def test_a_renewal_error_is_logged_once_and_not_raised(cluster: Cluster) -> None
     late = cluster.manifest.created_at + 60 * DAY_S
     for hour in range(3):
         cluster.renewals.renew(cluster.manifest, late + hour * 3600)
-    assert len(cluster.told) == 1
-    assert "cannot be renewed" in cluster.told[0]
+    assert len(cluster.logged) == 1
+    assert "cannot be renewed" in cluster.logged[0]
     (cluster.layout.authority / "away").rename(cluster.layout.authority_key)
     cluster.renewals.renew(cluster.manifest, late)
     assert cluster.ends() == {150}
@@ -84,7 +84,7 @@ def test_one_unwritable_certificate_does_not_block_the_others(cluster: Cluster) 
     for _ in range(2):
         cluster.renewals.renew(cluster.manifest, late)
     assert cluster.ends() == {90, 150}
-    assert [text for text in cluster.told if "cannot" in text] == [
+    assert [text for text in cluster.logged if "cannot" in text] == [
         f"the certificate of n1 cannot be renewed: {own}: Is a directory"
     ]
 

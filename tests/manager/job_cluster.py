@@ -29,14 +29,14 @@ class Jobs(MiniCluster):
 
     ahead_s = 0.0
 
-    def __init__(self, mode: ServiceMode, program: Program | None = None, **wishes: object) -> None:
+    def __init__(self, mode: ServiceMode, program: Program | None = None, **options: object) -> None:
         super().__init__(3)
         self.begun: list[tuple[int, int | str]] = []  # (run, slot or node)
         self.most = 0
         self.run(0.5)
         self.set_clock(THREE - 5)
         self.programs["job"] = program or Program(ends=1.0)
-        self.apply(Create(Service(id="id-job", spec=attrs.evolve(make_spec("job", 1, **wishes), mode=mode))))
+        self.apply(Create(Service(id="id-job", spec=attrs.evolve(make_spec("job", 1, **options), mode=mode))))
         self.settle()
 
     @property

@@ -89,14 +89,14 @@ class FakeAgent:
         self.alive = True
         self.paused = False
         self.session = ""
-        self.obeyed = (0, 0)
+        self.applied_up_to = (0, 0)
         self.tasks: dict[str, Process] = {}
         self.inbox: deque[object] = deque()
         self.outbox: list[object] = []
         self.serial = 0
         self.beat_at: float | None = None
         self.reconnect_at: float | None = 0.0
-        self.unsaid: dict[str, None] = {}
+        self.unreported: dict[str, None] = {}
         self.unacknowledged: dict[int, list[str]] = {}
 
     @property
@@ -112,7 +112,7 @@ class FakeAgent:
         process.status = attrs.evolve(process.status, state=state, timestamp=wall, message=state.word.lower(), **fields)
         if state is TaskState.RUNNING:
             process.up_since = self.cluster.now
-        self.unsaid[process.task.id] = None
+        self.unreported[process.task.id] = None
 
     def act(self) -> bool:
         """Run one round and return whether anything happened."""
@@ -124,7 +124,9 @@ class FakeAgent:
             self.session = f"s{next(self.cluster.counter)}"
             self.reconnect_at = None
             self.unacknowledged.clear()
-            self.cluster.tell(self, Register(self.node_id, self.session, self.cluster.description(self.node_id), "a:1"))
+            self.cluster.send_to_manager(
+                self, Register(self.node_id, self.session, self.cluster.description(self.node_id), "a:1")
+            )
             busy = True
         while self.inbox:
             self.receive(self.inbox.popleft())
@@ -133,13 +135,13 @@ class FakeAgent:
             busy |= self.advance(process, now)
         if self.session and self.beat_at is not None and now >= self.beat_at:
             self.beat_at = now + BEAT_S
-            self.cluster.tell(self, Beat(self.session))
-        if self.unsaid and self.beat_at is not None:
+            self.cluster.send_to_manager(self, Beat(self.session))
+        if self.unreported and self.beat_at is not None:
             self.serial += 1
-            statuses = tuple((id, self.tasks[id].status) for id in self.unsaid if id in self.tasks)
-            self.unacknowledged[self.serial] = list(self.unsaid)
-            self.unsaid.clear()
-            self.cluster.tell(self, StatusReport(self.session, self.serial, statuses))
+            statuses = tuple((id, self.tasks[id].status) for id in self.unreported if id in self.tasks)
+            self.unacknowledged[self.serial] = list(self.unreported)
+            self.unreported.clear()
+            self.cluster.send_to_manager(self, StatusReport(self.session, self.serial, statuses))
             busy = True
         return busy
 
@@ -147,23 +149,23 @@ class FakeAgent:
         match message:
             case Registered(session=session) if session == self.session:
                 self.beat_at = self.cluster.now + BEAT_S
-                self.unsaid = dict.fromkeys(self.tasks)
+                self.unreported = dict.fromkeys(self.tasks)
             case SessionEnded(session=session) if session == self.session:
                 self.lose_session()
             case ReportReceived(session=session, serial=serial) if session == self.session:
                 self.unacknowledged.pop(serial, None)
             case Assignment(session=session) if session == self.session:
-                self.obey(message)
+                self.apply_assignment(message)
 
     def lose_session(self) -> None:
         self.session = ""
         self.beat_at = None
         self.reconnect_at = self.cluster.now + 0.1
 
-    def obey(self, order: Assignment) -> None:
-        if (order.term, order.index) < self.obeyed:
+    def apply_assignment(self, order: Assignment) -> None:
+        if (order.term, order.index) < self.applied_up_to:
             return
-        self.obeyed = (order.term, order.index)
+        self.applied_up_to = (order.term, order.index)
         for task in order.tasks:
             known = self.tasks.get(task.id)
             if known is not None:
@@ -175,7 +177,7 @@ class FakeAgent:
             gone |= set(self.tasks) - {task.id for task in order.tasks}
         for task_id in gone:
             self.tasks.pop(task_id, None)
-            self.unsaid.pop(task_id, None)
+            self.unreported.pop(task_id, None)
 
     def advance(self, process: Process, now: float) -> bool:
         state, desired = process.status.state, process.task.desired_state
@@ -210,7 +212,7 @@ class FakeAgent:
         elif process.passes_at is not None and now >= process.passes_at:
             timestamp = process.status.timestamp + 1e-6
             process.status = attrs.evolve(process.status, timestamp=timestamp, passed_monitor=True)
-            self.unsaid[process.task.id] = None
+            self.unreported[process.task.id] = None
         else:
             return False
         return True
@@ -233,7 +235,7 @@ class MiniCluster:
         self.random = random.Random(seed)
         self.lag = 0.0  # probability that a proposal waits another round
         self.programs: dict[str, Program] = {}
-        self.said: list[str] = []
+        self.logged: list[str] = []
         self.placed: list[tuple[str, str]] = []  # (task name, node)
         self.agents: dict[str, FakeAgent] = {}
         self.in_flight: deque[Batch] = deque()
@@ -267,14 +269,14 @@ class MiniCluster:
     def description(self, node_id: str) -> NodeDescription:
         return NodeDescription(hostname=node_id, os="linux", architecture="x86_64", resources=self.resources)
 
-    def service(self, name: str = "web", replicas: int | None = 1, **wishes: object) -> Service:
+    def service(self, name: str = "web", replicas: int | None = 1, **options: object) -> Service:
         """Create a service, which is global if `replicas` is None."""
-        self.apply(Create(Service(id=f"id-{name}", spec=make_spec(name, replicas, **wishes))))
+        self.apply(Create(Service(id=f"id-{name}", spec=make_spec(name, replicas, **options))))
         return self.store.get(Service, f"id-{name}")
 
-    def respec(self, name: str = "web", replicas: int | None = 1, **wishes: object) -> None:
+    def respec(self, name: str = "web", replicas: int | None = 1, **options: object) -> None:
         service = self.store.get(Service, f"id-{name}")
-        record = attrs.evolve(service, spec=make_spec(name, replicas, **wishes))
+        record = attrs.evolve(service, spec=make_spec(name, replicas, **options))
         self.apply(Update(record, spec_version=service.spec_version))
 
     def scale(self, name: str, replicas: int) -> None:
@@ -373,7 +375,7 @@ class MiniCluster:
             if agent.session:
                 agent.lose_session()
 
-    def tell(self, agent: FakeAgent, message: object) -> None:
+    def send_to_manager(self, agent: FakeAgent, message: object) -> None:
         self.mailbox.append((agent.key, message))
 
     # ---- the log
@@ -391,14 +393,14 @@ class MiniCluster:
         self.transactions.append(transaction)
         self.check_slots(transaction)
         if result.verdict is Verdict.DONE:
-            self.chronicle(transaction)
+            self.record_history(transaction)
         return result
 
-    def chronicle(self, transaction: Transaction) -> None:
+    def record_history(self, transaction: Transaction) -> None:
         for operation in transaction.operations:
             match operation:
                 case Update(Node() as node):
-                    self.said.append(f"{node.name} {node.status.state}: {node.status.message}")
+                    self.logged.append(f"{node.name} {node.status.state}: {node.status.message}")
                 case (
                     Advance(node_id=str(node_id))
                     | Advance(status=TaskStatus(state=TaskState.ASSIGNED), node_id=node_id)
@@ -432,7 +434,7 @@ class MiniCluster:
                     self.manager.dispatcher.on_leadership_confirmed(keys)
                 case Probe(node_id, _):
                     self.manager.health.on_probe_result(node_id, not self.agents[node_id].alive, self.moment)
-        self.said += [said.text for said in self.manager.take_narrations()]
+        self.logged += [logged.text for logged in self.manager.take_narrations()]
         for agent in self.agents.values():
             busy |= agent.act()
         while self.mailbox:

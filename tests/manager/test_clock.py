@@ -40,6 +40,6 @@ def test_a_stopping_node_is_detected_regardless_of_its_clock(jump_s: float):
     for process in agent.tasks.values():
         wall = process.status.timestamp + jump_s
         process.status = attrs.evolve(process.status, state=TaskState.SHUTDOWN, timestamp=wall)
-        agent.unsaid[process.task.id] = None
+        agent.unreported[process.task.id] = None
     cluster.settle()
     assert cluster.store.get(Node, "n2").status.state is NodeState.DISCONNECTED

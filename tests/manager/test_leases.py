@@ -39,7 +39,7 @@ def test_a_lease_that_is_not_renewed_ends_and_takes_its_keys(cluster: MiniCluste
     assert is_held(cluster)
     cluster.run(0.2 + RECHECK_DELAY_S)
     assert not is_held(cluster)
-    assert any("lease of ticker expired: not renewed for 5." in text for text in cluster.said)
+    assert any("lease of ticker expired: not renewed for 5." in text for text in cluster.logged)
 
 
 def test_a_lease_that_is_renewed_lasts(cluster: MiniCluster) -> None:
@@ -97,4 +97,4 @@ def test_while_the_cluster_is_shut_down_no_lease_ends(cluster: MiniCluster) -> N
 def test_a_released_lease_is_not_reported_as_expired(cluster: MiniCluster) -> None:
     cluster.apply(Remove(Lease.TABLE, "l1"))
     cluster.run(2 * HOLDER.ttl_s)
-    assert not any("lease" in text for text in cluster.said)
+    assert not any("lease" in text for text in cluster.logged)

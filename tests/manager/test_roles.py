@@ -38,7 +38,7 @@ from swarmtui.store import Store
 QUORUM = Refusal("quorum", "after this change 2 voters decide, 2 of them are needed, and n1 hears 1 (n1; not n3)")
 
 
-class Table:
+class FakeMembership:
     """A Raft membership that changes only when a test grants a request."""
 
     def __init__(self, *names: str) -> None:
@@ -67,7 +67,7 @@ class RoleManagerHarness:
 
     def __init__(self) -> None:
         self.store = Store()
-        self.table = Table("n1", "n2", "n3")
+        self.table = FakeMembership("n1", "n2", "n3")
         self.now = 100.0
         self.write(Create(Cluster(id="c", name="c")))
         for name in ("n1", "n2", "n3", "w"):
@@ -126,77 +126,77 @@ class RoleManagerHarness:
 
 
 @pytest.fixture
-def world() -> RoleManagerHarness:
+def harness() -> RoleManagerHarness:
     return RoleManagerHarness()
 
 
-def test_nothing_is_requested_when_roles_and_members_agree(world: RoleManagerHarness):
-    index = world.store.index
-    assert world.settle() == []
-    assert world.store.index == index
+def test_nothing_is_requested_when_roles_and_members_agree(harness: RoleManagerHarness):
+    index = harness.store.index
+    assert harness.settle() == []
+    assert harness.store.index == index
 
 
-def test_a_promoted_worker_joins_once_it_connects_as_a_manager(world: RoleManagerHarness):
-    world.want("w", NodeRole.MANAGER)
-    assert world.settle() == []
-    assert (world.node("w").role, world.node("w").member_id) == (NodeRole.MANAGER, "w.1")
-    assert any("to connect as a manager before it joins" in text for text in world.narrations())
-    world.table.ready.add("w")
-    world.roles.rescan(world.moment)
-    assert world.settle() == [AddMember(Membership("w.1", "w", "h:w", votes=False))]
+def test_a_promoted_worker_joins_once_it_connects_as_a_manager(harness: RoleManagerHarness):
+    harness.want("w", NodeRole.MANAGER)
+    assert harness.settle() == []
+    assert (harness.node("w").role, harness.node("w").member_id) == (NodeRole.MANAGER, "w.1")
+    assert any("to connect as a manager before it joins" in text for text in harness.narrations())
+    harness.table.ready.add("w")
+    harness.roles.rescan(harness.moment)
+    assert harness.settle() == [AddMember(Membership("w.1", "w", "h:w", votes=False))]
 
 
-def test_a_demoted_manager_keeps_its_role_until_its_removal_is_committed(world: RoleManagerHarness):
+def test_a_demoted_manager_keeps_its_role_until_its_removal_is_committed(harness: RoleManagerHarness):
     """If it became a worker any earlier, it would delete a log and a vote that still count."""
-    world.want("n3", NodeRole.WORKER)
-    (request,) = world.step()
+    harness.want("n3", NodeRole.WORKER)
+    (request,) = harness.step()
     assert request == RemoveMember(Membership("n3", "n3", "h:n3"))
-    assert world.node("n3").role is NodeRole.MANAGER
-    world.table.grant(request)
-    world.table.settled = False  # appended, but not committed
-    world.roles.on_membership_result(None, world.moment)
-    world.step()
-    assert world.node("n3").role is NodeRole.MANAGER
-    world.table.settled = True
-    world.now += POLL_INTERVAL_S
-    world.step()
-    assert world.node("n3").role is NodeRole.WORKER
+    assert harness.node("n3").role is NodeRole.MANAGER
+    harness.table.grant(request)
+    harness.table.settled = False  # appended, but not committed
+    harness.roles.on_membership_result(None, harness.moment)
+    harness.step()
+    assert harness.node("n3").role is NodeRole.MANAGER
+    harness.table.settled = True
+    harness.now += POLL_INTERVAL_S
+    harness.step()
+    assert harness.node("n3").role is NodeRole.WORKER
 
 
-def test_a_node_that_is_promoted_again_gets_a_new_member_id(world: RoleManagerHarness):
+def test_a_node_that_is_promoted_again_gets_a_new_member_id(harness: RoleManagerHarness):
     for number in (1, 2):
-        world.want("n3", NodeRole.WORKER)
-        world.settle()
-        assert world.node("n3").role is NodeRole.WORKER
-        world.want("n3", NodeRole.MANAGER)
-        world.table.ready.add("n3")
-        world.settle()
-        assert [one.id for one in world.table.memberships().of_node("n3")] == [f"n3.{number}"]
+        harness.want("n3", NodeRole.WORKER)
+        harness.settle()
+        assert harness.node("n3").role is NodeRole.WORKER
+        harness.want("n3", NodeRole.MANAGER)
+        harness.table.ready.add("n3")
+        harness.settle()
+        assert [one.id for one in harness.table.memberships().of_node("n3")] == [f"n3.{number}"]
 
 
-def test_a_refusal_is_logged_once_and_retried_with_backoff(world: RoleManagerHarness):
-    world.want("n3", NodeRole.WORKER)
+def test_a_refusal_is_logged_once_and_retried_with_backoff(harness: RoleManagerHarness):
+    harness.want("n3", NodeRole.WORKER)
     asked = []
     for _ in range(200):
-        for _request in world.step():
-            asked.append(world.now)
-            world.roles.on_membership_result(QUORUM, world.moment)
-        world.now += RETRY_FIRST_S
-    said = [text for text in world.narrations() if "postponed" in text]
+        for _request in harness.step():
+            asked.append(harness.now)
+            harness.roles.on_membership_result(QUORUM, harness.moment)
+        harness.now += RETRY_FIRST_S
+    said = [text for text in harness.narrations() if "postponed" in text]
     assert len(said) == 1
     assert "after this change 2 voters decide, 2 of them are needed" in said[0]
     pauses = [later - earlier for earlier, later in itertools.pairwise(asked)]
     assert pauses == sorted(pauses)
     assert max(pauses) > 10 * RETRY_FIRST_S
     assert max(pauses) <= RETRY_MAX_S + 2 * RETRY_FIRST_S
-    assert world.node("n3").role is NodeRole.MANAGER
+    assert harness.node("n3").role is NodeRole.MANAGER
 
 
 LEAVES = Refusal("leader-leaves", "n1 leads and would leave: leadership is being handed to n2, ask again there")
 HANDED = Refusal("transfer", "leadership is being handed to n2")
 
 
-class HandsOverInVain:
+class FailingHandover:
     """Refuses requests like a Raft leader that must leave, but whose leadership transfers always time out."""
 
     def __init__(self, transfer_s: float = 1.0) -> None:
@@ -210,20 +210,20 @@ class HandsOverInVain:
         return LEAVES
 
 
-def test_a_failing_leadership_handover_is_retried_with_backoff(world: RoleManagerHarness):
+def test_a_failing_leadership_handover_is_retried_with_backoff(harness: RoleManagerHarness):
     """A handover blocks writes, so retrying at once would block them forever."""
-    world.want("n1", NodeRole.WORKER)
-    consensus = HandsOverInVain()
+    harness.want("n1", NodeRole.WORKER)
+    consensus = FailingHandover()
     for _ in range(2000):
-        for _request in world.step():
-            world.roles.on_membership_result(consensus.answer(world.now), world.moment)
-        world.now += RETRY_FIRST_S
+        for _request in harness.step():
+            harness.roles.on_membership_result(consensus.answer(harness.now), harness.moment)
+        harness.now += RETRY_FIRST_S
     first, *pauses = [later - earlier for earlier, later in itertools.pairwise(consensus.begun)]
     assert first < 2 * consensus.transfer_s  # the first retry is immediate
     step_s = 2 * RETRY_FIRST_S
     assert pauses[:3] == pytest.approx([HANDOVER_PAUSE_FIRST_S * factor for factor in (1, 2, 4)], abs=step_s)
     assert pauses[3:] == pytest.approx([HANDOVER_PAUSE_MAX_S] * len(pauses[3:]), abs=step_s)
-    said = world.narrations()
+    said = harness.narrations()
     assert said[0].endswith("ask again there; retrying")
     assert said[1].endswith("ask again there; no manager has taken over yet, retrying in 5 s")
     assert said[2].endswith("ask again there; no manager has taken over yet, retrying in 10 s")
@@ -231,79 +231,80 @@ def test_a_failing_leadership_handover_is_retried_with_backoff(world: RoleManage
 
 
 def test_cancelling_a_demotion_resets_the_handover_backoff(
-    world: RoleManagerHarness,
+    harness: RoleManagerHarness,
 ):
-    world.want("n1", NodeRole.WORKER)
-    consensus = HandsOverInVain()
+    harness.want("n1", NodeRole.WORKER)
+    consensus = FailingHandover()
     for _ in range(100):
-        for _request in world.step():
-            world.roles.on_membership_result(consensus.answer(world.now), world.moment)
-        world.now += RETRY_FIRST_S
-    world.want("n1", NodeRole.MANAGER)
-    assert world.settle() == []
-    world.want("n1", NodeRole.WORKER)
-    assert len(world.step()) == 1
+        for _request in harness.step():
+            harness.roles.on_membership_result(consensus.answer(harness.now), harness.moment)
+        harness.now += RETRY_FIRST_S
+    harness.want("n1", NodeRole.MANAGER)
+    assert harness.settle() == []
+    harness.want("n1", NodeRole.WORKER)
+    assert len(harness.step()) == 1
 
 
-def test_a_cancelled_demotion_is_not_retried(world: RoleManagerHarness):
-    world.want("n3", NodeRole.WORKER)
-    assert world.step()
-    world.roles.on_membership_result(QUORUM, world.moment)
-    world.want("n3", NodeRole.MANAGER)
-    world.now += RETRY_MAX_S
-    assert world.settle() == []
-    assert "n3" in world.table.current
+def test_a_cancelled_demotion_is_not_retried(harness: RoleManagerHarness):
+    harness.want("n3", NodeRole.WORKER)
+    assert harness.step()
+    harness.roles.on_membership_result(QUORUM, harness.moment)
+    harness.want("n3", NodeRole.MANAGER)
+    harness.now += RETRY_MAX_S
+    assert harness.settle() == []
+    assert "n3" in harness.table.current
 
 
-def test_only_one_request_is_in_flight_at_a_time(world: RoleManagerHarness):
-    world.want("n3", NodeRole.WORKER)
-    world.want("n2", NodeRole.WORKER)
-    first = world.step()
+def test_only_one_request_is_in_flight_at_a_time(harness: RoleManagerHarness):
+    harness.want("n3", NodeRole.WORKER)
+    harness.want("n2", NodeRole.WORKER)
+    first = harness.step()
     assert len(first) == 1
-    assert world.step() == []
-    world.table.grant(first[0])
-    world.roles.on_membership_result(None, world.moment)
-    assert len(world.settle()) == 1
-    assert set(world.table.current) == {"n1"}
+    assert harness.step() == []
+    harness.table.grant(first[0])
+    harness.roles.on_membership_result(None, harness.moment)
+    assert len(harness.settle()) == 1
+    assert set(harness.table.current) == {"n1"}
 
 
-def test_the_member_of_a_removed_node_is_removed(world: RoleManagerHarness):
-    world.write(Remove(Node.TABLE, "n3"))
-    assert world.settle() == [RemoveMember(Membership("n3", "n3", "h:n3"))]
+def test_the_member_of_a_removed_node_is_removed(harness: RoleManagerHarness):
+    harness.write(Remove(Node.TABLE, "n3"))
+    assert harness.settle() == [RemoveMember(Membership("n3", "n3", "h:n3"))]
 
 
-def test_a_changed_address_is_copied_to_the_member(world: RoleManagerHarness):
-    node = world.node("n2")
+def test_a_changed_address_is_copied_to_the_member(harness: RoleManagerHarness):
+    node = harness.node("n2")
     moved = attrs.evolve(node, status=attrs.evolve(node.status, address="h:elsewhere"))
-    world.write(Update(moved, version=node.version))
-    assert world.settle() == [MoveMember(Membership("n2", "n2", "h:elsewhere"))]
-    assert world.settle() == []
+    harness.write(Update(moved, version=node.version))
+    assert harness.settle() == [MoveMember(Membership("n2", "n2", "h:elsewhere"))]
+    assert harness.settle() == []
 
 
-def test_a_removed_member_rejoins_only_after_demotion_and_promotion(world: RoleManagerHarness):
+def test_a_removed_member_rejoins_only_after_demotion_and_promotion(harness: RoleManagerHarness):
     """After a recovery, its log may hold entries that the others have lost, so only a user may discard it."""
-    world.table.grant(RemoveMember(world.table.current["n3"]))
-    world.table.ready.add("n3")
-    world.roles.rescan(world.moment)
-    assert world.settle() == []
+    harness.table.grant(RemoveMember(harness.table.current["n3"]))
+    harness.table.ready.add("n3")
+    harness.roles.rescan(harness.moment)
+    assert harness.settle() == []
     assert any(
-        "was removed from the Raft cluster" in text and "swarmtui node demote n3" in text for text in world.narrations()
+        "was removed from the Raft cluster" in text and "swarmtui node demote n3" in text
+        for text in harness.narrations()
     )
-    world.want("n3", NodeRole.WORKER)
-    world.settle()
-    assert world.node("n3").role is NodeRole.WORKER
-    world.want("n3", NodeRole.MANAGER)
-    assert world.settle() == [AddMember(Membership("n3.1", "n3", "h:n3", votes=False))]
+    harness.want("n3", NodeRole.WORKER)
+    harness.settle()
+    assert harness.node("n3").role is NodeRole.WORKER
+    harness.want("n3", NodeRole.MANAGER)
+    assert harness.settle() == [AddMember(Membership("n3.1", "n3", "h:n3", votes=False))]
 
 
-def test_roles_do_not_change_during_a_cluster_shutdown(world: RoleManagerHarness):
-    cluster = world.store.all(Cluster)[0]
-    world.write(Update(attrs.evolve(cluster, shutting_down=True), version=cluster.version))
-    world.want("n3", NodeRole.WORKER)
-    assert world.settle() == []
-    cluster = world.store.all(Cluster)[0]
-    world.write(Update(attrs.evolve(cluster, shutting_down=False), version=cluster.version))
-    assert len(world.settle()) == 1
+def test_roles_do_not_change_during_a_cluster_shutdown(harness: RoleManagerHarness):
+    cluster = harness.store.all(Cluster)[0]
+    harness.write(Update(attrs.evolve(cluster, shutting_down=True), version=cluster.version))
+    harness.want("n3", NodeRole.WORKER)
+    assert harness.settle() == []
+    cluster = harness.store.all(Cluster)[0]
+    harness.write(Update(attrs.evolve(cluster, shutting_down=False), version=cluster.version))
+    assert len(harness.settle()) == 1
 
 
 def test_all_transient_rules_exist_in_raft() -> None:

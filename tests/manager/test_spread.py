@@ -10,7 +10,7 @@ from swarmtui.placement.spread import place
 
 
 @attrs.define(eq=False)
-class Spot:
+class FakeNode:
     """A stand-in for a node."""
 
     labels: tuple[str, ...]
@@ -24,8 +24,8 @@ class Spot:
         return (self.load + self.placed, self.total + self.placed)
 
 
-def put_tasks(count: int, spots: list[Spot], depth: int) -> int:
-    def put(spot: Spot) -> None:
+def put_tasks(count: int, spots: list[FakeNode], depth: int) -> int:
+    def put(spot: FakeNode) -> None:
         spot.placed += 1
 
     return place(
@@ -39,7 +39,7 @@ def put_tasks(count: int, spots: list[Spot], depth: int) -> int:
     )
 
 
-def oracle(count: int, spots: list[Spot], depth: int) -> None:
+def oracle(count: int, spots: list[FakeNode], depth: int) -> None:
     """Place tasks one at a time, each down the branch with the fewest tasks that still has room."""
     for _ in range(count):
         here = spots
@@ -48,7 +48,7 @@ def oracle(count: int, spots: list[Spot], depth: int) -> None:
             if not open_values:
                 return
 
-            def key(value: str, here: list[Spot] = here, level: int = level) -> tuple[int, object, str]:
+            def key(value: str, here: list[FakeNode] = here, level: int = level) -> tuple[int, object, str]:
                 branch = [spot for spot in here if spot.labels[level] == value]
                 best = best_of(branch, depth, level + 1)
                 return (sum(spot.load + spot.placed for spot in branch), best, value)
@@ -61,7 +61,7 @@ def oracle(count: int, spots: list[Spot], depth: int) -> None:
         min(free, key=lambda spot: spot.rank).placed += 1
 
 
-def best_of(spots: list[Spot], depth: int, level: int) -> tuple[int, int]:
+def best_of(spots: list[FakeNode], depth: int, level: int) -> tuple[int, int]:
     """Return the rank of the node that a task would get in this branch."""
     if level == depth:
         return min(spot.rank for spot in spots if spot.placed < spot.room)
@@ -76,7 +76,7 @@ def best_of(spots: list[Spot], depth: int, level: int) -> tuple[int, int]:
 
 
 spot = st.builds(
-    Spot,
+    FakeNode,
     labels=st.tuples(st.sampled_from("abc"), st.sampled_from("xy")),
     load=st.integers(0, 4),
     total=st.integers(0, 6),
@@ -85,7 +85,7 @@ spot = st.builds(
 
 
 @given(st.lists(spot, max_size=8), st.integers(0, 25), st.integers(0, 2))
-def test_placement_matches_a_naive_oracle(spots: list[Spot], count: int, depth: int) -> None:
+def test_placement_matches_a_naive_oracle(spots: list[FakeNode], count: int, depth: int) -> None:
     naive = [attrs.evolve(each) for each in spots]
     oracle(count, naive, depth)
     placed = put_tasks(count, spots, depth)
@@ -94,7 +94,7 @@ def test_placement_matches_a_naive_oracle(spots: list[Spot], count: int, depth: 
 
 
 @given(st.lists(spot, min_size=1, max_size=8), st.integers(0, 40))
-def test_branches_with_room_end_up_level(spots: list[Spot], count: int) -> None:
+def test_branches_with_room_end_up_level(spots: list[FakeNode], count: int) -> None:
     """A branch that got a task has at most one more than any branch that still has room."""
     put_tasks(count, spots, 1)
     totals: dict[str, int] = {}
@@ -108,12 +108,12 @@ def test_branches_with_room_end_up_level(spots: list[Spot], count: int) -> None:
 
 
 def test_zones_of_three_two_and_one_nodes_get_three_tasks_each() -> None:
-    spots = [Spot((zone,)) for zone in "aaabbc"]
+    spots = [FakeNode((zone,)) for zone in "aaabbc"]
     put_tasks(9, spots, 1)
     assert [each.placed for each in spots] == [1, 1, 1, 2, 1, 3]
 
 
 def test_the_emptiest_nodes_are_filled_first() -> None:
-    spots = [Spot((), load=3), Spot((), load=0), Spot((), load=2)]
+    spots = [FakeNode((), load=3), FakeNode((), load=0), FakeNode((), load=2)]
     put_tasks(4, spots, 0)
     assert [each.load + each.placed for each in spots] == [3, 3, 3]

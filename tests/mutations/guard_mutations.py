@@ -20,7 +20,8 @@ MUTATIONS = (
         name="stands-while-a-snapshot-is-installed",
         rule="nobody stands for election while a snapshot takes the place of its log",
         file="swarmtui/raft/own_membership.py",
-        old='    if core.incoming.installing is not None:\n        return Why("installing", index=core.incoming.installing.index)\n',
+        old="    if core.incoming.installing is not None:\n"
+        '        return Why("installing", index=core.incoming.installing.index)\n',
         new="",
         tests=GUARDS,
     ),

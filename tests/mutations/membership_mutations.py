@@ -29,7 +29,7 @@ MUTATIONS = (
         new="if False:",
         tests=(
             script("S14_removed_node_is_told"),
-            MEMBERSHIP + "test_S14_removed_node_is_told_at_once_and_on_every_word",
+            MEMBERSHIP + "test_S14_removed_node_learns_of_its_removal_and_stops_campaigning",
         ),
     ),
     Mutation(
@@ -46,7 +46,7 @@ MUTATIONS = (
         file="swarmtui/raft/own_membership.py",
         old="    if core.own_membership.expelled:\n        return False\n",
         new="",
-        tests=(MEMBERSHIP + "test_S14_removed_node_is_told_at_once_and_on_every_word",),
+        tests=(MEMBERSHIP + "test_S14_removed_node_learns_of_its_removal_and_stops_campaigning",),
     ),
     Mutation(
         name="S16-members-as-they-are-applied",
@@ -110,7 +110,7 @@ MUTATIONS = (
         file="swarmtui/raft/log_changes.py",
         old="if core.members.truncate(after):",
         new="if False:",
-        tests=(script("S40_change_taken_back"), MEMBERSHIP + "test_S40_change_that_was_taken_back_is_told"),
+        tests=(script("S40_change_taken_back"), MEMBERSHIP + "test_S40_reverted_change_is_reported"),
     ),
     Mutation(
         name="S41-leader-counts-itself-after-its-removal",
@@ -168,7 +168,7 @@ MUTATIONS = (
         new="if False:",
         tests=(
             script("S44_one_change_at_a_time"),
-            MEMBERSHIP + "test_S44_second_change_waits_for_the_first_and_is_told_so",
+            MEMBERSHIP + "test_S44_second_change_is_refused_while_the_first_is_in_flight",
         ),
     ),
     Mutation(

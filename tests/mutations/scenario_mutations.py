@@ -63,7 +63,7 @@ MUTATIONS = (
         file="swarmtui/raft/leader.py",
         old="if progress is None or message.session != progress.session:",
         new="if progress is None:",
-        tests=(f"{SCENARIOS}test_S24_acknowledgement_of_a_former_life_counts_for_nothing",),
+        tests=(f"{SCENARIOS}test_S24_acknowledgement_from_an_earlier_session_is_ignored",),
     ),
     Mutation(
         name="S26-overwritten-write-vouches",

@@ -182,7 +182,8 @@ MUTATIONS = (
         rule="hard state and entries are one atomic frame",
         file="swarmtui/storage/log.py",
         old='        self._with_error_guard("writing", lambda: self._append(records))\n\n    def install',
-        new='        for record in records:\n            self._with_error_guard("writing", lambda: self._append([record]))\n\n    def install',
+        new="        for record in records:\n"
+        '            self._with_error_guard("writing", lambda: self._append([record]))\n\n    def install',
         tests=(*LOG, *CRASH),
     ),
     Mutation(
@@ -289,7 +290,7 @@ MUTATIONS = (
         "    replace_file(outer_marker_path(node_directory), encode_json(seen).encode(), files)",
         new="    replace_file(outer_marker_path(node_directory), encode_json(seen).encode(), files)\n"
         "    replace_file(raft / SEEN_FILE, encode_json(seen).encode(), files)",
-        tests=(f"{SCENARIO}S57_power_cut_while_a_start_is_counted_refuses_nobody",),
+        tests=(f"{SCENARIO}S57_power_cut_while_counting_a_start_causes_no_false_refusal",),
     ),
     Mutation(
         name="S57-note-in-place-of-the-count",
@@ -297,7 +298,7 @@ MUTATIONS = (
         file="swarmtui/storage/directory_age.py",
         old="    path = progress_path(node_directory)",
         new="    path = outer_marker_path(node_directory)",
-        tests=(f"{SCENARIO}S57_power_cut_while_it_is_noted_how_far_it_came_forgets_no_start",),
+        tests=(f"{SCENARIO}S57_power_cut_while_recording_progress_keeps_the_start_count",),
     ),
     Mutation(
         name="epoch-repeats-versions",

@@ -13,7 +13,7 @@ from swarmtui.raft.configuration import Configuration, Member, encode_configurat
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import Accepted, Apply, Effect, HardState, Refused, Send, Write
 from swarmtui.raft.entries import Entry, EntryKind
-from swarmtui.raft.inputs import Applied, Input, MembersAsked, Received, Tick, Written
+from swarmtui.raft.inputs import Applied, CampaignAsked, Input, MembersAsked, Received, Tick, Written
 from swarmtui.raft.log import Restored
 from swarmtui.raft.options import RaftOptions
 
@@ -29,7 +29,7 @@ def genesis(members: Configuration) -> Restored:
     return Restored(HardState(1, "", 1), None, members, (entry,))
 
 
-class Trio:
+class RaftCluster:
     """Cores n1 to nN, whose messages and writes complete immediately. Time passes only in `run`."""
 
     def __init__(self, count: int = 3, seed: int = 1, options: RaftOptions | None = None) -> None:
@@ -94,7 +94,7 @@ class Trio:
             self.now = max(self.now, at)
             self.feed(id, Tick())
 
-    def ask(self, *changes: Change, ticket: int = 99) -> Accepted | Refused:
+    def change_members(self, *changes: Change, ticket: int = 99) -> Accepted | Refused:
         """Request membership changes from the leader, and return its response."""
         leader = self.leader
         before = len(self.effects[leader])
@@ -117,7 +117,7 @@ class Trio:
         halves = (current.voters, current.outgoing) if current.outgoing else (current.voters,)
         return " / ".join(" ".join(member.id for member in half) for half in halves)
 
-    def told(self, id: str, kind: type) -> list[Any]:
+    def emitted(self, id: str, kind: type) -> list[Any]:
         """Return the effects of one kind that this node has emitted."""
         return [effect for effect in self.effects[id] if isinstance(effect, kind)]
 
@@ -133,10 +133,24 @@ class Trio:
 
 
 @pytest.fixture
-def trio() -> Trio:
-    return Trio()
+def cluster() -> RaftCluster:
+    return RaftCluster()
 
 
 @pytest.fixture
-def make_cluster() -> Callable[..., Trio]:
-    return Trio
+def make_cluster() -> Callable[..., RaftCluster]:
+    return RaftCluster
+
+
+@pytest.fixture
+def led_by_n1() -> Callable[..., RaftCluster]:
+    """A factory of clusters in which n1 leads and has committed an entry of its term."""
+
+    def make(count: int, **options: Any) -> RaftCluster:
+        cluster = RaftCluster(count, options=RaftOptions(**options))
+        cluster.feed("n1", CampaignAsked())
+        cluster.run(0.3)
+        assert cluster.leader == "n1"
+        return cluster
+
+    return make

@@ -16,21 +16,7 @@ LEADER = Attestation("n1", 5, "n1", commit=9, quorum=("n1", "n2"))
 WITNESS = Attestation("n2", 5, "n1")
 
 
-@pytest.fixture
-def led(make_cluster):
-    """Clusters that n1 leads, an entry of its term committed."""
-
-    def make(count: int):
-        cluster = make_cluster(count)
-        cluster.feed("n1", CampaignAsked())
-        cluster.run(0.3)
-        assert cluster.leader == "n1"
-        return cluster
-
-    return make
-
-
-def words(cluster, *ids: str) -> list[Attestation]:
+def attestations_from(cluster, *ids: str) -> list[Attestation]:
     return [attest(cluster.cores[id], ids) for id in ids]
 
 
@@ -42,7 +28,7 @@ def test_the_leader_and_a_voter_of_three_are_enough():
     assert may_serve(9, [WITNESS, LEADER])
 
 
-def test_a_voter_that_has_not_heard_of_the_term_yet_is_one():
+def test_a_voter_with_a_lower_term_counts():
     assert may_serve(9, [LEADER, Attestation("n2", 3)])
 
 
@@ -71,11 +57,11 @@ def test_a_voter_that_has_not_heard_of_the_term_yet_is_one():
         "a later leader without its quorum",
     ],
 )
-def test_what_is_not_enough(applied, attestations):
+def test_insufficient_attestations_allow_no_read(applied, attestations):
     assert not may_serve(applied, attestations)
 
 
-def test_of_two_that_lead_the_later_one_is_the_leader_and_the_other_a_voter():
+def test_the_leader_of_the_later_term_decides():
     later = Attestation("n2", 6, "n2", commit=12, quorum=("n1", "n2"))
     assert may_serve(12, [LEADER, later])
 
@@ -90,9 +76,9 @@ def test_all_of_the_quorum_must_have_answered():
 # ---- what members attest ----
 
 
-def test_members_say_what_they_know(led):
-    cluster = led(3)
-    leader, voter = words(cluster, "n1", "n2")
+def test_members_attest_their_term_and_leader(led_by_n1):
+    cluster = led_by_n1(3)
+    leader, voter = attestations_from(cluster, "n1", "n2")
     term, commit = cluster.cores["n1"].term, cluster.cores["n1"].log.commit
     assert leader == Attestation("n1", term, "n1", commit, ("n1", "n2"))
     assert voter == Attestation("n2", term, "n1")
@@ -137,20 +123,20 @@ def test_members_say_what_they_know(led):
         "a learner that shall vote",
     ],
 )
-def test_whom_a_leader_counts(led, count, changes, asked, quorum):
+def test_a_leader_names_a_quorum_only_from_its_current_voters(led_by_n1, count, changes, asked, quorum):
     """The leader is isolated, so the change is in effect but not committed."""
-    cluster = led(count)
+    cluster = led_by_n1(count)
     cluster.isolate("n1")
     if changes:
-        cluster.ask(*changes)
+        cluster.change_members(*changes)
     said = attest(cluster.cores["n1"], asked.split())
     assert said.quorum == tuple(quorum.split())
     assert said.commit == (cluster.cores["n1"].log.commit if quorum else 0)
 
 
-def test_a_leader_that_leaves_does_not_count_itself(led):
+def test_a_leader_that_leaves_does_not_count_itself(led_by_n1):
     """A leader that is being removed leads until that is committed, but is not part of its own quorum."""
-    cluster = led(3)
+    cluster = led_by_n1(3)
     core = cluster.cores["n1"]
     cluster.isolate("n1")
     core.members.quorum = type(core.members.quorum)(("n2", "n3"))
@@ -159,7 +145,7 @@ def test_a_leader_that_leaves_does_not_count_itself(led):
     assert attest(core, ("n1", "n2", "n3")).quorum == ("n2", "n3")
 
 
-def test_a_leader_that_has_committed_nothing_of_its_own_term_is_no_leader_to_read_from(make_cluster):
+def test_a_leader_allows_no_read_before_its_no_op_commits(make_cluster):
     cluster = make_cluster(3)
     carry_out = cluster.carry_out
 
@@ -170,15 +156,15 @@ def test_a_leader_that_has_committed_nothing_of_its_own_term_is_no_leader_to_rea
     cluster.carry_out = without_acknowledgements
     cluster.feed("n1", CampaignAsked())
     assert cluster.leader == "n1"
-    assert words(cluster, "n1", "n2")[0] == Attestation("n1", cluster.cores["n1"].term, "n1")
-    assert not may_serve(100, words(cluster, "n1", "n2"))
+    assert attestations_from(cluster, "n1", "n2")[0] == Attestation("n1", cluster.cores["n1"].term, "n1")
+    assert not may_serve(100, attestations_from(cluster, "n1", "n2"))
     cluster.carry_out = carry_out
     cluster.run(0.5)
-    assert may_serve(cluster.cores["n1"].applied, words(cluster, "n1", "n2"))
+    assert may_serve(cluster.cores["n1"].applied, attestations_from(cluster, "n1", "n2"))
 
 
-def test_a_deposed_leader_that_does_not_know_it_is_outvoted_by_any_of_the_others(led):
-    cluster = led(3)
+def test_a_deposed_leader_is_exposed_by_any_other_voter(led_by_n1):
+    cluster = led_by_n1(3)
     cluster.down = {"n1"}  # paused, so no time passes for it
     successor = cluster.elect()
     cluster.run(0.5)
@@ -186,14 +172,14 @@ def test_a_deposed_leader_that_does_not_know_it_is_outvoted_by_any_of_the_others
     assert old.role.kind == "leader"
     applied = cluster.cores[successor].applied
     for voter in ("n2", "n3"):
-        assert not may_serve(old.applied, words(cluster, "n1", voter))
-        assert may_serve(applied, words(cluster, successor, "n2", "n3"))
+        assert not may_serve(old.applied, attestations_from(cluster, "n1", voter))
+        assert may_serve(applied, attestations_from(cluster, successor, "n2", "n3"))
 
 
-def test_a_follower_that_lags_serves_nothing(led):
-    cluster = led(3)
+def test_a_follower_that_lags_serves_nothing(led_by_n1):
+    cluster = led_by_n1(3)
     core = cluster.cores["n1"]
     cluster.cut = {("n1", "n3")}
     cluster.feed("n1", Proposed(7, core.term, (b"a",)))
-    assert not may_serve(cluster.cores["n3"].applied, words(cluster, "n1", "n3"))
-    assert may_serve(core.applied, words(cluster, "n1", "n3"))
+    assert not may_serve(cluster.cores["n3"].applied, attestations_from(cluster, "n1", "n3"))
+    assert may_serve(core.applied, attestations_from(cluster, "n1", "n3"))

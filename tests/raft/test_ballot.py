@@ -12,7 +12,7 @@ from swarmtui.raft.messages import VoteReply
 KNOWN = HardState(term=3, vote="n2", commit=5)
 
 
-def test_what_the_disk_had_is_durable_and_need_not_be_written_again():
+def test_a_restored_ballot_is_durable_and_needs_no_write():
     ballot = Ballot(KNOWN, log_term=3)
     assert (ballot.term, ballot.vote) == (3, "n2")
     assert ballot.is_durable(completed=0)
@@ -28,7 +28,7 @@ def test_a_vote_is_durable_with_the_write_that_carries_it_and_stays_so():
     assert ballot.is_durable(completed=9)
 
 
-def test_the_commit_index_travels_along_and_is_worth_no_write_of_its_own():
+def test_the_commit_index_alone_triggers_no_write():
     ballot = Ballot(KNOWN, log_term=3)
     assert not ballot.changed
     assert ballot.take(commit=6) == HardState(3, "n2", 6)
@@ -36,19 +36,19 @@ def test_the_commit_index_travels_along_and_is_worth_no_write_of_its_own():
 
 
 @pytest.mark.parametrize(("term", "vote"), [(3, "n3"), (3, "n2"), (3, ""), (2, "n3")])
-def test_no_second_vote_in_a_term_and_no_term_again(term, vote):
+def test_a_second_vote_or_a_lower_term_is_an_invariant_violation(term, vote):
     with pytest.raises(InvariantViolation, match="one vote in a term"):
         Ballot(KNOWN, log_term=3).change(term, vote, sequence=1)
 
 
-def test_a_term_that_was_entered_without_a_vote_has_one_to_give():
+def test_a_term_entered_without_a_vote_still_allows_one():
     ballot = Ballot(KNOWN, log_term=3)
     ballot.change(4, "", sequence=1)
     ballot.change(4, "n1", sequence=1)
     assert ballot.take(commit=5) == HardState(4, "n1", 5)
 
 
-def test_an_answer_that_waits_is_void_when_the_term_is_over():
+def test_a_pending_vote_reply_is_dropped_when_the_term_ends():
     ballot = Ballot(KNOWN, log_term=3)
     ballot.owed = VoteReply(cluster="c", source="n1", target="n2", term=3, granted=True)
     ballot.change(4, "", sequence=1)

@@ -97,7 +97,7 @@ def changes(id: str):
     return st.sampled_from([AddLearner(one), AddVoter(one), Demote(id), Remove(id), Move(member(id, "elsewhere"))])
 
 
-wishes = st.lists(st.sampled_from(IDS), unique=True, max_size=6).flatmap(
+change_sets = st.lists(st.sampled_from(IDS), unique=True, max_size=6).flatmap(
     lambda ids: st.tuples(*(changes(id) for id in ids))
 )
 
@@ -115,30 +115,30 @@ def check_step(now: Configuration, then: Configuration) -> None:
     assert decode_configuration(encode_configuration(then)) == then
 
 
-@given(configurations(), wishes)
-def test_any_wish_is_refused_or_a_safe_step(now, wished):
+@given(configurations(), change_sets)
+def test_any_change_is_refused_or_safe(now, requested):
     try:
-        then = next_configuration(now, wished)
+        then = next_configuration(now, requested)
     except InvalidChange:
         return
     check_step(now, then)
 
 
-@given(configurations(), wishes)
-def test_a_wish_does_what_it_says(now, wished):
+@given(configurations(), change_sets)
+def test_a_change_gives_each_member_the_requested_role(now, requested):
     """After all promotions, each ID has the role that was requested."""
     try:
-        then = leave_joint(next_configuration(now, wished))
+        then = leave_joint(next_configuration(now, requested))
     except InvalidChange:
         return
-    named = {subject(change) for change in wished}
-    entering = {subject(change) for change in wished if isinstance(change, AddVoter)}
+    named = {subject(change) for change in requested}
+    entering = {subject(change) for change in requested if isinstance(change, AddVoter)}
     try:
         then = leave_joint(promoted(then, entering))
     except InvalidChange:
         return
     voters, learners = {one.id for one in then.voters}, {one.id for one in then.learners}
-    for change in wished:
+    for change in requested:
         id = subject(change)
         match change:
             case AddLearner():
@@ -169,7 +169,7 @@ def test_promotions_are_safe_steps(now, data):
 
 
 @given(configurations(), configurations())
-def test_second_look_permits_only_what_the_oracle_does(now, then):
+def test_the_safety_check_permits_only_intersecting_quorums(now, then):
     if not why_not_next(now, then):
         assert quorums_meet(now, then)
 
@@ -191,7 +191,7 @@ def test_replaced_voter_stays_until_the_other_may_vote():
     assert (str(leave_joint(joint)), leave_joint(joint).removed) == ("voters n1 n2 n4", ("n3",))
 
 
-def test_more_leave_than_join():
+def test_a_voter_without_a_replacement_leaves_at_once():
     wanted = next_configuration(configuration("12345"), (Remove("n5"), AddVoter(member("n6")), Demote("n4")))
     assert str(wanted) == "voters n1 n2 n3 n5 learners n4 n6+(for n5)"
 
@@ -209,7 +209,7 @@ def test_one_voter_less_is_simple_and_two_are_joint():
     assert both == "voters n1 n2 n3 outgoing n1 n2 n3 n4 n5 learners n4"
 
 
-def test_demoting_who_waits_for_a_vote_takes_the_wish_back():
+def test_demoting_a_pending_voter_cancels_its_promotion():
     waiting = next_configuration(configuration("123"), (AddVoter(member("n4")),))
     assert after(waiting, Demote("n4")) == "voters n1 n2 n3 learners n4"
     assert after(waiting, Remove("n4")) == "voters n1 n2 n3"
@@ -240,13 +240,13 @@ def test_address_changes_and_identity_stays():
         (tuple(AddLearner(Member(f"m{i}", f"m{i}", "")) for i in range(30)), "33 members, at most 31"),
     ],
 )
-def test_wish_without_sense_is_refused(change, reason):
+def test_an_invalid_change_is_refused_with_its_reason(change, reason):
     with pytest.raises(InvalidChange) as refused:
         next_configuration(configuration("12", "3", removed=("n9",)), change)
     assert str(refused.value) == reason
 
 
-def test_members_are_told_in_the_order_of_their_names():
+def test_members_are_displayed_in_name_order():
     """IDs are random, so their order would look arbitrary."""
     named = tuple(Member(id, name, "") for id, name in (("a", "n10"), ("b", "n2"), ("c", "n1")))
     learner = Member("d", "n3", "")
@@ -267,7 +267,7 @@ def test_removals_are_kept_for_ever_and_bounded():
     assert after(full, Demote("n2")) == "voters n1 learners n2"
 
 
-def test_who_waits_already_is_told_so():
+def test_a_duplicate_or_unrequested_promotion_is_refused():
     waiting = next_configuration(configuration("123"), (AddVoter(member("n4")),))
     with pytest.raises(InvalidChange, match="n4 is already waiting to be promoted"):
         next_configuration(waiting, (AddVoter(member("n4")),))
@@ -301,14 +301,14 @@ def test_nothing_is_changed_before_a_joint_configuration_is_left():
         ),
     ],
 )
-def test_unsafe_step_is_seen(now, wanted, reason):
+def test_an_unsafe_step_is_detected(now, wanted, reason):
     assert why_not_next(now, wanted) == reason
 
 
 # ---- encoding ----
 
 
-def test_configuration_of_before_promotions_is_read():
+def test_a_configuration_encoded_without_promotions_is_decoded():
     body = {"voters": [{"id": "n1", "name": "n1", "address": "a"}], "outgoing": [], "learners": [], "removed": ["n0"]}
     read = decode_configuration(msgspec.msgpack.encode([1, body]))
     assert read == Configuration((Member("n1", "n1", "a"),), removed=("n0",))
@@ -323,6 +323,6 @@ def test_configuration_of_before_promotions_is_read():
         {"learners": members("2"), "promotions": (Promotion("n2"), Promotion("n2"))},
     ],
 )
-def test_configuration_that_cannot_be(fields):
+def test_an_inconsistent_configuration_is_refused(fields):
     with pytest.raises(InvalidConfiguration):
         Configuration(members("1"), **fields)

@@ -16,7 +16,7 @@ entries = st.builds(
 
 
 @given(st.lists(entries, max_size=8))
-def test_what_is_encoded_comes_back(some: list[Entry]) -> None:
+def test_entries_survive_encoding(some: list[Entry]) -> None:
     assert decode_entries(encode_entries(some)) == tuple(some)
 
 

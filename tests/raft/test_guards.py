@@ -10,7 +10,7 @@ import pytest
 from swarmtui.raft.changes import Remove
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import HardState, InstallSnapshot, Narrate, ReadRefused, Refused, Send, Write, WriteChunk
-from swarmtui.raft.entries import Entry, EntryKind
+from swarmtui.raft.entries import Entry
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import (
     ChunkOutcome,
@@ -38,12 +38,9 @@ from swarmtui.raft.messages import (
 from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.progress import ProgressState
 from swarmtui.raft.voting import vote_for
+from tests.raft.helpers import noop
 
 THREE = Configuration(tuple(Member(f"n{i}", f"n{i}", f"a{i}") for i in (1, 2, 3)))
-
-
-def noop(index: int, term: int) -> Entry:
-    return Entry(index, term, EntryKind.NOOP)
 
 
 def append(*entries: Entry, term: int = 2, previous: tuple[int, int] = (1, 1), commit: int = 1) -> Received:
@@ -73,7 +70,7 @@ def why_not(effects) -> list[str]:
 # ---- who may campaign ----
 
 
-def piece_of(mark: SnapshotMark) -> SnapshotChunk:
+def chunk_of(mark: SnapshotMark) -> SnapshotChunk:
     """Return a chunk that holds the whole snapshot."""
     data = bytes(mark.size_bytes)
     return SnapshotChunk(
@@ -84,7 +81,7 @@ def piece_of(mark: SnapshotMark) -> SnapshotChunk:
 
 def receive_all_of(core, mark: SnapshotMark) -> None:
     """Feed the whole snapshot in one chunk, which is then waiting to be written."""
-    core.feed(Received(piece_of(mark)), 0.0)
+    core.feed(Received(chunk_of(mark)), 0.0)
     assert [effect for effect in core.drain() if isinstance(effect, WriteChunk)]
 
 
@@ -96,9 +93,9 @@ def begin_installing(core, mark: SnapshotMark) -> None:
     core.feed(Written(core.log.sequence), 0.0)  # complete the earlier writes
 
 
-def test_nobody_stands_while_a_snapshot_takes_the_place_of_its_log(trio):
+def test_a_node_does_not_campaign_while_installing_a_snapshot(cluster):
     """If elected, it would append to a log that is about to be replaced."""
-    core, mark = trio.cores["n1"], SnapshotMark(5, 2, THREE, 10, "")
+    core, mark = cluster.cores["n1"], SnapshotMark(5, 2, THREE, 10, "")
     begin_installing(core, mark)
     core.feed(Tick(), 2.0)
     core.feed(Received(TimeoutNow(cluster="c", source="n2", target="n1", term=2)), 2.0)
@@ -110,9 +107,9 @@ def test_nobody_stands_while_a_snapshot_takes_the_place_of_its_log(trio):
     assert asks_for_votes(core.drain())
 
 
-def test_nobody_stands_whose_disk_hangs(trio):
+def test_a_node_with_a_stuck_disk_does_not_campaign(cluster):
     """It could not persist its own vote."""
-    core = trio.cores["n1"]
+    core = cluster.cores["n1"]
     core.feed(append(noop(2, 2)), 0.0)
     assert [effect for effect in core.drain() if isinstance(effect, Write)]  # this write never completes
     core.feed(Tick(), 2.0)
@@ -121,9 +118,9 @@ def test_nobody_stands_whose_disk_hangs(trio):
     assert not asks_for_votes(effects)
 
 
-def test_a_snapshot_of_a_later_term_than_the_disk_knows_brings_that_term(trio):
+def test_a_snapshot_with_a_later_term_raises_the_stored_term(cluster):
     """This happens if the power fails between a new epoch's snapshot and the write of its term."""
-    core = trio.make("n1", Restored(HardState(3, "n2", 3), SnapshotMark(9, 50, THREE, 10, ""), THREE))
+    core = cluster.make("n1", Restored(HardState(3, "n2", 3), SnapshotMark(9, 50, THREE, 10, ""), THREE))
     assert (core.term, core.vote) == (50, "")
     core.feed(Tick(), 2.0)
     assert {request.term for request in asks_for_votes(core.drain())} == {51}
@@ -151,7 +148,7 @@ def test_a_late_grant_of_a_pre_vote_is_no_vote(make_cluster):
     assert [hears("n4", pre=False), hears("n5", pre=False)] == ["candidate", "leader"]
 
 
-def test_a_new_leader_takes_nobody_for_reachable_who_has_not_answered_it(make_cluster):
+def test_a_new_leader_counts_only_peers_that_have_replied(make_cluster):
     """Otherwise, for an election timeout after each election, a long-dead voter would count towards a change's
     quorum.
     """
@@ -160,7 +157,7 @@ def test_a_new_leader_takes_nobody_for_reachable_who_has_not_answered_it(make_cl
     leader = cluster.elect()
     cluster.run(10, until=lambda: cluster.cores[leader].log.commit == 2)
     other = next(id for id in ("n1", "n2") if id != leader)
-    answer = cluster.ask(Remove(other))
+    answer = cluster.change_members(Remove(other))
     assert isinstance(answer, Refused)
     assert (
         answer.reason == f"after this change a majority is 2 of 2 voters ({leader} n3), and 1 of them answer: {leader}"
@@ -184,9 +181,9 @@ def test_a_stale_append_from_before_what_was_compacted_is_harmless(make_cluster)
     assert (core.log.last, core.log.commit) == (7, 7)
 
 
-def test_a_snapshot_that_the_log_has_overtaken_is_not_installed(trio):
+def test_a_snapshot_that_the_log_has_overtaken_is_not_installed(cluster):
     """Its entries were committed while its last chunk was being written, so installing it would lower commitIndex."""
-    core, mark = trio.cores["n1"], SnapshotMark(3, 2, THREE, 10, "")
+    core, mark = cluster.cores["n1"], SnapshotMark(3, 2, THREE, 10, "")
     receive_all_of(core, mark)
     core.feed(append(noop(2, 2), noop(3, 2), noop(4, 2), commit=4), 0.0)
     core.drain()
@@ -197,23 +194,23 @@ def test_a_snapshot_that_the_log_has_overtaken_is_not_installed(trio):
     assert (core.log.base, core.log.commit, core.log.last) == (0, 4, 4)
 
 
-def test_a_snapshot_of_what_is_committed_and_not_durable_is_not_acknowledged(trio):
+def test_a_snapshot_of_what_is_committed_and_not_durable_is_not_acknowledged(cluster):
     """Otherwise the leader would count entries that are not on this node's disk."""
-    core, mark = trio.cores["n1"], SnapshotMark(3, 2, THREE, 10, "")
+    core, mark = cluster.cores["n1"], SnapshotMark(3, 2, THREE, 10, "")
     core.feed(append(noop(2, 2), noop(3, 2), commit=3), 0.0)
     core.drain()
     assert (core.log.commit, core.log.durable) == (3, 1)
-    core.feed(Received(piece_of(mark)), 0.0)
+    core.feed(Received(chunk_of(mark)), 0.0)
     assert not [effect for effect in core.drain() if isinstance(effect, Send)]
     core.feed(Written(core.log.sequence), 0.0)
-    core.feed(Received(piece_of(mark)), 0.0)
+    core.feed(Received(chunk_of(mark)), 0.0)
     sent = [effect.message for effect in core.drain() if isinstance(effect, Send)]
     assert [(message.index, message.installed) for message in sent if isinstance(message, SnapshotReply)] == [(3, True)]
 
 
-def test_whoever_stands_meanwhile_installs_no_snapshot(trio):
+def test_a_candidate_installs_no_snapshot(cluster):
     """It might win the election before the installation ends."""
-    core, mark = trio.cores["n1"], SnapshotMark(5, 2, THREE, 10, "")
+    core, mark = cluster.cores["n1"], SnapshotMark(5, 2, THREE, 10, "")
     receive_all_of(core, mark)
     core.feed(Written(core.log.sequence), 0.0)
     core.feed(Tick(), 2.0)
@@ -223,9 +220,9 @@ def test_whoever_stands_meanwhile_installs_no_snapshot(trio):
     assert not [effect for effect in effects if isinstance(effect, InstallSnapshot)]
 
 
-def test_what_came_before_a_snapshot_is_on_its_way_to_the_disk_before_it(trio):
+def test_pending_entries_are_written_before_a_snapshot_is_installed(cluster):
     """Written afterwards, the entries would appear to follow the snapshot."""
-    core, mark = trio.cores["n1"], SnapshotMark(5, 2, THREE, 10, "")
+    core, mark = cluster.cores["n1"], SnapshotMark(5, 2, THREE, 10, "")
     receive_all_of(core, mark)
     core.feed(append(noop(2, 2), noop(3, 2)), 0.0)
     core.feed(ChunkWritten(mark, 10, ChunkOutcome.COMPLETE), 0.0)
@@ -236,9 +233,9 @@ def test_what_came_before_a_snapshot_is_on_its_way_to_the_disk_before_it(trio):
     assert order[2].entries == ()
 
 
-def test_a_write_from_before_a_snapshot_vouches_for_nothing_behind_it(trio):
+def test_a_write_from_before_an_installation_makes_no_later_entry_durable(cluster):
     """The Write was issued during the installation, when it covered a longer log."""
-    core, mark = trio.cores["n1"], SnapshotMark(3, 2, THREE, 10, "")
+    core, mark = cluster.cores["n1"], SnapshotMark(3, 2, THREE, 10, "")
     core.feed(append(noop(2, 1), noop(3, 1), noop(4, 1)), 0.0)
     core.drain()
     begin_installing(core, mark)
@@ -250,7 +247,7 @@ def test_a_write_from_before_a_snapshot_vouches_for_nothing_behind_it(trio):
     assert (core.log.last, core.log.durable) == (3, 3)
 
 
-def test_an_answer_to_a_heartbeat_begins_no_snapshot_again(make_cluster):
+def test_a_heartbeat_reply_does_not_restart_a_snapshot_transfer(make_cluster):
     """A peer that is receiving a snapshot keeps replying to heartbeats with its old position."""
     cluster = make_cluster(3, options=RaftOptions(keep_entries=0, keep_bytes_max=0))
     leader = cluster.cores[cluster.elect()]
@@ -273,9 +270,9 @@ def test_an_answer_to_a_heartbeat_begins_no_snapshot_again(make_cluster):
 # ---- reads ----
 
 
-def test_a_read_of_a_follower_is_refused_when_its_leader_changes(trio):
+def test_a_read_of_a_follower_is_refused_when_its_leader_changes(cluster):
     """The old leader would never answer it."""
-    core = trio.cores["n1"]
+    core = cluster.cores["n1"]
     core.feed(append(), 0.0)
     core.feed(ReadAsked(7), 0.0)
     core.drain()
@@ -302,19 +299,19 @@ def led_with_three_entries(cluster):
     return leader, progress, answer
 
 
-def test_a_late_acknowledgement_takes_nothing_back(trio):
+def test_a_late_acknowledgement_does_not_lower_match_index(cluster):
     """A peer's replies may be reordered (raft.tla#18, PySyncObj#166)."""
-    leader, progress, answer = led_with_three_entries(trio)
-    trio.feed(leader.node_id, Received(attrs.evolve(answer, match=2, previous_index=2)))
+    leader, progress, answer = led_with_three_entries(cluster)
+    cluster.feed(leader.node_id, Received(attrs.evolve(answer, match=2, previous_index=2)))
     assert (progress.match, progress.next) == (5, 6)
 
 
-def test_a_late_acknowledgement_takes_no_search_back(trio):
+def test_a_late_acknowledgement_does_not_lower_next_index_while_probing(cluster):
     """The same holds in the probe state, after a lost connection."""
-    leader, progress, answer = led_with_three_entries(trio)
-    leader.feed(Unreachable(answer.source), trio.now)
+    leader, progress, answer = led_with_three_entries(cluster)
+    leader.feed(Unreachable(answer.source), cluster.now)
     assert progress.state is ProgressState.PROBE
-    leader.feed(Received(attrs.evolve(answer, match=2, previous_index=2)), trio.now)
+    leader.feed(Received(attrs.evolve(answer, match=2, previous_index=2)), cluster.now)
     assert (progress.match, progress.next) == (5, 6)
     leader.drain()
 
@@ -345,28 +342,28 @@ def test_markers_out_of_order_stop_the_node(make_cluster, attribute, value, rule
         core.drain()
 
 
-def test_a_peer_that_is_to_get_what_there_is_not_stops_its_leader(trio):
-    leader, progress, _ = led_with_three_entries(trio)
+def test_a_next_index_beyond_the_log_stops_the_leader(cluster):
+    leader, progress, _ = led_with_three_entries(cluster)
     progress.next = 9
     with pytest.raises(InvariantViolation, match="match < next <= last"):
         leader.drain()
 
 
-def test_a_second_leader_of_a_term_stops_its_follower(trio):
-    core = trio.cores["n1"]
+def test_a_second_leader_of_a_term_stops_its_follower(cluster):
+    core = cluster.cores["n1"]
     core.feed(append(), 0.0)
     with pytest.raises(InvariantViolation, match="one leader in a term: term=2 leader=n2 other=n3"):
         core.feed(Received(attrs.evolve(append().message, source="n3")), 0.0)
 
 
-def test_a_second_vote_in_a_term_stops_the_node(trio):
-    core = trio.cores["n1"]
+def test_a_second_vote_in_a_term_stops_the_node(cluster):
+    core = cluster.cores["n1"]
     reply = VoteReply(cluster="c", source="n1", target="n2", term=1, granted=True)
     vote_for(core, reply)
     with pytest.raises(InvariantViolation, match="one vote in a term"):
         vote_for(core, attrs.evolve(reply, target="n3"))
 
 
-def test_a_snapshot_of_what_is_not_applied_stops_the_node(trio):
+def test_a_snapshot_of_what_is_not_applied_stops_the_node(cluster):
     with pytest.raises(InvariantViolation, match="a snapshot holds what is applied: mark=7"):
-        trio.cores["n1"].feed(SnapshotTaken(SnapshotMark(7, 2, THREE, 10, "")), 0.0)
+        cluster.cores["n1"].feed(SnapshotTaken(SnapshotMark(7, 2, THREE, 10, "")), 0.0)

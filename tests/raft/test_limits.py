@@ -4,19 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import (
     Apply,
     Compact,
-    InstallSnapshot,
     Narrate,
     ReadReady,
     ReadRefused,
     Refused,
     Send,
-    WriteChunk,
 )
-from swarmtui.raft.entries import ENTRY_BYTES_MAX, Entry, EntryKind
+from swarmtui.raft.entries import ENTRY_BYTES_MAX
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import (
     Applied,
@@ -29,41 +26,24 @@ from swarmtui.raft.inputs import (
     SnapshotTaken,
     Written,
 )
-from swarmtui.raft.messages import Append, AppendReply, ReadReply, ReadRequest, SnapshotChunk, SnapshotMark
+from swarmtui.raft.messages import AppendReply, ReadReply, ReadRequest, SnapshotMark
 from swarmtui.raft.options import InvalidOptions, RaftOptions
+from tests.raft.helpers import append, chunk, install, mark_of, noop, with_log
 
 
-def append(**changes) -> Append:
-    values = {
-        "cluster": "c",
-        "source": "n2",
-        "target": "n1",
-        "term": 2,
-        "session": 1,
-        "previous_index": 1,
-        "previous_term": 1,
-        "commit": 1,
-    }
-    return Append(**(values | changes))
-
-
-def noop(index: int, term: int) -> Entry:
-    return Entry(index, term, EntryKind.NOOP)
-
-
-def said(trio, id: str) -> list[str]:
-    return [str(effect) for effect in trio.effects[id] if isinstance(effect, Narrate)]
+def narrations(cluster, id: str) -> list[str]:
+    return [str(effect) for effect in cluster.effects[id] if isinstance(effect, Narrate)]
 
 
 # ---- messages of a peer ----
 
 
-def test_second_leader_of_a_term_stops_the_node(trio):
-    trio.elect()
-    leader = trio.cores[trio.leader]
-    other = next(id for id in trio.cores if id != trio.leader)
+def test_second_leader_of_a_term_stops_the_node(cluster):
+    cluster.elect()
+    leader = cluster.cores[cluster.leader]
+    other = next(id for id in cluster.cores if id != cluster.leader)
     with pytest.raises(InvariantViolation, match="one leader in a term"):
-        leader.feed(Received(append(source=other, target=leader.node_id, term=leader.term)), trio.now)
+        leader.feed(Received(append(source=other, target=leader.node_id, term=leader.term)), cluster.now)
 
 
 @pytest.mark.parametrize(
@@ -71,15 +51,15 @@ def test_second_leader_of_a_term_stops_the_node(trio):
     [(noop(3, 2),), (noop(2, 2), noop(4, 2)), (noop(2, 9),), (noop(2, 0),)],
     ids=["gap before", "gap within", "term of the future", "term falls"],
 )
-def test_entries_that_do_not_follow_one_another_are_dropped(trio, entries):
-    trio.feed("n1", Received(append(entries=entries)))
-    assert trio.cores["n1"].log.last == 1
-    assert any("entries are not consecutive" in line for line in said(trio, "n1"))
+def test_entries_that_do_not_follow_one_another_are_dropped(cluster, entries):
+    cluster.feed("n1", Received(append(entries=entries)))
+    assert cluster.cores["n1"].log.last == 1
+    assert any("entries are not consecutive" in line for line in narrations(cluster, "n1"))
 
 
-def test_acknowledgement_beyond_the_log_is_dropped(trio):
-    leader = trio.cores[trio.elect()]
-    trio.run(0.2)
+def test_acknowledgement_beyond_the_log_is_dropped(cluster):
+    leader = cluster.cores[cluster.elect()]
+    cluster.run(0.2)
     peer, progress = next(iter(leader.progress.items()))
     lie = AppendReply(
         cluster="c",
@@ -91,15 +71,17 @@ def test_acknowledgement_beyond_the_log_is_dropped(trio):
         match=50,
         previous_index=50,
     )
-    trio.feed(leader.node_id, Received(lie))
+    cluster.feed(leader.node_id, Received(lie))
     assert progress.match == 2
-    assert any("acknowledges 50, but the leader's log ends at 2" in line for line in said(trio, leader.node_id))
+    assert any(
+        "acknowledges 50, but the leader's log ends at 2" in line for line in narrations(cluster, leader.node_id)
+    )
 
 
 # ---- limits on requests ----
 
 
-def test_leader_refuses_what_it_cannot_hold(make_cluster):
+def test_leader_refuses_overload_and_malformed_proposals(make_cluster):
     """The backlog includes entries that are committed but not yet applied."""
     cluster = make_cluster(3, options=RaftOptions(uncommitted_bytes_max=1000))
     leader = cluster.cores[cluster.elect()]
@@ -145,22 +127,22 @@ def test_reads_that_wait_to_be_applied_are_bounded(make_cluster):
         assert refused == [(ticket, "2 reads are already pending") for ticket in (2, 3, 4)]
 
 
-def test_read_that_the_leader_does_not_answer_is_refused(trio):
-    leader = trio.elect()
-    trio.run(0.2)
-    follower = next(id for id in trio.cores if id != leader)
-    trio.cut.add((follower, leader))
-    trio.feed(follower, ReadAsked(7))
-    trio.run(1.1)
-    refused = [e for e in trio.effects[follower] if isinstance(e, ReadRefused)]
+def test_read_that_the_leader_does_not_answer_is_refused(cluster):
+    leader = cluster.elect()
+    cluster.run(0.2)
+    follower = next(id for id in cluster.cores if id != leader)
+    cluster.cut.add((follower, leader))
+    cluster.feed(follower, ReadAsked(7))
+    cluster.run(1.1)
+    refused = [e for e in cluster.effects[follower] if isinstance(e, ReadRefused)]
     assert [(e.ticket, e.reason) for e in refused] == [(7, f"leader {leader} did not answer in time")]
 
 
-def test_report_of_a_write_that_was_never_issued_stops_the_node(trio):
+def test_report_of_a_write_that_was_never_issued_stops_the_node(cluster):
     with pytest.raises(InvariantViolation, match="only issued writes complete"):
-        trio.cores["n1"].feed(Written(5), 0.0)
+        cluster.cores["n1"].feed(Written(5), 0.0)
     with pytest.raises(InvariantViolation, match="applied <= handed"):
-        trio.cores["n1"].feed(Applied(5), 0.0)
+        cluster.cores["n1"].feed(Applied(5), 0.0)
 
 
 def test_options_that_contradict_each_other_are_refused():
@@ -171,7 +153,7 @@ def test_options_that_contradict_each_other_are_refused():
 # ---- flow control ----
 
 
-def test_who_comes_back_is_not_sent_more_at_once_than_a_turn_of_the_leader_can_take(make_cluster):
+def test_the_bytes_in_flight_to_a_returning_follower_are_bounded(make_cluster):
     """Copying an 8 MiB window in one turn of the leader's event loop would stop all writes for 50 ms."""
     cluster = make_cluster(3)
     leader = cluster.cores[cluster.elect()]
@@ -220,7 +202,7 @@ def snapshot(cluster, id: str) -> SnapshotMark:
     ],
     ids=["nothing", "some entries", "what a peer in contact needs", "no more than the limit"],
 )
-def test_compaction_keeps(make_cluster, options, down, base):
+def test_compaction_keeps_recent_and_needed_entries_within_the_limit(make_cluster, options, down, base):
     cluster = make_cluster(3, options=RaftOptions(**options))
     leader = cluster.elect()
     cluster.run(0.2)
@@ -252,102 +234,61 @@ def test_every_snapshot_lets_the_disk_discard_what_is_older(make_cluster):
 # ---- snapshots ----
 
 
-def chunk(mark: SnapshotMark, data: bytes, **changes) -> SnapshotChunk:
-    import zlib
-
-    values = {
-        "cluster": "c",
-        "source": "n2",
-        "target": "n1",
-        "term": 2,
-        "session": 1,
-        "mark": mark,
-        "offset": 0,
-        "data": data,
-        "chunk_checksum": zlib.crc32(data),
-    }
-    return SnapshotChunk(**(values | changes))
-
-
-def install(trio, mark: SnapshotMark) -> InstallSnapshot:
-    """Let n1 receive and install this snapshot in one piece; what was to be installed."""
-    core = trio.cores["n1"]
-    core.feed(Received(chunk(mark, bytes(mark.size_bytes))), trio.now)
-    assert any(isinstance(e, WriteChunk) for e in core.drain())
-    core.feed(ChunkWritten(mark, mark.size_bytes, ChunkOutcome.COMPLETE), trio.now)
-    effect = next(e for e in core.drain() if isinstance(e, InstallSnapshot))
-    core.feed(SnapshotInstalled(mark), trio.now)
-    return effect
-
-
-def mark_of(index: int, term: int, voters: int = 3) -> SnapshotMark:
-    members = Configuration(tuple(Member(f"n{i}", f"n{i}", f"a{i}") for i in range(1, voters + 1)))
-    return SnapshotMark(index, term, members, 10, "")
-
-
-def with_log(trio, *terms: int) -> None:
-    entries = tuple(noop(i, term) for i, term in enumerate(terms, start=2))
-    trio.cores["n1"].feed(Received(append(term=max(terms), entries=entries)), trio.now)
-    for effect in trio.cores["n1"].drain():
-        trio.carry_out("n1", effect)
-    trio.cores["n1"].drain()
-
-
-def test_S35_snapshot_brings_its_members(trio):
+def test_S35_snapshot_brings_its_members(cluster):
     """See openraft#1808, which kept the old configuration."""
-    install(trio, mark_of(9, 2, voters=5))
-    assert len(trio.cores["n1"].members.voters) == 5
+    install(cluster, mark_of(9, 2, voters=5))
+    assert len(cluster.cores["n1"].members.voters) == 5
 
 
-def test_appends_wait_while_a_snapshot_is_installed(trio):
-    core = trio.cores["n1"]
+def test_appends_wait_while_a_snapshot_is_installed(cluster):
+    core = cluster.cores["n1"]
     mark = mark_of(5, 2)
-    core.feed(Received(chunk(mark, bytes(10))), trio.now)
+    core.feed(Received(chunk(mark, bytes(10))), cluster.now)
     core.drain()
-    core.feed(ChunkWritten(mark, 10, ChunkOutcome.COMPLETE), trio.now)
-    core.feed(Received(append(entries=(noop(2, 2),))), trio.now)
+    core.feed(ChunkWritten(mark, 10, ChunkOutcome.COMPLETE), cluster.now)
+    core.feed(Received(append(entries=(noop(2, 2),))), cluster.now)
     core.drain()
     assert core.log.last == 1
-    core.feed(SnapshotInstalled(mark), trio.now)
+    core.feed(SnapshotInstalled(mark), cluster.now)
     assert (core.log.base, core.log.last, core.applied) == (5, 5, 5)
 
 
-def test_who_installs_a_snapshot_still_answers_its_leader(trio):
+def test_a_follower_replies_while_installing_a_snapshot(cluster):
     """Installing may take seconds, and the leader may need this node for its quorum."""
-    core = trio.cores["n1"]
-    with_log(trio, 2, 2)  # 2 and 3, verified and durable
+    core = cluster.cores["n1"]
+    with_log(cluster, 2, 2)  # 2 and 3, verified and durable
     mark = mark_of(5, 2)
-    core.feed(Received(chunk(mark, bytes(10))), trio.now)
+    core.feed(Received(chunk(mark, bytes(10))), cluster.now)
     core.drain()
-    core.feed(ChunkWritten(mark, 10, ChunkOutcome.COMPLETE), trio.now)
+    core.feed(ChunkWritten(mark, 10, ChunkOutcome.COMPLETE), cluster.now)
     core.drain()
     for number, entries in ((7, ()), (8, (noop(4, 2),))):
-        core.feed(Received(append(previous_index=3, previous_term=2, round=number, entries=entries)), trio.now)
+        core.feed(Received(append(previous_index=3, previous_term=2, round=number, entries=entries)), cluster.now)
         (answer,) = [e.message for e in core.drain() if isinstance(e, Send)]
         assert (answer.accepted, answer.match, answer.previous_index, answer.round) == (True, 3, 3, number)
         assert core.log.last == 3
-    core.feed(SnapshotInstalled(mark), trio.now)
+    core.feed(SnapshotInstalled(mark), cluster.now)
     assert (core.log.base, core.log.last, core.applied) == (5, 5, 5)
 
 
-def test_the_answer_to_a_read_commits_nothing_while_a_snapshot_is_installed(trio):
+def test_the_answer_to_a_read_commits_nothing_while_a_snapshot_is_installed(cluster):
     """The snapshot ends before the read index in the reply. Found by simulator seed 2000136."""
-    core = trio.cores["n1"]
-    with_log(trio, 2, 2, 2)  # 2, 3 and 4, verified
-    core.feed(ReadAsked(7), trio.now)
+    core = cluster.cores["n1"]
+    with_log(cluster, 2, 2, 2)  # 2, 3 and 4, verified
+    core.feed(ReadAsked(7), cluster.now)
     question = next(e.message for e in core.drain() if isinstance(e, Send) and isinstance(e.message, ReadRequest))
     mark = mark_of(3, 2)
-    core.feed(Received(chunk(mark, bytes(10))), trio.now)
+    core.feed(Received(chunk(mark, bytes(10))), cluster.now)
     core.drain()
-    core.feed(ChunkWritten(mark, 10, ChunkOutcome.COMPLETE), trio.now)
+    core.feed(ChunkWritten(mark, 10, ChunkOutcome.COMPLETE), cluster.now)
     core.drain()
     answer = ReadReply(cluster="c", source="n2", target="n1", term=2, ticket=question.ticket, index=4)
-    core.feed(Received(answer), trio.now)
+    core.feed(Received(answer), cluster.now)
     core.drain()
-    core.feed(SnapshotInstalled(mark), trio.now)
+    core.feed(SnapshotInstalled(mark), cluster.now)
     core.drain()
     assert (core.log.base, core.log.commit, core.log.last) == (3, 3, 4)
-    core.feed(Received(append(previous_index=4, previous_term=2, commit=4)), trio.now)
+    core.feed(Received(append(previous_index=4, previous_term=2, commit=4)), cluster.now)
     handed = next(e for e in core.drain() if isinstance(e, Apply))
-    core.feed(Applied(handed.entries[-1].index), trio.now)
+    core.feed(Applied(handed.entries[-1].index), cluster.now)
     assert [e.ticket for e in core.drain() if isinstance(e, ReadReady)] == [7]

@@ -19,7 +19,7 @@ def entry(index: int, term: int, size: int = 0) -> Entry:
     return Entry(index, term, EntryKind.TRANSACTIONS, bytes(size))
 
 
-def test_report_of_an_overwritten_write_vouches_for_nothing():
+def test_completing_an_overwritten_write_makes_nothing_durable():
     """This is etcd's ABA race: index 2 is overwritten twice while its first write is pending."""
     log = Log(0, 0, [entry(1, 1)])
     log.append([entry(2, 1)])
@@ -39,7 +39,7 @@ def test_report_of_an_overwritten_write_vouches_for_nothing():
     assert log.durable == 2
 
 
-def test_truncation_of_what_never_left_memory_needs_no_disk():
+def test_truncating_unwritten_entries_needs_no_write():
     log = Log(0, 0, [entry(1, 1)])
     log.append([entry(2, 1), entry(3, 1)])
     log.truncate(1)

@@ -37,62 +37,62 @@ def test_stack_follows_the_log():
     assert (stack.index, stack.current) == (9, three)
 
 
-def test_learner_receives_and_never_counts(trio):
-    trio.elect()
-    trio.run(0.3)
-    trio.join(NEW)
-    assert isinstance(trio.ask(AddLearner(NEW)), Accepted)
-    trio.run(0.3)
-    learner = trio.cores["n4"]
+def test_learner_receives_and_never_counts(cluster):
+    cluster.elect()
+    cluster.run(0.3)
+    cluster.join(NEW)
+    assert isinstance(cluster.change_members(AddLearner(NEW)), Accepted)
+    cluster.run(0.3)
+    learner = cluster.cores["n4"]
     assert learner.role.kind is Role.LEARNER
-    assert learner.log.commit == trio.cores[trio.leader].log.commit == 3
-    trio.down.update({"n1", "n2", "n3"} - {trio.leader})
-    leader = trio.cores[trio.leader]
-    trio.feed(leader.node_id, Proposed(1, leader.term, (b"x",)))
-    trio.run(0.05)
+    assert learner.log.commit == cluster.cores[cluster.leader].log.commit == 3
+    cluster.down.update({"n1", "n2", "n3"} - {cluster.leader})
+    leader = cluster.cores[cluster.leader]
+    cluster.feed(leader.node_id, Proposed(1, leader.term, (b"x",)))
+    cluster.run(0.05)
     assert leader.log.commit == 3, "a leader and a learner are no quorum of three voters"
 
 
-def test_learner_never_campaigns_and_ignores_timeout_now(trio):
-    trio.elect()
-    trio.join(NEW)
-    trio.ask(AddLearner(NEW))
-    trio.run(0.3)
-    leader, learner = trio.leader, trio.cores["n4"]
-    trio.feed("n4", Received(TimeoutNow(cluster="c", source=leader, target="n4", term=learner.term)))
-    trio.down.update({"n1", "n2", "n3"})
-    trio.run(3)
+def test_learner_never_campaigns_and_ignores_timeout_now(cluster):
+    cluster.elect()
+    cluster.join(NEW)
+    cluster.change_members(AddLearner(NEW))
+    cluster.run(0.3)
+    leader, learner = cluster.leader, cluster.cores["n4"]
+    cluster.feed("n4", Received(TimeoutNow(cluster="c", source=leader, target="n4", term=learner.term)))
+    cluster.down.update({"n1", "n2", "n3"})
+    cluster.run(3)
     assert learner.role.kind is Role.LEARNER
     assert learner.term == 2
 
 
-def test_learner_that_was_not_told_that_it_votes_grants_its_vote(trio):
+def test_a_node_that_believes_it_is_no_voter_still_grants_votes(cluster):
     """B04: a node votes regardless of whether it believes itself to be a voter."""
-    trio.join(NEW)
+    cluster.join(NEW)
     request = VoteRequest(cluster="c", source="n1", target="n4", term=5, last_index=3, last_term=4)
-    trio.feed("n4", Received(request))
-    assert trio.cores["n4"].vote == "n1"
+    cluster.feed("n4", Received(request))
+    assert cluster.cores["n4"].vote == "n1"
 
 
-def test_uncommitted_change_is_taken_back_with_its_entry(trio):
+def test_uncommitted_change_is_taken_back_with_its_entry(cluster):
     """Scenario S40."""
-    leader = trio.elect()
-    trio.run(0.3)
+    leader = cluster.elect()
+    cluster.run(0.3)
     others = {"n1", "n2", "n3"} - {leader}
-    trio.cut = {(leader, other) for other in others} | {(other, leader) for other in others}
-    trio.ask(AddLearner(NEW))
-    assert trio.cores[leader].members.current.learners == (NEW,)
-    trio.run(3, until=lambda: trio.leader in others)
-    trio.cut = set()
-    trio.run(0.5)
-    assert trio.cores[leader].role.kind is Role.FOLLOWER
-    assert trio.cores[leader].members.current.learners == ()
-    assert trio.cores[leader].members.index == 1
+    cluster.cut = {(leader, other) for other in others} | {(other, leader) for other in others}
+    cluster.change_members(AddLearner(NEW))
+    assert cluster.cores[leader].members.current.learners == (NEW,)
+    cluster.run(3, until=lambda: cluster.leader in others)
+    cluster.cut = set()
+    cluster.run(0.5)
+    assert cluster.cores[leader].role.kind is Role.FOLLOWER
+    assert cluster.cores[leader].members.current.learners == ()
+    assert cluster.cores[leader].members.index == 1
 
 
-def test_who_was_removed_is_not_listened_to(trio):
-    trio.elect()
-    core = trio.cores["n1"]
+def test_messages_from_a_removed_member_are_ignored(cluster):
+    cluster.elect()
+    core = cluster.cores["n1"]
     log_changes.append(
         core,
         [
@@ -106,17 +106,17 @@ def test_who_was_removed_is_not_listened_to(trio):
     )
     log_changes.commit_to(core, core.log.last)
     term = core.term
-    trio.feed("n1", Received(VoteRequest(cluster="c", source="n3", target="n1", term=99, last_index=9, last_term=9)))
+    cluster.feed("n1", Received(VoteRequest(cluster="c", source="n3", target="n1", term=99, last_index=9, last_term=9)))
     assert core.term == term
 
 
-def test_hint_on_a_node_outside_the_voters_hurries_nothing(trio):
+def test_a_lost_leader_hint_starts_no_pre_vote_on_a_learner(cluster):
     from swarmtui.raft.inputs import LeaderLost
 
-    trio.elect()
-    trio.join(NEW)
-    trio.ask(AddLearner(NEW))
-    trio.run(0.3)
-    trio.feed("n4", LeaderLost(trio.leader, 2))
-    assert trio.cores["n4"].early_pre_vote is None
-    trio.feed("n4", Tick())
+    cluster.elect()
+    cluster.join(NEW)
+    cluster.change_members(AddLearner(NEW))
+    cluster.run(0.3)
+    cluster.feed("n4", LeaderLost(cluster.leader, 2))
+    assert cluster.cores["n4"].early_pre_vote is None
+    cluster.feed("n4", Tick())

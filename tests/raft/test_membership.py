@@ -21,10 +21,9 @@ from swarmtui.raft.effects import (
 )
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.errors import InvariantViolation
-from swarmtui.raft.inputs import CampaignAsked, MembersAsked, Proposed, Received, Tick, Unreachable
+from swarmtui.raft.inputs import MembersAsked, Proposed, Received, Tick, Unreachable
 from swarmtui.raft.log import Restored
 from swarmtui.raft.messages import Append, ReadReply, ReadRequest, RemovedNotice, TimeoutNow, VoteRequest
-from swarmtui.raft.options import RaftOptions
 
 
 def member(number: int) -> Member:
@@ -32,20 +31,6 @@ def member(number: int) -> Member:
 
 
 N4, N5 = member(4), member(5)
-
-
-@pytest.fixture
-def led(make_cluster):
-    """Clusters that n1 leads, an entry of its term committed."""
-
-    def make(count: int, **options):
-        cluster = make_cluster(count, options=RaftOptions(**options))
-        cluster.feed("n1", CampaignAsked())
-        cluster.run(0.3)
-        assert cluster.leader == "n1"
-        return cluster
-
-    return make
 
 
 def refused(answer) -> tuple[str, str]:
@@ -56,49 +41,49 @@ def refused(answer) -> tuple[str, str]:
 # ---- promotion ----
 
 
-def test_voter_that_joins_is_caught_up_and_promoted_by_itself(led):
-    trio = led(3)
-    trio.join(N4)
-    accepted = trio.ask(AddVoter(N4))
+def test_voter_that_joins_is_caught_up_and_promoted_by_itself(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.join(N4)
+    accepted = cluster.change_members(AddVoter(N4))
     assert (accepted.term, accepted.first_index) == (2, 3)
-    trio.run(0.3)
-    assert [trio.voters(id) for id in ("n1", "n4")] == ["n1 n2 n3 n4"] * 2
-    assert trio.cores["n1"].members.current.promotions == ()
-    changes = [(told.index, str(told.configuration), told.committed) for told in trio.told("n4", MembersChanged)]
+    cluster.run(0.3)
+    assert [cluster.voters(id) for id in ("n1", "n4")] == ["n1 n2 n3 n4"] * 2
+    assert cluster.cores["n1"].members.current.promotions == ()
+    changes = [(told.index, str(told.configuration), told.committed) for told in cluster.emitted("n4", MembersChanged)]
     assert changes[-3:] == [
         (4, "voters n1 n2 n3 n4", False),
         (3, "voters n1 n2 n3 learners n4+", True),
         (4, "voters n1 n2 n3 n4", True),
     ]
-    roles = [(told.role, told.cause) for told in trio.told("n4", RoleChanged)]
+    roles = [(told.role, told.cause) for told in cluster.emitted("n4", RoleChanged)]
     assert roles[-2:] == [(Role.LEARNER, "heard from leader n1"), (Role.FOLLOWER, "promoted to voter")]
 
 
-def test_new_leader_goes_on_with_a_promotion(led):
+def test_new_leader_goes_on_with_a_promotion(led_by_n1):
     """The request is in the log, so the next leader completes it."""
-    trio = led(3)
-    trio.ask(AddVoter(N4))
-    trio.run(0.3)
-    assert trio.voters("n1") == "n1 n2 n3"
-    trio.down.add("n1")
-    trio.run(3, until=lambda: bool(trio.leader))
-    trio.join(N4)
-    trio.run(1)
-    assert trio.voters(trio.leader) == "n1 n2 n3 n4"
+    cluster = led_by_n1(3)
+    cluster.change_members(AddVoter(N4))
+    cluster.run(0.3)
+    assert cluster.voters("n1") == "n1 n2 n3"
+    cluster.down.add("n1")
+    cluster.run(3, until=lambda: bool(cluster.leader))
+    cluster.join(N4)
+    cluster.run(1)
+    assert cluster.voters(cluster.leader) == "n1 n2 n3 n4"
 
 
-def test_several_learners_that_are_ready_together_go_through_a_joint_configuration(led):
-    trio = led(3)
-    trio.ask(AddVoter(N4), AddVoter(N5))
-    trio.run(0.1)
-    leader = trio.cores["n1"]
+def test_several_learners_that_are_ready_together_go_through_a_joint_configuration(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.change_members(AddVoter(N4), AddVoter(N5))
+    cluster.run(0.1)
+    leader = cluster.cores["n1"]
     for id in ("n4", "n5"):
         leader.role.membership.catching_up[id].ready = True
-        leader.role.progress[id].heard_at = trio.now
-        trio.join(member(int(id[1:])))
-    trio.run(1)
-    assert trio.voters("n5") == "n1 n2 n3 n4 n5"
-    texts = [str(told.configuration) for told in trio.told("n1", MembersChanged) if not told.committed]
+        leader.role.progress[id].heard_at = cluster.now
+        cluster.join(member(int(id[1:])))
+    cluster.run(1)
+    assert cluster.voters("n5") == "n1 n2 n3 n4 n5"
+    texts = [str(told.configuration) for told in cluster.emitted("n1", MembersChanged) if not told.committed]
     assert texts == [
         "voters n1 n2 n3 learners n4+ n5+",
         "voters n1 n2 n3 n4 n5 outgoing n1 n2 n3",
@@ -106,42 +91,44 @@ def test_several_learners_that_are_ready_together_go_through_a_joint_configurati
     ]
 
 
-def test_replacement_is_one_request_and_never_weakens_the_cluster(led):
-    trio = led(3)
-    trio.join(N4)
-    trio.ask(AddVoter(N4), Remove("n3"))
-    trio.run(0.5)
-    seen = [str(told.configuration) for told in trio.told("n1", MembersChanged) if told.committed]
+def test_replacement_is_one_request_and_never_weakens_the_cluster(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.join(N4)
+    cluster.change_members(AddVoter(N4), Remove("n3"))
+    cluster.run(0.5)
+    seen = [str(told.configuration) for told in cluster.emitted("n1", MembersChanged) if told.committed]
     assert seen == [
         "voters n1 n2 n3 learners n4+(for n3)",
         "voters n1 n2 n4 outgoing n1 n2 n3",
         "voters n1 n2 n4",
     ]
-    assert [told.reason for told in trio.told("n3", Expelled)] == ["n1 reports that this node was removed at index 5"]
+    assert [told.reason for told in cluster.emitted("n3", Expelled)] == [
+        "n1 reports that this node was removed at index 5"
+    ]
 
 
-def test_replaced_leader_hands_over_when_its_replacement_is_ready(led):
-    trio = led(3)
-    trio.join(N4)
-    assert isinstance(trio.ask(AddVoter(N4), Remove("n1")), Accepted)
-    trio.run(2)
-    assert trio.leader in ("n2", "n3")
-    assert trio.voters(trio.leader) == "n2 n3 n4"
-    assert trio.told("n1", Expelled)
-    assert any(told.what == "promotion waits" for told in trio.told("n1", Narrate))
+def test_replaced_leader_hands_over_when_its_replacement_is_ready(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.join(N4)
+    assert isinstance(cluster.change_members(AddVoter(N4), Remove("n1")), Accepted)
+    cluster.run(2)
+    assert cluster.leader in ("n2", "n3")
+    assert cluster.voters(cluster.leader) == "n2 n3 n4"
+    assert cluster.emitted("n1", Expelled)
+    assert any(told.what == "promotion waits" for told in cluster.emitted("n1", Narrate))
 
 
-def test_only_voter_is_replaced(led):
+def test_only_voter_is_replaced(led_by_n1):
     """With no voter to hand over to, it leads through the joint configuration and then steps down."""
-    one = led(1)
+    one = led_by_n1(1)
     one.join(member(2))
-    assert isinstance(one.ask(AddVoter(member(2)), Remove("n1")), Accepted)
+    assert isinstance(one.change_members(AddVoter(member(2)), Remove("n1")), Accepted)
     one.run(1)
     assert (one.leader, one.voters("n2")) == ("n2", "n2")
-    assert one.told("n1", Expelled)
+    assert one.emitted("n1", Expelled)
 
 
-def test_who_leaves_with_a_joint_configuration_is_heard_until_that_is_left_and_committed(make_cluster):
+def test_an_outgoing_voter_is_barred_only_once_the_final_configuration_commits(make_cluster):
     """This must hold after a restart too, or the only electable voter could be expelled (simulator seed 500200068)."""
     cluster = make_cluster(1)
     one, two, three = member(1), member(2), member(3)
@@ -155,10 +142,10 @@ def test_who_leaves_with_a_joint_configuration_is_heard_until_that_is_left_and_c
         assert core.own_membership.barred == barred, f"with {commit} committed"
 
 
-def test_learner_that_does_not_keep_up_stays_one_and_tries_again(led):
-    trio = led(3, catch_up_rounds_max=3)
-    trio.ask(AddVoter(N4))
-    leader = trio.cores["n1"]
+def test_learner_that_does_not_keep_up_stays_one_and_tries_again(led_by_n1):
+    cluster = led_by_n1(3, catch_up_rounds_max=3)
+    cluster.change_members(AddVoter(N4))
+    leader = cluster.cores["n1"]
     rounds = leader.role.membership
     catch_up = rounds.catching_up["n4"]
     for number in (1, 2, 3):
@@ -169,54 +156,54 @@ def test_learner_that_does_not_keep_up_stays_one_and_tries_again(led):
     leader.drain()
     status = leader.status(leader.now).peers["n4"]
     assert (status.votes, status.catch_up.pauses_s) == (False, 5.0)
-    trio.join(N4)
-    trio.run(4.9)
-    assert trio.voters("n4") == "n1 n2 n3", "it has everything, and waits"
-    trio.run(0.3)
-    assert trio.voters("n4") == "n1 n2 n3 n4"
+    cluster.join(N4)
+    cluster.run(4.9)
+    assert cluster.voters("n4") == "n1 n2 n3", "it has everything, and waits"
+    cluster.run(0.3)
+    assert cluster.voters("n4") == "n1 n2 n3 n4"
 
 
-def test_silent_learner_is_given_up_once_and_promoted_when_it_comes(led):
-    trio = led(3)
-    trio.ask(AddVoter(N4))
-    trio.run(20)
-    given_up = [told for told in trio.told("n1", Narrate) if told.what == "catching up given up"]
+def test_silent_learner_is_given_up_once_and_promoted_when_it_comes(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.change_members(AddVoter(N4))
+    cluster.run(20)
+    given_up = [told for told in cluster.emitted("n1", Narrate) if told.what == "catching up given up"]
     assert [str(told) for told in given_up] == [
         "catching up given up (n4): no answer for 5000 ms; it stays a learner for now"
     ]
-    assert trio.voters("n1") == "n1 n2 n3"
-    trio.join(N4)
-    trio.run(6)
-    assert trio.voters("n4") == "n1 n2 n3 n4"
+    assert cluster.voters("n1") == "n1 n2 n3"
+    cluster.join(N4)
+    cluster.run(6)
+    assert cluster.voters("n4") == "n1 n2 n3 n4"
 
 
-def test_promotion_waits_for_a_quorum_of_the_voters_then(led):
+def test_promotion_waits_for_a_quorum_of_the_voters_then(led_by_n1):
     """Two of three voters reply. With n4, three of four are needed, but n4 has gone silent since it caught up."""
-    trio = led(3)
-    trio.ask(AddVoter(N4))
-    trio.down.add("n3")
-    trio.run(0.7)
-    leader = trio.cores["n1"]
+    cluster = led_by_n1(3)
+    cluster.change_members(AddVoter(N4))
+    cluster.down.add("n3")
+    cluster.run(0.7)
+    leader = cluster.cores["n1"]
     leader.role.membership.catching_up["n4"].ready = True
     leader.role.membership.advance()
-    trio.settle()
-    assert str([told for told in trio.told("n1", Narrate) if told.what == "promotion waits"][-1]) == (
+    cluster.settle()
+    assert str([told for told in cluster.emitted("n1", Narrate) if told.what == "promotion waits"][-1]) == (
         "promotion waits for n4: after this change a majority is 3 of 4 voters (n1 n2 n3 n4), "
         "and 2 of them answer: n1 n2"
     )
-    trio.run(0.1)
+    cluster.run(0.1)
     assert not leader.role.membership.catching_up["n4"].ready
 
 
 # ---- catching up is visible ----
 
 
-def test_status_shows_rounds_and_lag(led):
+def test_status_shows_rounds_and_lag(led_by_n1):
     from tests.raft.script_status import status_line
 
-    trio = led(3)
-    trio.ask(AddVoter(N4))
-    status = trio.cores["n1"].status(trio.now)
+    cluster = led_by_n1(3)
+    cluster.change_members(AddVoter(N4))
+    status = cluster.cores["n1"].status(cluster.now)
     assert (status.peers["n4"].votes, status.peers["n4"].lag) == (False, 3)
     assert (status.peers["n4"].catch_up.round, status.peers["n4"].catch_up.target) == (1, 3)
     assert "n4 probe match 0 next 4 learner round 1 to 3" in status_line(status)
@@ -226,33 +213,33 @@ def test_status_shows_rounds_and_lag(led):
 # ---- refusals ----
 
 
-def test_S38_no_change_before_an_entry_of_the_own_term(led):
-    trio = led(3)
-    trio.isolate("n2")
-    trio.down.add("n1")
-    core = trio.cores["n2"]
+def test_S38_no_change_before_an_entry_of_the_own_term(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.isolate("n2")
+    cluster.down.add("n1")
+    core = cluster.cores["n2"]
     core.become_follower(5, "", "test")
     core.become_leader("test", {})
     answer = MembersAsked(7, 5, (Remove("n3"),))
-    trio.feed("n2", answer)
-    assert refused(trio.told("n2", Refused)[-1]) == (
+    cluster.feed("n2", answer)
+    assert refused(cluster.emitted("n2", Refused)[-1]) == (
         "own-term",
         "the leader's first entry (index 3) is not committed yet",
     )
 
 
-def test_S44_second_change_waits_for_the_first_and_is_told_so(led):
-    trio = led(3)
-    trio.isolate("n1")
-    trio.ask(AddLearner(N4))
-    assert refused(trio.ask(AddLearner(N5))) == ("in-flight", "the change at index 3 is not committed")
+def test_S44_second_change_is_refused_while_the_first_is_in_flight(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.isolate("n1")
+    cluster.change_members(AddLearner(N4))
+    assert refused(cluster.change_members(AddLearner(N5))) == ("in-flight", "the change at index 3 is not committed")
 
 
-def test_joint_configuration_is_a_change_in_flight(led):
-    five = led(5)
+def test_joint_configuration_is_a_change_in_flight(led_by_n1):
+    five = led_by_n1(5)
     five.isolate("n1")
-    five.ask(Remove("n4"), Remove("n5"))
-    assert refused(five.ask(AddLearner(member(6))))[0] == "in-flight"
+    five.change_members(Remove("n4"), Remove("n5"))
+    assert refused(five.change_members(AddLearner(member(6))))[0] == "in-flight"
 
 
 @pytest.mark.parametrize(
@@ -262,170 +249,172 @@ def test_joint_configuration_is_a_change_in_flight(led):
         (AddVoter(member(2)), "members", "n2 is already a voter"),
     ],
 )
-def test_change_without_sense_is_refused(led, change, rule, reason):
-    assert refused(led(3).ask(change)) == (rule, reason)
+def test_an_invalid_change_is_refused_by_the_leader(led_by_n1, change, rule, reason):
+    assert refused(led_by_n1(3).change_members(change)) == (rule, reason)
 
 
-def test_only_the_leader_of_that_term_changes_members(led):
-    trio = led(3)
-    trio.feed("n2", MembersAsked(1, 2, (Remove("n3"),)))
-    assert refused(trio.told("n2", Refused)[-1]) == ("not-leader", "n2 is not the leader, the leader is n1")
-    trio.feed("n1", MembersAsked(1, 1, (Remove("n3"),)))
-    assert refused(trio.told("n1", Refused)[-1]) == (
+def test_only_the_leader_of_that_term_changes_members(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.feed("n2", MembersAsked(1, 2, (Remove("n3"),)))
+    assert refused(cluster.emitted("n2", Refused)[-1]) == ("not-leader", "n2 is not the leader, the leader is n1")
+    cluster.feed("n1", MembersAsked(1, 1, (Remove("n3"),)))
+    assert refused(cluster.emitted("n1", Refused)[-1]) == (
         "wrong-term",
         "the request is for term 1, but this node leads term 2",
     )
 
 
-def test_members_are_not_changed_by_a_proposal(led):
-    trio = led(3)
+def test_members_are_not_changed_by_a_proposal(led_by_n1):
+    cluster = led_by_n1(3)
     wanted = encode_configuration(Configuration((member(1),)))
-    trio.feed("n1", Proposed(1, 2, (wanted,), EntryKind.CONFIGURATION))
-    assert trio.told("n1", Refused)[-1].rule == "malformed"
+    cluster.feed("n1", Proposed(1, 2, (wanted,), EntryKind.CONFIGURATION))
+    assert cluster.emitted("n1", Refused)[-1].rule == "malformed"
 
 
-def test_change_during_a_transfer_is_refused(led):
-    trio = led(3)
-    trio.cores["n1"].role.transfer.target = "n2"
-    assert refused(trio.ask(AddLearner(N4))) == ("transfer", "leadership is being transferred to n2")
+def test_change_during_a_transfer_is_refused(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.cores["n1"].role.transfer.target = "n2"
+    assert refused(cluster.change_members(AddLearner(N4))) == ("transfer", "leadership is being transferred to n2")
 
 
 # ---- the guard ----
 
 
-def test_removing_a_living_voter_beside_a_dead_one_is_refused_with_the_arithmetic(led):
-    trio = led(3)
-    trio.down.add("n3")
-    trio.run(0.7)
-    assert refused(trio.ask(Remove("n2"))) == (
+def test_removing_a_living_voter_beside_a_dead_one_is_refused_with_the_arithmetic(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.down.add("n3")
+    cluster.run(0.7)
+    assert refused(cluster.change_members(Remove("n2"))) == (
         "quorum",
         "after this change a majority is 2 of 2 voters (n1 n3), and 1 of them answer: n1",
     )
-    assert isinstance(trio.ask(Remove("n3")), Accepted), "the dead one may go"
-    trio.run(0.1)
-    assert trio.voters("n2") == "n1 n2"
+    assert isinstance(cluster.change_members(Remove("n3")), Accepted), "the dead one may go"
+    cluster.run(0.1)
+    assert cluster.voters("n2") == "n1 n2"
 
 
-def test_both_halves_of_a_joint_change_must_be_reachable(led):
-    five = led(5)
+def test_both_halves_of_a_joint_change_must_be_reachable(led_by_n1):
+    five = led_by_n1(5)
     five.down.update({"n4", "n5"})
     five.run(0.7)
-    assert isinstance(five.ask(Remove("n4"), Remove("n5")), Accepted)
+    assert isinstance(five.change_members(Remove("n4"), Remove("n5")), Accepted)
     five.run(0.3)
     assert five.voters("n3") == "n1 n2 n3"
-    other = led(5)
+    other = led_by_n1(5)
     other.feed("n1", Unreachable("n4"))
     other.feed("n1", Unreachable("n5"))
-    assert refused(other.ask(Remove("n2"), Demote("n3"))) == (
+    assert refused(other.change_members(Remove("n2"), Demote("n3"))) == (
         "quorum",
         "after this change a majority is 2 of 3 voters (n1 n4 n5), and 1 of them answer: n1",
     )
 
 
-def test_S43_one_of_two_voters_is_removed_while_down(led):
+def test_S43_one_of_two_voters_is_removed_while_down(led_by_n1):
     """The leader alone is the new quorum, so the removal succeeds, unless the leader has already stepped down."""
-    duo = led(2)
+    duo = led_by_n1(2)
     duo.down.add("n2")
-    assert isinstance(duo.ask(Remove("n2")), Accepted)
+    assert isinstance(duo.change_members(Remove("n2")), Accepted)
     duo.run(0.1)
     assert duo.cores["n1"].log.commit == 3
-    late = led(2)
+    late = led_by_n1(2)
     late.down.add("n2")
     late.run(1)
     late.feed("n1", MembersAsked(1, late.cores["n1"].term, (Remove("n2"),)))
-    assert late.told("n1", Refused)[-1].rule == "not-leader"
+    assert late.emitted("n1", Refused)[-1].rule == "not-leader"
 
 
 # ---- leaving ----
 
 
-def test_leader_that_would_leave_hands_over_first(led):
-    trio = led(3)
-    assert refused(trio.ask(Remove("n1"))) == (
+def test_leader_that_would_leave_hands_over_first(led_by_n1):
+    cluster = led_by_n1(3)
+    assert refused(cluster.change_members(Remove("n1"))) == (
         "leader-leaves",
         "n1 is the leader and must first transfer leadership to n3; retry there",
     )
-    trio.run(0.3)
-    assert trio.leader == "n3"
-    assert isinstance(trio.ask(Remove("n1")), Accepted)
-    trio.run(0.1)
-    assert trio.voters("n2") == "n2 n3"
-    assert trio.told("n1", Expelled)
+    cluster.run(0.3)
+    assert cluster.leader == "n3"
+    assert isinstance(cluster.change_members(Remove("n1")), Accepted)
+    cluster.run(0.1)
+    assert cluster.voters("n2") == "n2 n3"
+    assert cluster.emitted("n1", Expelled)
 
 
-def test_leader_without_an_heir_stays(led):
-    duo = led(2)
+def test_leader_without_a_successor_cannot_leave(led_by_n1):
+    duo = led_by_n1(2)
     duo.down.add("n2")
     duo.feed("n1", Unreachable("n2"))
-    assert refused(duo.ask(Demote("n1")))[0] == "quorum"
-    assert refused(led(1).ask(Remove("n1"))) == ("members", "a configuration needs at least one voter")
+    assert refused(duo.change_members(Demote("n1")))[0] == "quorum"
+    assert refused(led_by_n1(1).change_members(Remove("n1"))) == ("members", "a configuration needs at least one voter")
 
 
-def test_demoted_voter_follows_as_a_learner_and_can_be_promoted_again(led):
-    trio = led(3)
-    trio.ask(Demote("n3"))
-    trio.run(0.2)
-    assert trio.cores["n3"].role.kind is Role.LEARNER
-    assert [told.cause for told in trio.told("n3", RoleChanged)][-1] == "no longer a voter"
-    trio.ask(AddVoter(member(3)))
-    trio.run(0.3)
-    assert trio.cores["n3"].role.kind is Role.FOLLOWER
-    assert trio.voters("n3") == "n1 n2 n3"
+def test_demoted_voter_follows_as_a_learner_and_can_be_promoted_again(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.change_members(Demote("n3"))
+    cluster.run(0.2)
+    assert cluster.cores["n3"].role.kind is Role.LEARNER
+    assert [told.cause for told in cluster.emitted("n3", RoleChanged)][-1] == "no longer a voter"
+    cluster.change_members(AddVoter(member(3)))
+    cluster.run(0.3)
+    assert cluster.cores["n3"].role.kind is Role.FOLLOWER
+    assert cluster.voters("n3") == "n1 n2 n3"
 
 
-def test_address_changes_everywhere_and_identity_stays(led):
-    trio = led(3)
-    trio.ask(Move(Member("n2", "second", "10.0.0.2:1")))
-    trio.run(0.1)
-    for core in trio.cores.values():
+def test_address_changes_everywhere_and_identity_stays(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.change_members(Move(Member("n2", "second", "10.0.0.2:1")))
+    cluster.run(0.1)
+    for core in cluster.cores.values():
         assert core.members.current.member("n2") == Member("n2", "second", "10.0.0.2:1")
         assert core.name("n2") == "second"
 
 
-def test_S14_removed_node_is_told_at_once_and_on_every_word(led):
-    trio = led(3)
-    trio.isolate("n3")
-    trio.ask(Remove("n3"))
-    trio.run(0.2)
-    term = trio.cores["n1"].term
-    assert not trio.told("n3", Expelled), "the notice was lost"
-    trio.cut = set()
-    trio.run(3)
-    assert [told.reason for told in trio.told("n3", Expelled)] == ["n1 reports that this node was removed at index 3"]
-    assert trio.cores["n3"].role.kind is Role.FOLLOWER, "it believes to be a voter, and stands no more"
-    assert trio.cores["n3"].status(trio.now).expelled
-    asked = len([told for told in trio.told("n3", Send) if isinstance(told.message, VoteRequest)])
-    trio.run(5)
-    assert asked == len([told for told in trio.told("n3", Send) if isinstance(told.message, VoteRequest)])
-    assert (trio.leader, trio.cores["n1"].term) == ("n1", term), "nobody was disturbed"
+def test_S14_removed_node_learns_of_its_removal_and_stops_campaigning(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.isolate("n3")
+    cluster.change_members(Remove("n3"))
+    cluster.run(0.2)
+    term = cluster.cores["n1"].term
+    assert not cluster.emitted("n3", Expelled), "the notice was lost"
+    cluster.cut = set()
+    cluster.run(3)
+    assert [effect.reason for effect in cluster.emitted("n3", Expelled)] == [
+        "n1 reports that this node was removed at index 3"
+    ]
+    assert cluster.cores["n3"].role.kind is Role.FOLLOWER, "it believes to be a voter, and stands no more"
+    assert cluster.cores["n3"].status(cluster.now).expelled
+    asked = len([effect for effect in cluster.emitted("n3", Send) if isinstance(effect.message, VoteRequest)])
+    cluster.run(5)
+    assert asked == len([effect for effect in cluster.emitted("n3", Send) if isinstance(effect.message, VoteRequest)])
+    assert (cluster.leader, cluster.cores["n1"].term) == ("n1", term), "nobody was disturbed"
 
 
-def test_who_was_removed_is_told_whatever_it_says_and_not_listened_to(led):
-    trio = led(3)
-    trio.isolate("n3")
-    trio.ask(Remove("n3"))
-    trio.run(0.2)
-    trio.cut = set()
+def test_a_removed_nodes_request_gets_a_removed_notice(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.isolate("n3")
+    cluster.change_members(Remove("n3"))
+    cluster.run(0.2)
+    cluster.cut = set()
     request = VoteRequest(cluster="c", source="n3", target="n2", term=99, last_index=9, last_term=9)
-    trio.feed("n2", Received(request))
-    assert trio.cores["n2"].term == 2
-    notice = trio.told("n2", Send)[-1].message
+    cluster.feed("n2", Received(request))
+    assert cluster.cores["n2"].term == 2
+    notice = cluster.emitted("n2", Send)[-1].message
     assert notice == RemovedNotice(cluster="c", source="n2", target="n3", term=2, index=3)
 
 
-def test_uncommitted_removal_bars_nobody(led):
+def test_uncommitted_removal_bars_nobody(led_by_n1):
     """A new leader may still revert it."""
-    trio = led(3)
-    trio.isolate("n1")
-    trio.ask(Remove("n3"))
-    assert not trio.cores["n1"].own_membership.barred
+    cluster = led_by_n1(3)
+    cluster.isolate("n1")
+    cluster.change_members(Remove("n3"))
+    assert not cluster.cores["n1"].own_membership.barred
     request = VoteRequest(cluster="c", source="n3", target="n1", term=99, last_index=9, last_term=9, transfer=True)
-    trio.feed("n1", Received(request))
-    assert trio.cores["n1"].term == 99
-    assert not trio.told("n1", Expelled)
+    cluster.feed("n1", Received(request))
+    assert cluster.cores["n1"].term == 99
+    assert not cluster.emitted("n1", Expelled)
 
 
-def test_removal_is_committed_before_the_change_behind_it_is(trio):
+def test_removal_is_committed_before_the_change_behind_it_is(cluster):
     """A lagging follower receives both changes at once, with only the first committed."""
     first = Configuration((member(1), member(2)), removed=("n3",))
     second = Configuration((member(1), member(2)), learners=(N4,), removed=("n3",))
@@ -437,64 +426,64 @@ def test_removal_is_committed_before_the_change_behind_it_is(trio):
         cluster="c", source="n2", target="n1", term=2, session=1, previous_index=1, previous_term=1, commit=2,
         entries=entries,
     )  # fmt: skip
-    core = trio.cores["n1"]
-    trio.feed("n1", Received(append))
+    core = cluster.cores["n1"]
+    cluster.feed("n1", Received(append))
     assert (core.log.commit, core.members.index) == (2, 3)
     assert core.own_membership.barred == {"n3"}
-    told = [(one.index, one.committed) for one in trio.told("n1", MembersChanged)]
+    told = [(one.index, one.committed) for one in cluster.emitted("n1", MembersChanged)]
     assert told == [(3, False), (2, True)]
-    trio.feed("n1", Received(VoteRequest(cluster="c", source="n3", target="n1", term=99, last_index=9, last_term=9)))
-    assert isinstance(trio.told("n1", Send)[-1].message, RemovedNotice)
+    cluster.feed("n1", Received(VoteRequest(cluster="c", source="n3", target="n1", term=99, last_index=9, last_term=9)))
+    assert isinstance(cluster.emitted("n1", Send)[-1].message, RemovedNotice)
     assert core.term == 2
-    trio.feed("n1", Received(attrs.evolve(append, previous_index=3, previous_term=2, commit=3, entries=())))
-    told = [(one.index, one.committed) for one in trio.told("n1", MembersChanged)]
+    cluster.feed("n1", Received(attrs.evolve(append, previous_index=3, previous_term=2, commit=3, entries=())))
+    told = [(one.index, one.committed) for one in cluster.emitted("n1", MembersChanged)]
     assert told == [(3, False), (2, True), (3, True)]
 
 
-def test_removed_node_knows_it_at_its_next_start(led):
-    trio = led(3)
+def test_removed_node_knows_it_at_its_next_start(led_by_n1):
+    cluster = led_by_n1(3)
     gone = Configuration((member(1), member(2)), removed=("n3",))
     entry = Entry(2, 2, EntryKind.CONFIGURATION, encode_configuration(gone))
-    core = trio.make(
+    core = cluster.make(
         "n3", Restored(HardState(2, "", 2), None, Configuration((member(1),)), (Entry(1, 1, EntryKind.NOOP), entry))
     )
     (expelled,) = [effect for effect in core.drain() if isinstance(effect, Expelled)]
     assert expelled.reason == "removed from the cluster by the configuration at index 2"
 
 
-def test_S41_leader_that_leaves_with_a_joint_configuration_leads_until_that_is_committed(led):
+def test_S41_leader_that_leaves_with_a_joint_configuration_leads_until_that_is_committed(led_by_n1):
     """It is elected during a change that removes it. It completes the change, steps down and hands over."""
-    five = led(5)
+    five = led_by_n1(5)
     five.isolate("n1", "n2")
-    five.ask(Remove("n2"), Remove("n3"))
+    five.change_members(Remove("n2"), Remove("n3"))
     five.down.add("n1")
     five.cut = set()
     core = five.cores["n2"]
     core.begin_election("test", transfer=True)
     five.run(0.5)
-    assert "n2" in [told.leader for told in five.told("n4", RoleChanged)]
+    assert "n2" in [told.leader for told in five.emitted("n4", RoleChanged)]
     assert (Role.LEARNER, "removed from the voters") in [
-        (told.role, told.cause) for told in five.told("n2", RoleChanged)
+        (told.role, told.cause) for told in five.emitted("n2", RoleChanged)
     ]
-    assert five.told("n2", Expelled)
+    assert five.emitted("n2", Expelled)
     assert five.leader in ("n4", "n5")
     assert five.voters(five.leader) == "n1 n4 n5"
-    assert [told.cause for told in five.told(five.leader, RoleChanged)][-2] == "leadership transfer"
+    assert [told.cause for told in five.emitted(five.leader, RoleChanged)][-2] == "leadership transfer"
 
 
-def test_S41_leader_that_leaves_does_not_count_itself(led):
+def test_S41_leader_that_leaves_does_not_count_itself(led_by_n1):
     """n1 leads the voters n2 and n3, and needs both for a commit."""
-    trio = led(3)
-    trio.down.add("n3")
-    leader = trio.cores["n1"]
+    cluster = led_by_n1(3)
+    cluster.down.add("n3")
+    leader = cluster.cores["n1"]
     without = Configuration((member(2), member(3)), removed=("n1",))
     log_changes.append(leader, [Entry(3, leader.term, EntryKind.CONFIGURATION, encode_configuration(without))])
-    trio.settle()
-    trio.run(0.2)
+    cluster.settle()
+    cluster.run(0.2)
     assert leader.role.progress["n2"].match == leader.log.durable == 3
     assert leader.log.commit == 2
-    trio.down.clear()
-    trio.run(0.2)
+    cluster.down.clear()
+    cluster.run(0.2)
     assert leader.log.commit == 3
 
 
@@ -502,11 +491,11 @@ def test_S41_leader_that_leaves_does_not_count_itself(led):
 
 
 @pytest.mark.parametrize("down", [{"n2", "n3"}, {"n3", "n4", "n5"}], ids=["new half lost", "old half lost"])
-def test_S39_joint_configuration_commits_in_both_halves(led, down):
+def test_S39_joint_configuration_commits_in_both_halves(led_by_n1, down):
     """The new voters are n1, n2 and n3, and the outgoing ones all five."""
-    five = led(5)
+    five = led_by_n1(5)
     five.isolate("n1")
-    five.ask(Remove("n4"), Remove("n5"))
+    five.change_members(Remove("n4"), Remove("n5"))
     assert five.voters("n1") == "n1 n2 n3 / n1 n2 n3 n4 n5"
     five.cut = set()
     five.down.update(down)
@@ -519,11 +508,11 @@ def test_S39_joint_configuration_commits_in_both_halves(led, down):
 
 
 @pytest.mark.parametrize("down", [{"n2", "n3"}, {"n3", "n4", "n5"}], ids=["new half lost", "old half lost"])
-def test_S39_joint_configuration_elects_in_both_halves(led, down):
+def test_S39_joint_configuration_elects_in_both_halves(led_by_n1, down):
     """The new voters are n1, n2 and n3, and the outgoing ones all five. All nodes know this, and none leads."""
-    five = led(5)
+    five = led_by_n1(5)
     five.cores["n1"].role.membership.advance = lambda: None
-    five.ask(Remove("n4"), Remove("n5"))
+    five.change_members(Remove("n4"), Remove("n5"))
     five.run(0.2)
     assert {five.voters(id) for id in five.cores} == {"n1 n2 n3 / n1 n2 n3 n4 n5"}
     five.cut = {(a, b) for a in five.cores for b in five.cores}
@@ -538,13 +527,13 @@ def test_S39_joint_configuration_elects_in_both_halves(led, down):
 
 
 @pytest.mark.parametrize("stage", ["only the leader has it", "a follower has it", "committed"])
-def test_S39_leader_fails_at_each_stage_of_a_joint_change(led, stage):
+def test_S39_leader_fails_at_each_stage_of_a_joint_change(led_by_n1, stage):
     """B03: the next leader either leaves the joint configuration or never had it."""
-    five = led(5)
+    five = led_by_n1(5)
     five.isolate("n1", *{"only the leader has it": (), "a follower has it": ("n3",), "committed": ("n2", "n3")}[stage])
     leader = five.cores["n1"]
     leader.role.membership.advance = lambda: None  # it fails before it leaves the joint configuration
-    five.ask(Demote("n4"), Remove("n5"))
+    five.change_members(Demote("n4"), Remove("n5"))
     assert leader.log.commit == (3 if stage == "committed" else 2)
     five.down.add("n1")
     five.cut = set()
@@ -555,9 +544,9 @@ def test_S39_leader_fails_at_each_stage_of_a_joint_change(led, stage):
     assert all(five.voters(id) == final for id in ("n2", "n3"))
 
 
-def test_leaving_a_joint_configuration_is_idempotent(led):
-    five = led(5)
-    five.ask(Remove("n4"), Remove("n5"))
+def test_leaving_a_joint_configuration_is_idempotent(led_by_n1):
+    five = led_by_n1(5)
+    five.change_members(Remove("n4"), Remove("n5"))
     five.run(0.3)
     leader = five.cores["n1"]
     last = leader.log.last
@@ -568,11 +557,11 @@ def test_leaving_a_joint_configuration_is_idempotent(led):
     assert leader.log.last == last
 
 
-def test_only_log_with_a_configuration_without_its_node_can_still_be_elected(led):
+def test_only_log_with_a_configuration_without_its_node_can_still_be_elected(led_by_n1):
     """Dissertation 4.2.2: one of two voters appends its own removal, which only it has, so only it can win an
     election.
     """
-    duo = led(2)
+    duo = led_by_n1(2)
     alone = Configuration((member(2),), removed=("n1",))
     core = duo.cores["n1"]
     log_changes.append(
@@ -585,55 +574,55 @@ def test_only_log_with_a_configuration_without_its_node_can_still_be_elected(led
     duo.run(3)
     assert duo.voters("n2") == "n2"
     assert duo.leader == "n2"
-    assert duo.told("n1", Expelled)
+    assert duo.emitted("n1", Expelled)
 
 
 # ---- a configuration in force on append ----
 
 
-def test_S16_configuration_that_is_not_applied_decides_who_campaigns(led):
+def test_S16_configuration_that_is_not_applied_decides_who_campaigns(led_by_n1):
     """After a restart, a node whose demotion is committed but not yet applied does not campaign."""
-    trio = led(3)
+    cluster = led_by_n1(3)
     learner = Configuration((member(1), member(2)), learners=(member(3),))
     entries = (Entry(1, 1, EntryKind.NOOP), Entry(2, 2, EntryKind.CONFIGURATION, encode_configuration(learner)))
     everybody = Configuration((member(1), member(2), member(3)))
-    core = trio.make("n3", Restored(HardState(2, "", 2), None, everybody, entries))
+    core = cluster.make("n3", Restored(HardState(2, "", 2), None, everybody, entries))
     assert (core.applied, core.role.kind) == (0, Role.LEARNER)
-    core.feed(Tick(), trio.now + 5)
+    core.feed(Tick(), cluster.now + 5)
     assert core.term == 2
     assert not [effect for effect in core.drain() if isinstance(effect, Send)]
 
 
-def test_S40_change_that_was_taken_back_is_told(led):
-    trio = led(3)
-    trio.isolate("n1")
-    trio.ask(Demote("n2"))
-    trio.run(3, until=lambda: trio.leader in ("n2", "n3"))
-    trio.cut = set()
-    trio.run(0.5)
-    told = [(told.index, str(told.configuration)) for told in trio.told("n1", MembersChanged)]
+def test_S40_reverted_change_is_reported(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.isolate("n1")
+    cluster.change_members(Demote("n2"))
+    cluster.run(3, until=lambda: cluster.leader in ("n2", "n3"))
+    cluster.cut = set()
+    cluster.run(0.5)
+    told = [(told.index, str(told.configuration)) for told in cluster.emitted("n1", MembersChanged)]
     assert told == [(3, "voters n1 n3 learners n2"), (1, "voters n1 n2 n3")]
 
 
 @pytest.mark.parametrize("case", ["learner", "removed", "old term"])
-def test_S50_campaign_now_is_ignored_by_who_may_not(led, case):
-    trio = led(3)
-    target, term = "n3", trio.cores["n1"].term
+def test_S50_timeout_now_is_ignored_by_non_voters_and_for_old_terms(led_by_n1, case):
+    cluster = led_by_n1(3)
+    target, term = "n3", cluster.cores["n1"].term
     if case == "learner":
-        trio.ask(Demote("n3"))
+        cluster.change_members(Demote("n3"))
     elif case == "removed":
-        trio.ask(Remove("n3"))
+        cluster.change_members(Remove("n3"))
     else:
         term -= 1
-    trio.run(0.2)
-    trio.feed(target, Received(TimeoutNow(cluster="c", source="n1", target=target, term=term)))
-    assert trio.cores[target].term == 2
-    assert trio.cores[target].role.kind in (Role.LEARNER, Role.FOLLOWER)
+    cluster.run(0.2)
+    cluster.feed(target, Received(TimeoutNow(cluster="c", source="n1", target=target, term=term)))
+    assert cluster.cores[target].term == 2
+    assert cluster.cores[target].role.kind in (Role.LEARNER, Role.FOLLOWER)
 
 
-def test_two_uncommitted_configurations_stop_the_node(led):
-    trio = led(3)
-    core = trio.cores["n2"]
+def test_two_uncommitted_configurations_stop_the_node(led_by_n1):
+    cluster = led_by_n1(3)
+    core = cluster.cores["n2"]
     one, two = Configuration((member(1), member(2))), Configuration((member(1),))
     log_changes.append(
         core,
@@ -680,16 +669,14 @@ FIVE_TO_THREE = (Remove("n4"), Remove("n5"))
         "learner of an only voter",
     ],
 )
-def test_question_of_a_follower_is_as_good_as_its_answer_only_where_two_are_a_majority(
-    led, count, changes, asker, at_once
-):
+def test_follower_read_needs_no_round_if_follower_and_leader_are_a_quorum(led_by_n1, count, changes, asker, at_once):
     """The leader is isolated, so no read round completes, and the change is in effect but not committed."""
-    cluster = led(count)
+    cluster = led_by_n1(count)
     leader = cluster.cores["n1"]
     cluster.isolate("n1")
     if changes:
-        cluster.ask(*changes)
+        cluster.change_members(*changes)
     question = ReadRequest(cluster="c", source=asker, target="n1", term=leader.term, ticket=7)
     cluster.feed("n1", Received(question))
-    answers = [e.message for e in cluster.told("n1", Send) if isinstance(e.message, ReadReply)]
+    answers = [e.message for e in cluster.emitted("n1", Send) if isinstance(e.message, ReadReply)]
     assert [answer.index for answer in answers] == ([leader.log.commit] if at_once else [])

@@ -18,7 +18,7 @@ def is_quorum(quorum: Quorum, chosen: set[str]) -> bool:
 
 
 @given(quorums, st.dictionaries(st.sampled_from("abcdefgh"), st.integers(0, 9)))
-def test_agreed_is_the_highest_value_that_some_quorum_has_reached(quorum, values):
+def test_majority_value_is_the_highest_value_that_a_quorum_has_reached(quorum, values):
     best = max(v for v in range(10) if is_quorum(quorum, {id for id in "abcdefgh" if values.get(id, 0) >= v}))
     assert quorum.majority_value(values, 0) == best
 

@@ -20,7 +20,7 @@ from swarmtui.raft.inputs import CampaignAsked, Proposed, ReadAsked, Received, T
 from swarmtui.raft.messages import ReadReply, VoteReply
 from swarmtui.raft.reasons import REASONS, Why
 
-ROOM = Path(swarmtui.raft.__file__).parent
+PACKAGE = Path(swarmtui.raft.__file__).parent
 LINE_MAX = 200
 PLAIN = {"genesis", "only-voter", "malformed/nothing", "malformed/configuration", "transfer/nobody", "no-leader"} | {
     "leader-changed",
@@ -31,10 +31,10 @@ PLAIN = {"genesis", "only-voter", "malformed/nothing", "malformed/configuration"
 }  # the reasons without operands
 
 
-def made() -> list[tuple[str, str, set[str]]]:
+def why_calls() -> list[tuple[str, str, set[str]]]:
     """Return the location, name and operand names of each `Why(...)` call in the package."""
     found = []
-    for path in sorted(ROOM.glob("*.py")):
+    for path in sorted(PACKAGE.glob("*.py")):
         for call in ast.walk(ast.parse(path.read_text())):
             if isinstance(call, ast.Call) and getattr(call.func, "id", "") == "Why":
                 name = call.args[0]
@@ -53,14 +53,14 @@ def fields(name: str) -> set[str]:
 def test_every_reason_that_is_given_is_in_the_table_and_brings_its_operands():
     wrong = [
         f"{where}: {name}"
-        for where, name, operands in made()
+        for where, name, operands in why_calls()
         if name not in REASONS or not fields(name) <= operands or not (operands or name in PLAIN)
     ]
     assert not wrong
 
 
 def test_every_reason_of_the_table_is_given_somewhere_and_is_one_line():
-    given = {name: operands for _, name, operands in made()}
+    given = {name: operands for _, name, operands in why_calls()}
     assert sorted(set(REASONS) - set(given)) == []
     for name in REASONS:
         why = Why(name, **dict.fromkeys(given[name], 1234567))
@@ -79,7 +79,7 @@ def test_effects_and_steps_take_reasons_and_no_texts():
         assert inspect.signature(method).parameters["cause"].annotation == "Why"
     narrated = [
         (path.name, call.lineno)
-        for path in sorted(ROOM.glob("*.py"))
+        for path in sorted(PACKAGE.glob("*.py"))
         for call in ast.walk(ast.parse(path.read_text()))
         if isinstance(call, ast.Call)
         and getattr(call.func, "attr", "") == "narrate"
@@ -88,22 +88,23 @@ def test_effects_and_steps_take_reasons_and_no_texts():
     assert not narrated, "a reason is given as a Why"
 
 
-def test_refusals_and_step_downs_of_a_cluster_name_rule_and_operands(trio):
+def test_refusals_and_step_downs_of_a_cluster_name_rule_and_operands(cluster):
     """Each refusal has a rule and operands, and its text is not built until it is read."""
     built = []
     with pytest.MonkeyPatch.context() as patch:
         line = Why.__str__
         patch.setattr(Why, "__str__", lambda why: built.append(why.name) or line(why))
-        trio.feed("n2", Proposed(1, 1, (b"x",)))
-        trio.feed("n2", ReadAsked(2))
-        trio.feed("n1", CampaignAsked())
-        trio.feed("n1", Proposed(3, 7, (b"x",)))
-        trio.feed("n1", TransferAsked(4, "n1"))
-        trio.down.update({"n2", "n3"})
-        trio.run(0.6)
+        cluster.feed("n2", Proposed(1, 1, (b"x",)))
+        cluster.feed("n2", ReadAsked(2))
+        cluster.feed("n1", CampaignAsked())
+        cluster.feed("n1", Proposed(3, 7, (b"x",)))
+        cluster.feed("n1", TransferAsked(4, "n1"))
+        cluster.down.update({"n2", "n3"})
+        cluster.run(0.6)
         assert not built
     told = {
-        id: [e for e in trio.effects[id] if isinstance(e, Refused | ReadRefused | RoleChanged)] for id in ("n1", "n2")
+        id: [e for e in cluster.effects[id] if isinstance(e, Refused | ReadRefused | RoleChanged)]
+        for id in ("n1", "n2")
     }
     assert [effect.why.rule for effect in told["n2"][:2]] == ["not-leader", "no-leader"]
     assert [(e.why.rule, dict(e.why.operands)) for e in told["n1"] if isinstance(e, Refused)] == [
@@ -116,38 +117,38 @@ def test_refusals_and_step_downs_of_a_cluster_name_rule_and_operands(trio):
     assert left.cause == "lost contact with a quorum: 1 of 3 voters heard within 500 ms, 2 needed"
 
 
-def refused_vote(trio, why):
+def refused_vote(cluster, why):
     """Make n2 refuse n1's pre-vote for this reason, and return the resulting event."""
-    trio.down.update({"n2", "n3"})
-    trio.feed("n1", CampaignAsked())
-    term = trio.cores["n1"].term + 1
+    cluster.down.update({"n2", "n3"})
+    cluster.feed("n1", CampaignAsked())
+    term = cluster.cores["n1"].term + 1
     reply = VoteReply(cluster="c", source="n2", target="n1", term=term - 1, granted=False, pre=True, why=why)
-    trio.feed("n1", Received(reply))
-    return next(told for told in trio.told("n1", Narrate) if told.what == "pre-vote refused")
+    cluster.feed("n1", Received(reply))
+    return next(told for told in cluster.emitted("n1", Narrate) if told.what == "pre-vote refused")
 
 
-def test_who_asked_for_a_vote_tells_the_rule_and_the_operands_of_the_refusal(trio):
-    told = refused_vote(trio, Why("voted", vote="n3", mine=4))
+def test_a_candidate_reports_why_its_pre_vote_was_refused(cluster):
+    told = refused_vote(cluster, Why("voted", vote="n3", mine=4))
     assert (told.operands, told.why) == ({"by": "n2"}, Why("voted", vote="n3", mine=4))
 
 
-def test_who_asked_to_read_is_told_the_rule_and_the_operands_of_the_refusal(trio):
-    trio.elect()
-    follower = next(id for id in trio.cores if id != trio.leader)
-    trio.isolate(follower)
-    trio.feed(follower, ReadAsked(5))
-    (ticket,) = trio.cores[follower].role.forwarded
-    head = {"cluster": "c", "source": trio.leader, "target": follower, "term": trio.cores[follower].term}
+def test_a_follower_passes_on_why_its_read_was_refused(cluster):
+    cluster.elect()
+    follower = next(id for id in cluster.cores if id != cluster.leader)
+    cluster.isolate(follower)
+    cluster.feed(follower, ReadAsked(5))
+    (ticket,) = cluster.cores[follower].role.forwarded
+    head = {"cluster": "c", "source": cluster.leader, "target": follower, "term": cluster.cores[follower].term}
     why = Why("too-many-reads", waiting=9)
-    trio.feed(follower, Received(ReadReply(**head, ticket=ticket, index=0, why=why)))
-    assert trio.told(follower, ReadRefused) == [ReadRefused(5, why)]
+    cluster.feed(follower, Received(ReadReply(**head, ticket=ticket, index=0, why=why)))
+    assert cluster.emitted(follower, ReadRefused) == [ReadRefused(5, why)]
 
 
-def test_a_refusal_without_a_reason_is_told_as_one(trio):
-    told = refused_vote(trio, None)
+def test_a_refusal_without_a_reason_is_reported_as_such(cluster):
+    told = refused_vote(cluster, None)
     assert str(told) == "pre-vote refused by n2: n2 gave no reason"
 
 
-def test_a_narrated_reason_follows_its_figures():
+def test_a_narration_ends_with_its_reason():
     told = effects.Narrate("election", "vote refused", 3, 9, {"to": "n2"}, Why("voted", vote="n1", mine=3))
     assert str(told) == "vote refused to n2: voted for n1 in term 3"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-import zlib
 
 import attrs
 import pytest
@@ -15,48 +14,25 @@ from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import (
     CampaignAsked,
-    ChunkOutcome,
-    ChunkWritten,
     Proposed,
     Reachable,
     Received,
-    SnapshotInstalled,
     Tick,
     Unreachable,
     Written,
 )
 from swarmtui.raft.log import Restored
 from swarmtui.raft.messages import (
-    Append,
     AppendReply,
-    SnapshotChunk,
-    SnapshotMark,
     SnapshotReply,
     VoteReply,
     VoteRequest,
 )
+from tests.raft.helpers import append, chunk, install, mark_of, noop, with_log
 from tests.raft.script import Script
 
 HOP_S = 0.04  # the message delay in S02
 ROUNDS_MAX = 6
-
-
-def noop(index: int, term: int) -> Entry:
-    return Entry(index, term, EntryKind.NOOP)
-
-
-def append(**changes) -> Append:
-    values = {
-        "cluster": "c",
-        "source": "n2",
-        "target": "n1",
-        "term": 2,
-        "session": 1,
-        "previous_index": 1,
-        "previous_term": 1,
-        "commit": 1,
-    }
-    return Append(**(values | changes))
 
 
 def sent(effects, kind) -> list:
@@ -109,9 +85,9 @@ def grant(voter: str, *, pre: bool = False) -> VoteReply:
     return VoteReply(cluster="c", source=voter, target="n1", term=2, granted=True, pre=pre)
 
 
-def test_S10_pre_vote_grant_binds_and_resets_nothing(trio):
+def test_S10_pre_vote_grant_binds_and_resets_nothing(cluster):
     """Granting a pre-vote changes no term, vote or timer (hashicorp/raft#609), so a second one can be granted too."""
-    core = trio.cores["n1"]
+    core = cluster.cores["n1"]
     core.feed(Tick(), 0.3)
     core.drain()
     before, timer = core.status(0.3), core.role.timer.expires_at
@@ -128,31 +104,31 @@ def test_S10_pre_vote_grant_binds_and_resets_nothing(trio):
 # ---- replication ----
 
 
-def test_S22_conflict_below_the_commit_index_stops_the_node(trio):
+def test_S22_conflict_below_the_commit_index_stops_the_node(cluster):
     """An AppendEntries that conflicts with a committed entry raises an invariant violation instead of truncating."""
-    trio.elect()
-    trio.run(0.2)
-    core = next(core for id, core in trio.cores.items() if id != trio.leader)
-    bad = append(source=trio.leader, target=core.node_id, previous_index=2, previous_term=1, term=core.term)
+    cluster.elect()
+    cluster.run(0.2)
+    core = next(core for id, core in cluster.cores.items() if id != cluster.leader)
+    bad = append(source=cluster.leader, target=core.node_id, previous_index=2, previous_term=1, term=core.term)
     with pytest.raises(InvariantViolation, match="committed entries agree with the leader's: index=2 here=2 leader=1"):
-        core.feed(Received(bad), trio.now)
+        core.feed(Received(bad), cluster.now)
     with pytest.raises(InvariantViolation, match="committed entries are never truncated: after=1 commit=2"):
         log_changes.truncate(core, 1)
 
 
-def test_S24_acknowledgement_of_a_former_life_counts_for_nothing(trio):
+def test_S24_acknowledgement_from_an_earlier_session_is_ignored(cluster):
     """A late acknowledgement from before a peer was removed and added again must not raise matchIndex
     (raft-rejoin-bug).
     """
-    leader = trio.cores[trio.elect()]
-    trio.run(0.2)
-    peer, silent = [id for id in trio.cores if id != leader.node_id]
-    trio.down.update({peer, silent})
-    trio.feed(leader.node_id, Proposed(1, leader.term, (b"x",)))
+    leader = cluster.cores[cluster.elect()]
+    cluster.run(0.2)
+    peer, silent = [id for id in cluster.cores if id != leader.node_id]
+    cluster.down.update({peer, silent})
+    cluster.feed(leader.node_id, Proposed(1, leader.term, (b"x",)))
     index, former = leader.log.last, leader.progress[peer].session
-    for members in ([leader.node_id, silent], list(trio.cores)):
+    for members in ([leader.node_id, silent], list(cluster.cores)):
         leader.role.replication.set_peers(members)  # drop the peer and add it again
-    trio.settle()
+    cluster.settle()
     progress = leader.progress[peer]
     assert progress.session != former
     late = AppendReply(
@@ -165,18 +141,18 @@ def test_S24_acknowledgement_of_a_former_life_counts_for_nothing(trio):
         match=index,
         previous_index=index,
     )
-    trio.feed(leader.node_id, Received(late))
+    cluster.feed(leader.node_id, Received(late))
     assert progress.match == 0
     assert leader.log.commit == index - 1
-    trio.feed(leader.node_id, Received(attrs.evolve(late, session=progress.session)))
+    cluster.feed(leader.node_id, Received(attrs.evolve(late, session=progress.session)))
     assert progress.match == index
 
 
-def test_S26_report_of_an_overwritten_write_makes_nothing_durable(trio):
+def test_S26_report_of_an_overwritten_write_makes_nothing_durable(cluster):
     """Entry (2, t2) is overwritten by (2, t3) and then by (2, t2). Only the third write makes it durable (etcd's ABA
     race).
     """
-    core = trio.cores["n1"]
+    core = cluster.cores["n1"]
 
     def hears(term: int, source: str, *entries: Entry) -> int:
         core.feed(Received(append(term=term, source=source, entries=entries)), 0.0)
@@ -196,69 +172,29 @@ def test_S26_report_of_an_overwritten_write_makes_nothing_durable(trio):
 # ---- snapshots ----
 
 
-def chunk(mark: SnapshotMark, data: bytes, **changes) -> SnapshotChunk:
-    values = {
-        "cluster": "c",
-        "source": "n2",
-        "target": "n1",
-        "term": 2,
-        "session": 1,
-        "mark": mark,
-        "offset": 0,
-        "data": data,
-        "chunk_checksum": zlib.crc32(data),
-    }
-    return SnapshotChunk(**(values | changes))
-
-
-def mark_of(index: int, term: int) -> SnapshotMark:
-    members = Configuration(tuple(Member(f"n{i}", f"n{i}", f"a{i}") for i in (1, 2, 3)))
-    return SnapshotMark(index, term, members, 10, "")
-
-
-def with_log(trio, *terms: int) -> None:
-    """Give n1 durable entries of these terms after its first entry."""
-    entries = tuple(noop(i, term) for i, term in enumerate(terms, start=2))
-    trio.cores["n1"].feed(Received(append(term=max(terms), entries=entries)), trio.now)
-    for effect in trio.cores["n1"].drain():
-        trio.carry_out("n1", effect)
-    trio.cores["n1"].drain()
-
-
-def install(trio, mark: SnapshotMark) -> InstallSnapshot:
-    """Make n1 receive and install this snapshot in one chunk, and return the InstallSnapshot effect."""
-    core = trio.cores["n1"]
-    core.feed(Received(chunk(mark, bytes(mark.size_bytes))), trio.now)
-    assert any(isinstance(e, WriteChunk) for e in core.drain())
-    core.feed(ChunkWritten(mark, mark.size_bytes, ChunkOutcome.COMPLETE), trio.now)
-    effect = next(e for e in core.drain() if isinstance(e, InstallSnapshot))
-    core.feed(SnapshotInstalled(mark), trio.now)
-    return effect
-
-
-def test_S32_snapshot_keeps_what_agrees_behind_it(trio):
+def test_S32_snapshot_keeps_what_agrees_behind_it(cluster):
     """If the log matches the snapshot's last entry, the later entries stay (hashicorp/raft#697)."""
-    with_log(trio, 2, 2, 2)
-    effect = install(trio, mark_of(3, 2))
+    with_log(cluster, 2, 2, 2)
+    effect = install(cluster, mark_of(3, 2))
     assert [entry.index for entry in effect.kept] == [4]
-    log = trio.cores["n1"].log
+    log = cluster.cores["n1"].log
     assert (log.base, log.last, log.commit, log.durable) == (3, 4, 3, 4)
 
 
-def test_S32_snapshot_discards_a_log_that_conflicts(trio):
+def test_S32_snapshot_discards_a_log_that_conflicts(cluster):
     """If the entry at the snapshot's index has another term, the whole log is discarded."""
-    with_log(trio, 1, 1, 1)
-    assert install(trio, mark_of(3, 2)).kept == ()
-    log = trio.cores["n1"].log
+    with_log(cluster, 1, 1, 1)
+    assert install(cluster, mark_of(3, 2)).kept == ()
+    log = cluster.cores["n1"].log
     assert (log.base, log.last, log.commit, log.durable) == (3, 3, 3, 3)
 
 
-def test_S33_snapshot_below_the_commit_index_is_acknowledged_unread(trio):
-    with_log(trio, 2, 2)
-    core = trio.cores["n1"]
-    core.feed(Received(append(commit=3, previous_index=3, previous_term=2)), trio.now)
+def test_S33_snapshot_below_the_commit_index_is_acknowledged_unread(cluster):
+    with_log(cluster, 2, 2)
+    core = cluster.cores["n1"]
+    core.feed(Received(append(commit=3, previous_index=3, previous_term=2)), cluster.now)
     core.drain()
-    core.feed(Received(chunk(mark_of(2, 2), bytes(10))), trio.now)
+    core.feed(Received(chunk(mark_of(2, 2), bytes(10))), cluster.now)
     effects = core.drain()
     assert [(reply.index, reply.installed) for reply in sent(effects, SnapshotReply)] == [(2, True)]
     assert not [effect for effect in effects if isinstance(effect, WriteChunk | InstallSnapshot)]
@@ -348,44 +284,44 @@ def no_gap(script: Script) -> None:
     [{"cluster": "another"}, {"target": "n2"}, {"source": "n1"}, {"term": 0}],
     ids=["another cluster", "another addressee", "ourselves", "no term"],
 )
-def test_S58_stranger_is_dropped_before_its_term(trio, broken):
+def test_S58_foreign_message_is_dropped_without_affecting_the_term(cluster, broken):
     """A message for another cluster or node is dropped and reported, without affecting the term."""
     message = append(source="n3", term=99)
-    trio.feed("n1", Received(attrs.evolve(message, **broken)))
-    assert trio.cores["n1"].term == 1
-    assert any(isinstance(e, Narrate) and e.what == "dropped" for e in trio.effects["n1"])
+    cluster.feed("n1", Received(attrs.evolve(message, **broken)))
+    assert cluster.cores["n1"].term == 1
+    assert any(isinstance(e, Narrate) and e.what == "dropped" for e in cluster.effects["n1"])
 
 
-def test_S57_voter_that_lost_what_it_acknowledged_is_told_of_and_filled_again(trio):
+def test_S57_voter_that_lost_acknowledged_entries_is_reported_and_caught_up(cluster):
     """A follower's disk is restored to an older state. The leader detects the loss, reports it and resends the
     entries.
     """
-    leader = trio.elect()
-    victim = next(id for id in trio.cores if id != leader)
-    term = trio.cores[leader].term
-    trio.feed(leader, Proposed(1, term, (b"one",)))
-    image = trio.cores[victim]
+    leader = cluster.elect()
+    victim = next(id for id in cluster.cores if id != leader)
+    term = cluster.cores[leader].term
+    cluster.feed(leader, Proposed(1, term, (b"one",)))
+    image = cluster.cores[victim]
     old = Restored(
         HardState(image.term, image.vote, image.log.commit),
         None,
         image.members.current,
         tuple(image.entries(1, image.log.last)),
     )
-    trio.feed(leader, Proposed(2, term, (b"two", b"three")))
-    last = trio.cores[leader].log.last
-    assert trio.cores[victim].log.durable == last
-    trio.down.add(victim)
-    sessions = {progress.session for progress in trio.cores[leader].progress.values()}
-    trio.feed(leader, Unreachable(victim))
-    trio.cores[victim] = trio.make(victim, old)
-    trio.down.clear()
-    trio.feed(leader, Reachable(victim))
-    trio.run(1)
-    assert trio.leader == leader
-    assert trio.cores[victim].log.durable == last
-    assert trio.cores[leader].progress[victim].session not in sessions, "a late answer of before would count"
-    (told,) = [effect for effect in trio.told(leader, Narrate) if effect.what == "acknowledged entries are gone"]
+    cluster.feed(leader, Proposed(2, term, (b"two", b"three")))
+    last = cluster.cores[leader].log.last
+    assert cluster.cores[victim].log.durable == last
+    cluster.down.add(victim)
+    sessions = {progress.session for progress in cluster.cores[leader].progress.values()}
+    cluster.feed(leader, Unreachable(victim))
+    cluster.cores[victim] = cluster.make(victim, old)
+    cluster.down.clear()
+    cluster.feed(leader, Reachable(victim))
+    cluster.run(1)
+    assert cluster.leader == leader
+    assert cluster.cores[victim].log.durable == last
+    assert cluster.cores[leader].progress[victim].session not in sessions, "a late answer of before would count"
+    (told,) = [effect for effect in cluster.emitted(leader, Narrate) if effect.what == "acknowledged entries are gone"]
     assert (told.operands["of"], told.why.rule) == (victim, "entries-gone")
     assert told.why.operands == {"acknowledged": last, "kept": last - 2}
-    trio.feed(leader, Proposed(3, term, (b"four",)))
-    assert trio.cores[victim].log.durable == last + 1
+    cluster.feed(leader, Proposed(3, term, (b"four",)))
+    assert cluster.cores[victim].log.durable == last + 1

@@ -72,6 +72,6 @@ def node() -> Node:
 
 
 @pytest.fixture
-def any_node() -> type[Node]:
+def make_node() -> type[Node]:
     """The Node class, for tests that need several disks."""
     return Node

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Iterator
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import attrs
@@ -17,17 +16,13 @@ import pytest
 from swarmtui.raft.effects import HardState
 from swarmtui.raft.entries import Entry
 from swarmtui.raft.messages import SnapshotMark
-from swarmtui.sim.simulated_files import SimulatedDisk
 from swarmtui.storage import log
 from swarmtui.storage.errors import DamagedLog, DamagedSnapshot, NewerFormat
 from swarmtui.storage.frames import HEAD_BYTES
+from tests.storage.faults import PowerCutError, cut_at
 
 if TYPE_CHECKING:
     from .conftest import Node
-
-
-class PowerCutError(BaseException):
-    """Aborts the script. It is a BaseException, so that no error handler runs."""
 
 
 @attrs.frozen
@@ -143,24 +138,12 @@ def agrees(node: Node, model: Model) -> bool:
     return (entries, restored.hard_state, snapshot) == (model.entries, model.hard_state, model.snapshot)
 
 
-def cut_at(disk: SimulatedDisk, step: int) -> None:
-    count = 0
-
-    def on_step(what: str, path: Path, length: int) -> None:
-        nonlocal count
-        count += 1
-        if count == step:
-            raise PowerCutError
-
-    disk.on_step = on_step
-
-
-def cuts(any_node: type[Node], seed: int, steps: int) -> Iterator[tuple[int, Script]]:
+def cuts(make_node: type[Node], seed: int, steps: int) -> Iterator[tuple[int, Script]]:
     """Yield the script interrupted at its first disk operation, then at its second, and so on."""
     step = 0
     while True:
         step += 1
-        node = any_node()
+        node = make_node()
         run = script(node, seed)
         cut_at(node.disk, step)
         try:
@@ -174,39 +157,39 @@ def cuts(any_node: type[Node], seed: int, steps: int) -> Iterator[tuple[int, Scr
 
 @pytest.mark.parametrize("seed", range(12))
 def test_a_power_cut_at_every_step_loses_nothing_and_invents_nothing(
-    any_node: type[Node], seed: int, monkeypatch: pytest.MonkeyPatch
+    make_node: type[Node], seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     ahead = (log.FILLED_AHEAD_BYTES, 700, 0)[seed % 3]  # write zeros ahead to the segment's end, periodically, or never
     monkeypatch.setattr(log, "FILLED_AHEAD_BYTES", ahead)
-    for step, run in cuts(any_node, seed, steps=14):
+    for step, run in cuts(make_node, seed, steps=14):
         for fate in range(3):
             disk = run.node.disk.copy()
             disk.lose_power(random.Random(seed * 1000 + step * 10 + fate).random)
-            survivor = any_node(disk)
+            survivor = make_node(disk)
             survivor.open()
             assert agrees(survivor, run.before) or agrees(survivor, run.after), (seed, step, fate)
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_a_killed_process_leaves_what_the_next_one_makes_durable(any_node: type[Node], seed: int) -> None:
-    for step, run in cuts(any_node, seed, steps=8):
+def test_a_killed_process_leaves_what_the_next_one_makes_durable(make_node: type[Node], seed: int) -> None:
+    for step, run in cuts(make_node, seed, steps=8):
         node = run.node
         node.disk.lose_process()
         node.open()
         then = node.storage.restored
         node.disk.lose_power(lambda: 0.99)
-        again = any_node(node.disk)
+        again = make_node(node.disk)
         again.open()
         assert again.storage.restored == then, step
         assert agrees(again, run.before) or agrees(again, run.after), step
 
 
-def test_a_second_cut_during_recovery_loses_nothing_either(any_node: type[Node]) -> None:
-    for step, run in cuts(any_node, seed=3, steps=8):
+def test_a_second_cut_during_recovery_loses_nothing_either(make_node: type[Node]) -> None:
+    for step, run in cuts(make_node, seed=3, steps=8):
         run.node.disk.lose_power(random.Random(step).random)
         for second in range(1, 30):
             disk = run.node.disk.copy()
-            survivor = any_node(disk)
+            survivor = make_node(disk)
             cut_at(disk, second)
             try:
                 survivor.open()
@@ -218,7 +201,7 @@ def test_a_second_cut_during_recovery_loses_nothing_either(any_node: type[Node])
             assert agrees(survivor, run.before) or agrees(survivor, run.after), (step, second)
 
 
-def test_a_write_cut_at_every_byte_is_there_whole_or_not_at_all(node: Node, any_node: type[Node]) -> None:
+def test_a_write_cut_at_every_byte_is_there_whole_or_not_at_all(node: Node, make_node: type[Node]) -> None:
     node.write(node.run(2, 4))
     path = node.directory / node.segments()[-1]
     start = len(node.disk.read(path).rstrip(b"\0")) + 31 & ~31
@@ -228,7 +211,7 @@ def test_a_write_cut_at_every_byte_is_there_whole_or_not_at_all(node: Node, any_
     for length in range(len(frame) + 1):
         disk = before.copy()
         disk.damage(path, start, frame[:length])
-        survivor = any_node(disk)
+        survivor = make_node(disk)
         last = survivor.open().restored.entries[-1].index
         assert last == (12 if length == len(frame) else 4), length
         assert survivor.storage.restored.hard_state.term == (2 if length == len(frame) else 1)
@@ -236,7 +219,7 @@ def test_a_write_cut_at_every_byte_is_there_whole_or_not_at_all(node: Node, any_
         assert survivor.open().restored.entries[-1].index == last + 1
 
 
-def test_every_flipped_bit_is_refused_or_harmless(node: Node, any_node: type[Node]) -> None:
+def test_every_flipped_bit_is_refused_or_harmless(node: Node, make_node: type[Node]) -> None:
     node.write(node.run(2, 4, size=30))
     node.write(node.run(5, 6, size=400), HardState(2, "n2", 1))
     node.write(node.run(6, 7, size=10), truncate_after=5)
@@ -247,7 +230,7 @@ def test_every_flipped_bit_is_refused_or_harmless(node: Node, any_node: type[Nod
     for offset in [*range(used), *range(used, 4096, 17)]:
         disk = node.disk.copy()
         disk.flip(path, offset, offset % 8)
-        survivor = any_node(disk)
+        survivor = make_node(disk)
         try:
             survivor.open()
         except (DamagedLog, NewerFormat):
@@ -257,14 +240,14 @@ def test_every_flipped_bit_is_refused_or_harmless(node: Node, any_node: type[Nod
     assert refused > used * 0.9
 
 
-def test_every_flipped_bit_of_a_snapshot_is_refused(node: Node, any_node: type[Node]) -> None:
+def test_every_flipped_bit_of_a_snapshot_is_refused(node: Node, make_node: type[Node]) -> None:
     node.write(node.run(2, 9))
     mark = node.storage.snapshots.save(9, 1, node.configuration, [b"state" * 20])
     path = node.directory / f"{mark.index:016d}-{mark.term}.snap"
     for offset in range(len(node.disk.read(path))):
         disk = node.disk.copy()
         disk.flip(path, offset, offset % 8)
-        survivor = any_node(disk)
+        survivor = make_node(disk)
 
         def read(survivor: Node = survivor) -> None:
             found = survivor.open().restored.snapshot
@@ -276,12 +259,12 @@ def test_every_flipped_bit_of_a_snapshot_is_refused(node: Node, any_node: type[N
             read()
 
 
-def test_garbage_in_a_segment_raises_damaged_log(any_node: type[Node]) -> None:
+def test_garbage_in_a_segment_raises_damaged_log(make_node: type[Node]) -> None:
     draw = random.Random(1)
     fills: list[Callable[[int], bytes]] = [bytes, draw.randbytes, lambda length: b"SWF" * (length // 3)]
     for fill in fills:
         for length in (0, 31, 32, 64, 4096):
-            node = any_node()
+            node = make_node()
             path = node.directory / "00000001.log"
             node.disk.create(path, 0).write_at(fill(length), 0)
             with pytest.raises(DamagedLog):

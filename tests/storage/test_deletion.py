@@ -19,6 +19,7 @@ from swarmtui.storage import deletion as discarded_module
 from swarmtui.storage.deletion import Discarded
 from swarmtui.storage.errors import DiskFailure
 from swarmtui.storage.files import REAL
+from tests.storage.faults import fail_always
 
 if TYPE_CHECKING:
     from .conftest import Node
@@ -108,18 +109,10 @@ def test_the_number_of_open_unlinked_files_is_bounded(monkeypatch: pytest.Monkey
     assert disk.names(Path("/d")) == []
 
 
-def failing(disk: SimulatedDisk, step: str, number: int = errno.EMFILE) -> None:
-    def on_step(what: str, path: Path, length: int) -> None:
-        if what == step:
-            raise OSError(number, os.strerror(number), str(path))
-
-    disk.on_step = on_step
-
-
 def test_a_file_that_cannot_be_opened_is_freed_at_once() -> None:
     disk = SimulatedDisk()
     names = files_of(disk, 3)
-    failing(disk, "open")
+    fail_always(disk, "open")
     deletion = Discarded(disk)
     deletion.unlink_all(Path("/d"), names)
     assert disk.names(Path("/d")) == []
@@ -130,7 +123,7 @@ def test_a_file_that_cannot_be_truncated_is_freed_at_once() -> None:
     disk = SimulatedDisk()
     deletion = Discarded(disk)
     deletion.unlink_all(Path("/d"), files_of(disk, 3))
-    failing(disk, "truncate")
+    fail_always(disk, "truncate")
     list(deletion.free())
     assert not deletion
 
@@ -140,7 +133,7 @@ def test_a_failed_unlink_is_a_disk_failure(node: Node, step: str) -> None:
     for index in range(2, 121):
         node.write(node.run(index, index))
     node.storage.snapshots.save(100, 1, node.configuration, [b"state"])
-    failing(node.disk, step, errno.EIO)
+    fail_always(node.disk, step, errno.EIO)
     with pytest.raises(DiskFailure, match="compaction"):
         node.storage.compact(100)
     assert not node.storage.discarded

@@ -27,12 +27,13 @@ from swarmtui.storage.errors import (
 )
 from swarmtui.storage.files import REAL
 from swarmtui.storage.log import RaftStorage
+from tests.storage.faults import fail_once
 
 if TYPE_CHECKING:
     from .conftest import Node
 
 
-# ----------------------------------------------------------------------------------------------------- creation and recovery
+# ---- creation and recovery ----
 
 
 def test_a_new_log_holds_the_configuration_as_its_committed_first_entry(node: Node) -> None:
@@ -157,7 +158,7 @@ class PowerOff:
         self._node.disk.on_step = None
 
 
-# ------------------------------------------------------------------------------------------------------------ compaction
+# ---- compaction ----
 
 
 def fill(node: Node, upto: int = 120) -> None:
@@ -225,7 +226,7 @@ def test_a_log_whose_snapshot_is_gone_is_refused(node: Node) -> None:
         node.open()
 
 
-# ------------------------------------------------------------------------------------------------- a received snapshot
+# ---- a received snapshot ----
 
 
 def test_a_received_snapshot_replaces_the_log(node: Node) -> None:
@@ -260,7 +261,7 @@ def test_an_installation_that_was_cut_off_is_finished_by_recovery(node: Node, in
     assert again.notes == []
 
 
-# --------------------------------------------------------------------------------------------------------------- refusals
+# ---- refusals ----
 
 
 def test_a_torn_tail_is_truncated_with_a_note_and_the_log_goes_on(node: Node) -> None:
@@ -365,10 +366,10 @@ def test_creating_a_log_twice_is_refused(node: Node) -> None:
     [(segments_module, "SEGMENT_FORMAT", "segment"), (frames_module, "FRAME_FORMAT", "frame")],
 )
 def test_a_newer_format_is_refused_with_both_numbers(
-    any_node: type[Node], module: object, name: str, what: str, monkeypatch: pytest.MonkeyPatch
+    make_node: type[Node], module: object, name: str, what: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(module, name, 9)
-    newer = any_node()
+    newer = make_node()
     monkeypatch.undo()
     before = newer.disk.read(newer.directory / "00000001.log")
     with pytest.raises(NewerFormat, match=f"has {what} format 9, this version reads 1"):
@@ -393,17 +394,12 @@ def test_writes_that_do_not_continue_the_log_raise_out_of_sequence(node: Node) -
     assert len(node.open().restored.entries) == 6
 
 
-# ----------------------------------------------------------------------------------------------------- a disk that fails
+# ---- a disk that fails ----
 
 
 @pytest.mark.parametrize("what", ["write", "sync", "create", "rename", "sync directory"])
 def test_a_failed_write_or_sync_is_final(node: Node, what: str) -> None:
-    def fail_once(step: str, path: Path, length: int) -> None:
-        if step == what:
-            node.disk.on_step = None
-            raise OSError(errno.EIO, os.strerror(errno.EIO))
-
-    node.disk.on_step = fail_once
+    fail_once(node.disk, what)
     with pytest.raises(DiskFailure, match=os.strerror(errno.EIO)) as first:
         fill(node)
     assert node.storage.failure is first.value
@@ -494,7 +490,7 @@ def test_a_failed_combined_write_and_sync_is_final(tmp_path: Path, node: Node, m
     storage.close()
 
 
-# ------------------------------------------------------------------------------------------------------------- joining
+# ---- joining ----
 
 
 def test_the_log_of_a_manager_that_joins_is_empty_and_takes_its_members_from_the_introduction(

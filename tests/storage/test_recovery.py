@@ -18,7 +18,7 @@ from swarmtui.raft.log import Restored
 from swarmtui.raft.messages import VoteRequest
 from swarmtui.raft.options import RaftOptions
 from swarmtui.storage.recovery import INDEXES_SKIPPED, TERMS_SKIPPED, NoSurvivor, begin_epoch, epoch_of, summarize_log
-from tests.storage.test_crash import PowerCutError, cut_at
+from tests.storage.faults import PowerCutError, cut_at
 
 if TYPE_CHECKING:
     from .conftest import Node
@@ -98,14 +98,14 @@ def test_the_survivor_leads_alone_and_ignores_former_members(survivor: Node) -> 
     assert core.status(2.0).role is Role.LEADER
 
 
-def test_an_epoch_cut_at_every_step_is_the_old_state_or_the_new_one(survivor: Node, any_node: type[Node]) -> None:
+def test_an_epoch_cut_at_every_step_is_the_old_state_or_the_new_one(survivor: Node, make_node: type[Node]) -> None:
     old = survivor.storage.restored
     new: Restored | None = None
     outcomes = set()
     for step in range(1, 100):
         for fate in range(4):
             disk = survivor.disk.copy()
-            node = any_node(disk)
+            node = make_node(disk)
             node.open()
             cut_at(disk, step)
             try:

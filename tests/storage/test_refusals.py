@@ -24,6 +24,7 @@ from swarmtui.raft.messages import SnapshotMark
 from swarmtui.sim.simulated_files import SimulatedDisk
 from swarmtui.storage.errors import DiskFailure, DiskRefuses
 from swarmtui.storage.log import RaftStorage
+from tests.storage.faults import fail_always
 from tests.storage.test_snapshots import STATE, arriving
 
 if TYPE_CHECKING:
@@ -55,41 +56,41 @@ class Refusing:
             self.halfway = self.disk.copy()
 
 
-def patiently(action: Callable[[], object]) -> None:
+def retry_once(action: Callable[[], object]) -> None:
     try:
         action()
     except DiskRefuses:
         action()
 
 
-def test_a_retried_write_succeeds_and_survives_power_cuts(any_node: type[Node]) -> None:
+def test_a_retried_write_succeeds_and_survives_power_cuts(make_node: type[Node]) -> None:
     """Each operation is refused in turn, and the power is cut both during and after the retry."""
     kinds = set()
     for at in range(1, 80):
-        node, draw = any_node(), random.Random(at)
+        node, draw = make_node(), random.Random(at)
         node.disk.draw = draw.random
         storage = node.open()
         refusing = Refusing(node.disk, at, NUMBERS[at % len(NUMBERS)])
         for index in range(2, LAST, 3):
             if index % 6 == 5:  # the next frame then also has a HEAD record
-                patiently(partial(storage.snapshots.save, index - 1, 1, node.configuration, [b"state"]))
-                patiently(partial(storage.compact, index - 1))
-            patiently(partial(storage.write, node.make(node.run(index, index + 2), HardState(1, "n1", index))))
+                retry_once(partial(storage.snapshots.save, index - 1, 1, node.configuration, [b"state"]))
+                retry_once(partial(storage.compact, index - 1))
+            retry_once(partial(storage.write, node.make(node.run(index, index + 2), HardState(1, "n1", index))))
         kinds.add(refusing.what)
         node.disk.on_step = None
         for disk, last in ((node.disk, LAST + 1), (refusing.halfway, None)):
             if disk is not None:
                 disk.lose_power(draw.random)
-                found = any_node(disk).open().restored
+                found = make_node(disk).open().restored
                 assert found.snapshot is None or found.snapshot.index <= found.entries[-1].index
                 assert found.entries[-1].index == last or last is None
     assert {"write", "sync", "create", "rename", "sync directory", "unlink"} <= kinds
 
 
-def test_recovery_ignores_an_entry_that_is_only_in_the_page_cache(any_node: type[Node]) -> None:
+def test_recovery_ignores_an_entry_that_is_only_in_the_page_cache(make_node: type[Node]) -> None:
     """After a failed sync and a restart, recovery must find exactly what a power cut would leave."""
     for fate in range(20):
-        node = any_node()
+        node = make_node()
         node.disk.draw = random.Random(fate).random
         node.open()
         node.write(node.run(2, 4), HardState(2, "n1", 1))
@@ -110,7 +111,7 @@ def test_recovery_ignores_snapshot_chunks_that_are_only_in_the_page_cache(
     monkeypatch.setattr("swarmtui.storage.snapshots.UNSYNCED_BYTES_MAX", 1000)
     mark = arriving(node)
     assert node.storage.snapshots.receive(mark, 0, STATE[:900]) == (ChunkOutcome.STORED, 900)
-    node.disk.on_step = lambda what, path, length: _fail(path) if what == "sync" else None
+    fail_always(node.disk, "sync", errno.EIO)
     with pytest.raises(DiskFailure):
         node.storage.snapshots.receive(mark, 900, STATE[900:2000])
     node.disk.on_step = None
@@ -118,10 +119,6 @@ def test_recovery_ignores_snapshot_chunks_that_are_only_in_the_page_cache(
     whole = _receive_all(node.open(), mark)
     node.disk.lose_power(lambda: 1.0)
     assert b"".join(node.open().snapshots.open_chunks(whole)) == STATE
-
-
-def _fail(path: Path) -> None:
-    raise OSError(errno.EIO, os.strerror(errno.EIO), str(path))
 
 
 def _receive_all(storage: RaftStorage, mark: SnapshotMark) -> SnapshotMark:
@@ -139,13 +136,13 @@ def test_a_snapshot_or_a_deletion_that_is_refused_changes_nothing(node: Node, nu
         node.write(node.run(index, index + 2))
     old = snapshots.save(10, 1, node.configuration, [STATE])
     for step in ("create", "rename", "sync directory"):
-        _refuse(node.disk, step, number)
+        fail_always(node.disk, step, number)
         with pytest.raises(DiskRefuses):
             snapshots.save(40, 1, node.configuration, [STATE])
     assert snapshots.base_index == old.index
     node.disk.on_step = None
     snapshots.save(41, 1, node.configuration, [STATE])
-    _refuse(node.disk, "unlink", number)
+    fail_always(node.disk, "unlink", number)
     for delete in (snapshots.discard_older, lambda: node.storage.compact(40)):
         with pytest.raises(DiskRefuses):
             delete()
@@ -156,14 +153,6 @@ def test_a_snapshot_or_a_deletion_that_is_refused_changes_nothing(node: Node, nu
     node.storage.compact(40)
     assert len(node.segments()) < before
     assert node.open().restored.entries[-1].index == LAST + 3
-
-
-def _refuse(disk: SimulatedDisk, step: str, number: int) -> None:
-    def on_step(what: str, path: Path, length: int) -> None:
-        if what == step:
-            raise OSError(number, os.strerror(number), str(path))
-
-    disk.on_step = on_step
 
 
 @pytest.fixture

@@ -36,6 +36,7 @@ from swarmtui.storage.directory_age import OlderDirectory, Seen, outer_marker_pa
 from swarmtui.storage.errors import DamagedLog, DirectoryInUse, DiskFailure, DiskRefuses, ForeignDirectory
 from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.worker import DiskWorker
+from tests.storage.faults import PowerCutError, cut_at, fail_once
 from tests.storage.test_directory import BIRTH
 
 if TYPE_CHECKING:
@@ -45,22 +46,11 @@ NODE = Path("/node")
 RAFT = Path("/node/raft")
 
 
-def fail_once(disk: SimulatedDisk, what: str, number: int = errno.EIO) -> None:
-    """Make the next operation of this kind fail, once."""
-
-    def on_step(step: str, path: Path, length: int) -> None:
-        if step == what:
-            disk.on_step = None
-            raise OSError(number, os.strerror(number))
-
-    disk.on_step = on_step
-
-
-# ------------------------------------------------------------------------------------------------------------------- S53
+# ---- S53 ----
 
 
 @pytest.mark.parametrize("what", ["write", "sync"])
-def test_S53_disk_that_failed_once_is_never_written_again(node: Node, any_node: type[Node], what: str) -> None:
+def test_S53_disk_that_failed_once_is_never_written_again(node: Node, make_node: type[Node], what: str) -> None:
     """The kernel may have dropped the unwritten pages, so a second sync that succeeds proves nothing."""
     node.write(node.run(2, 4), HardState(2, "n1", 1))
     fail_once(node.disk, what)
@@ -78,7 +68,7 @@ def test_S53_disk_that_failed_once_is_never_written_again(node: Node, any_node: 
     for fate in range(8):
         disk = node.disk.copy()
         disk.lose_power(random.Random(fate).random)
-        restored = any_node(disk).open().restored
+        restored = make_node(disk).open().restored
         assert [entry.index for entry in restored.entries] in ([1, 2, 3, 4], [1, 2, 3, 4, 5, 6])
         assert restored.hard_state.term == 2
 
@@ -156,11 +146,11 @@ async def test_refused_writes_are_retried_in_order_without_stopping_the_node(
     assert node.open().restored.entries[-1].index == 9
 
 
-# ------------------------------------------------------------------------------------------------------------------- S54
+# ---- S54 ----
 
 
 def test_S54_torn_last_frame_is_cut_off_and_damage_before_a_whole_one_is_refused(
-    node: Node, any_node: type[Node]
+    node: Node, make_node: type[Node]
 ) -> None:
     path = node.directory / node.segments()[-1]
     node.write(node.run(2, 4))
@@ -171,7 +161,7 @@ def test_S54_torn_last_frame_is_cut_off_and_damage_before_a_whole_one_is_refused
     torn = node.disk.copy()
     sector = -(-middle // 512) * 512
     torn.damage(path, sector, bytes(min(512, end - sector)))
-    survivor = any_node(torn)
+    survivor = make_node(torn)
     assert survivor.open().restored.entries[-1].index == 4
     assert survivor.storage.notes == [
         f"00000001.log: truncated at byte {middle} a frame whose sector at {sector} was never written; it was "
@@ -181,18 +171,18 @@ def test_S54_torn_last_frame_is_cut_off_and_damage_before_a_whole_one_is_refused
     flipped = node.disk.copy()  # even in the last frame: with no sector missing, it may have been acknowledged
     flipped.flip(path, sector + 3, 2)
     with pytest.raises(DamagedLog, match="checksum mismatch in a fully written frame"):
-        any_node(flipped).open()
+        make_node(flipped).open()
 
     node.write(node.run(10, 10))  # a later frame proves that the earlier one was acknowledged
     for damage in (lambda disk: disk.damage(path, sector, bytes(512)), lambda disk: disk.flip(path, sector + 3, 2)):
         disk = node.disk.copy()
         damage(disk)
         with pytest.raises(DamagedLog, match=r"00000001.log is damaged at byte .* a manager cannot vote") as refused:
-            any_node(disk).open()
+            make_node(disk).open()
         assert refused.value.offset == middle
 
 
-# ------------------------------------------------------------------------------------------------------------------- S55
+# ---- S55 ----
 
 
 @pytest.mark.parametrize(
@@ -203,12 +193,12 @@ def test_S54_torn_last_frame_is_cut_off_and_damage_before_a_whole_one_is_refused
     ],
 )
 def test_S55_names_that_were_never_synced_leave_the_old_state_or_the_new(
-    node: Node, any_node: type[Node], what: str, act: Callable[[Node], object]
+    node: Node, make_node: type[Node], what: str, act: Callable[[Node], object]
 ) -> None:
     """The power is cut at every step, and any subset of the unsynced names may survive."""
     node.write(node.run(2, 4))
     old = node.open().restored
-    whole = any_node(node.disk.copy())
+    whole = make_node(node.disk.copy())
     whole.open()
     act(whole)
     new = whole.open().restored
@@ -217,39 +207,31 @@ def test_S55_names_that_were_never_synced_leave_the_old_state_or_the_new(
     for step in range(1, 40):
         for fate in fates:
             disk = node.disk.copy()
-            cut = any_node(disk)
+            cut = make_node(disk)
             cut.open()
-            count = 0
-
-            def on_step(what: str, path: Path, length: int, step: int = step) -> None:
-                nonlocal count
-                count += 1
-                if count == step:
-                    raise KeyboardInterrupt
-
-            disk.on_step = on_step
+            cut_at(disk, step)
             try:
                 act(cut)
-            except KeyboardInterrupt:
+            except PowerCutError:
                 disk.on_step = None
                 disk.lose_power(fate)
-                found.append(any_node(disk).open().restored)
+                found.append(make_node(disk).open().restored)
     assert found
     assert all(restored in (old, new) for restored in found)
     assert {restored == new for restored in found} == {True, False}
 
 
-# ------------------------------------------------------------------------------------------------------------------- S56
+# ---- S56 ----
 
 
 class RealDisks:
     """Three Raft cores, each with a real log on its own simulated disk. Messages arrive immediately."""
 
-    def __init__(self, any_node: type[Node], seed: int) -> None:
-        self.any_node = any_node
+    def __init__(self, make_node: type[Node], seed: int) -> None:
+        self.make_node = make_node
         self.random = random.Random(seed)
         self.now = 0.0
-        configuration = any_node.configuration
+        configuration = make_node.configuration
         self.disks: dict[str, SimulatedDisk] = {}
         for member in configuration.voters:
             self.disks[member.id] = disk = SimulatedDisk()
@@ -303,8 +285,8 @@ class RealDisks:
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_S56_power_cut_of_everybody_at_once_loses_nothing_acknowledged(any_node: type[Node], seed: int) -> None:
-    cluster = RealDisks(any_node, seed)
+def test_S56_power_cut_of_everybody_at_once_loses_nothing_acknowledged(make_node: type[Node], seed: int) -> None:
+    cluster = RealDisks(make_node, seed)
     cluster.cores["n1"].feed(CampaignAsked(), 0.0)
     acknowledged: list[bytes] = []
     terms = dict.fromkeys(cluster.cores, 0)
@@ -328,14 +310,14 @@ def test_S56_power_cut_of_everybody_at_once_loses_nothing_acknowledged(any_node:
         cluster.power_cut()
 
 
-# ------------------------------------------------------------------------------------------------------------------- S57
+# ---- S57 ----
 
 
 def started(disk: SimulatedDisk, term: int = 1, commit: int = 1, last: int = 1, member: str = "n1") -> Seen:
     return record_start(NODE, RAFT, Seen(member=member, term=term, commit=commit), last, disk)
 
 
-def images(disk: SimulatedDisk) -> Callable[[], None]:
+def save_directory(disk: SimulatedDisk) -> Callable[[], None]:
     """Copy the directory's files, and return a function that restores them."""
     inside = {name: disk.read(RAFT / name) for name in disk.names(RAFT)}
 
@@ -351,7 +333,7 @@ def images(disk: SimulatedDisk) -> Callable[[], None]:
 def test_S57_copy_from_before_the_last_start_is_refused(node: Node) -> None:
     disk = node.disk
     assert started(disk).starts == 1
-    put_back = images(disk)
+    put_back = save_directory(disk)
     for number in range(2, 5):
         assert started(disk).starts == number
     put_back()
@@ -380,7 +362,7 @@ def test_S57_copy_from_this_very_start_is_refused_by_what_was_noted_since(
     assert started(node.disk, term=5, last=20).starts == 2
 
 
-def test_S57_moved_directory_or_new_member_is_accepted(node: Node, any_node: type[Node]) -> None:
+def test_S57_moved_directory_or_new_member_is_accepted(node: Node, make_node: type[Node]) -> None:
     disk = node.disk
     for _ in range(3):
         started(disk)
@@ -398,7 +380,7 @@ def test_S57_power_cut_while_recording_progress_keeps_the_start_count(node: Node
     for fate in range(8):
         disk = node.disk.copy()
         started(disk)
-        put_back = images(disk)
+        put_back = save_directory(disk)
         seen = started(disk)
         record_progress(NODE, Seen(member="n1", starts=seen.starts, term=5, commit=20), disk)
         disk.lose_power(random.Random(fate).random)
@@ -412,28 +394,20 @@ def test_S57_power_cut_while_counting_a_start_causes_no_false_refusal(node: Node
         for fate in range(4):
             disk = node.disk.copy()
             started(disk)
-            count = 0
-
-            def on_step(what: str, path: Path, length: int, step: int = step) -> None:
-                nonlocal count
-                count += 1
-                if count == step:
-                    raise KeyboardInterrupt
-
-            disk.on_step = on_step
+            cut_at(disk, step)
             try:
                 started(disk)
-            except KeyboardInterrupt:
+            except PowerCutError:
                 disk.on_step = None
                 disk.lose_power(random.Random(fate).random)
             disk.on_step = None
             assert started(disk).starts in (2, 3)
 
 
-# ------------------------------------------------------------------------------------------------------- everything else
+# ---- everything else ----
 
 
-def test_full_disk_refuses_a_new_segment_and_keeps_acknowledged_writes(node: Node, any_node: type[Node]) -> None:
+def test_full_disk_refuses_a_new_segment_and_keeps_acknowledged_writes(node: Node, make_node: type[Node]) -> None:
     node.write(node.run(2, 4))
     node.disk.capacity_bytes -= node.disk.free_bytes(NODE) - 1000
     written = 4
@@ -446,10 +420,10 @@ def test_full_disk_refuses_a_new_segment_and_keeps_acknowledged_writes(node: Nod
             refusal = str(error)
     assert refusal.endswith("was refused: No space left on device; free some space")
     assert written > 4  # the current segment's blocks were already allocated
-    assert any_node(node.disk.copy()).open().restored.entries[-1].index == written
+    assert make_node(node.disk.copy()).open().restored.entries[-1].index == written
     node.disk.capacity_bytes += 100_000
     node.write(node.run(written + 1, written + 4))
-    assert any_node(node.disk).open().restored.entries[-1].index == written + 4
+    assert make_node(node.disk).open().restored.entries[-1].index == written + 4
 
 
 def test_directory_started_twice_or_of_another_node_is_refused(tmp_path: Path, node: Node) -> None:

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import errno
 import hashlib
-import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -15,6 +13,7 @@ from swarmtui.raft.inputs import ChunkOutcome
 from swarmtui.raft.messages import SnapshotMark
 from swarmtui.storage.errors import DamagedSnapshot, DiskFailure, DiskRefuses, NewerFormat
 from swarmtui.storage.snapshots import SENDING_MAX, SnapshotFiles
+from tests.storage.faults import fail_once
 
 if TYPE_CHECKING:
     from .conftest import Node
@@ -191,12 +190,7 @@ def test_damage_is_raised_at_the_end_of_reading(node: Node, files: SnapshotFiles
 
 @pytest.mark.parametrize("what", ["write", "sync", "rename", "sync directory"])
 def test_a_failed_write_is_final_and_leaves_no_snapshot(node: Node, files: SnapshotFiles, what: str) -> None:
-    def fail_once(step: str, path: Path, length: int) -> None:
-        if step == what:
-            node.disk.on_step = None
-            raise OSError(errno.EIO, os.strerror(errno.EIO))
-
-    node.disk.on_step = fail_once
+    fail_once(node.disk, what)
     with pytest.raises(DiskFailure) as failed:
         files.save(7, 2, node.configuration, [STATE])
     with pytest.raises(DiskFailure) as again:

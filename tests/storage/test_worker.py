@@ -133,7 +133,7 @@ async def test_callbacks_run_in_submission_order() -> None:
     assert told == list(range(100))
 
 
-# ------------------------------------------------------------------------------------------- blocking attempts
+# ---- blocking attempts ----
 
 
 async def test_a_quick_attempt_returns_its_result_without_the_callback() -> None:

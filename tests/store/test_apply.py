@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from .conftest import Log
 
 
-# ----------------------------------------------------------------------------------------------- random logs
+# ---- random logs ----
 
 ids = st.sampled_from(["a", "b", "c"])
 versions = st.none() | st.integers(0, 12)
@@ -187,7 +187,7 @@ def test_an_entry_sets_the_version_of_exactly_the_objects_it_changes(log: list[b
         watch.close()
 
 
-# ------------------------------------------------------------------------------------------------------------ malformed input
+# ---- malformed input ----
 
 
 @pytest.mark.parametrize(
@@ -244,7 +244,7 @@ def test_entries_out_of_order_are_refused() -> None:
     assert (store.index, store.term) == (2, 3)
 
 
-# ------------------------------------------------------------------------------------------------------------ batching
+# ---- batching ----
 
 
 @given(st.lists(transactions, max_size=12), st.integers(1, 400))

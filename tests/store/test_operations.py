@@ -36,7 +36,7 @@ def with_ports(id: str, name: str, *ports: int) -> Service:
     return Service(id=id, spec=ServiceSpec(name, endpoint_spec=EndpointSpec(tuple(PortConfig(port) for port in ports))))
 
 
-# ------------------------------------------------------------------------------------------------------------ create
+# ---- create ----
 
 
 def test_a_created_object_is_stamped_with_index_and_time_of_its_entry(log: Log) -> None:
@@ -138,7 +138,7 @@ def test_a_refused_exchange_of_ports_changes_no_port(log: Log, second: Update) -
         assert publishers(log) == {8080: "web", 8081: "api"}
 
 
-# ------------------------------------------------------------------------------------------------------------ update
+# ---- update ----
 
 
 def test_an_update_must_name_the_version_that_it_replaces(log: Log) -> None:
@@ -227,7 +227,7 @@ def test_an_update_cannot_lower_a_tasks_state(log: Log) -> None:
     )
 
 
-# ------------------------------------------------------------------------------------------------- remove and require
+# ---- remove and require ----
 
 
 def test_remove_obeys_the_version_it_names(log: Log) -> None:
@@ -267,7 +267,7 @@ def test_a_table_that_does_not_exist_is_refused(log: Log) -> None:
     assert log.do(Require("network", "x")).verdict is Verdict.INVALID
 
 
-# ----------------------------------------------------------------------------------------------------------- advance
+# ---- advance ----
 
 
 def test_observed_and_desired_state_only_rise(log: Log) -> None:
@@ -327,7 +327,7 @@ def test_an_assignment_whose_status_is_behind_sets_no_node(log: Log) -> None:
     assert task.node_id == ""
 
 
-# ---------------------------------------------------------------------------------------------------------------- kv
+# ---- kv ----
 
 
 def test_an_unconditional_put_overwrites_a_key(log: Log) -> None:
@@ -367,7 +367,7 @@ def test_of_eight_that_expect_the_same_version_one_succeeds(log: Log) -> None:
     assert {(result.expected, result.found) for result in results[1:]} == {(1, 2)}
 
 
-# ------------------------------------------------------------------------------------------------------ transactions
+# ---- transactions ----
 
 
 def test_a_transaction_happens_whole_or_not_at_all(log: Log) -> None:
@@ -397,7 +397,7 @@ def test_operations_see_what_those_before_them_did(log: Log) -> None:
     assert [pair.value for pair in log.store.keys("")] == [b"2"]
 
 
-# ------------------------------------------------------------------------------------------------------------ leases
+# ---- leases ----
 
 HOLDER = Lease(id="l1", holder="ticker", ttl_s=5.0)
 

@@ -16,7 +16,7 @@ from tests.manager.minicluster import WALL, MiniCluster, Program
 KEY = SessionKey("n1", "mine", "n2")
 
 
-class Talker:
+class ManualAgent:
     """Plays the agent of n1 by hand, in place of its fake agent."""
 
     def __init__(self) -> None:
@@ -24,7 +24,7 @@ class Talker:
         self.cluster.agents["n1"].reconnect_at = None
         self.cluster.run(0.5)
 
-    def say(self, message: object, key: SessionKey = KEY) -> None:
+    def send(self, message: object, key: SessionKey = KEY) -> None:
         self.cluster.manager.feed(key, message, self.cluster.moment)  # type: ignore[arg-type]
 
     def step(self) -> list[Effect]:
@@ -38,145 +38,145 @@ class Talker:
             cluster.now += 0.005
         return effects
 
-    def heard(self, effects: list[Effect], kind: type) -> list[object]:
+    def received(self, effects: list[Effect], kind: type) -> list[object]:
         sends = [each for each in effects if isinstance(each, Send) and each.key.node_id in ("n1", "nobody")]
         return [each.message for each in sends if isinstance(each.message, kind)]
 
     def register(self) -> None:
-        self.say(Register("n1", "mine", self.cluster.description("n1"), "127.0.0.1:7001"))
+        self.send(Register("n1", "mine", self.cluster.description("n1"), "127.0.0.1:7001"))
         self.step()
         self.cluster.manager.dispatcher.on_leadership_confirmed([KEY])
         self.step()
 
 
 def test_complete_set_is_sent_only_after_leadership_is_confirmed() -> None:
-    talker = Talker()
-    talker.say(Register("n1", "mine", NodeDescription("n1"), "127.0.0.1:7001"))
-    effects = talker.step()
-    assert talker.heard(effects, Registered) == [Registered("mine", 1, 1.0, 3.0)]
-    assert talker.heard(effects, Assignment) == []
+    manual = ManualAgent()
+    manual.send(Register("n1", "mine", NodeDescription("n1"), "127.0.0.1:7001"))
+    effects = manual.step()
+    assert manual.received(effects, Registered) == [Registered("mine", 1, 1.0, 3.0)]
+    assert manual.received(effects, Assignment) == []
     assert [each for each in effects if isinstance(each, Confirm)] == [Confirm((KEY,))]
-    assert talker.cluster.store.get(Node, "n1").status.state is NodeState.READY
-    talker.cluster.service(replicas=3)
-    assert talker.heard(talker.step(), Assignment) == []
-    talker.cluster.manager.dispatcher.on_leadership_confirmed([KEY])
-    (assignment,) = talker.heard(talker.step(), Assignment)
+    assert manual.cluster.store.get(Node, "n1").status.state is NodeState.READY
+    manual.cluster.service(replicas=3)
+    assert manual.received(manual.step(), Assignment) == []
+    manual.cluster.manager.dispatcher.on_leadership_confirmed([KEY])
+    (assignment,) = manual.received(manual.step(), Assignment)
     assert isinstance(assignment, Assignment)
     assert (assignment.complete, assignment.term, len(assignment.tasks)) == (True, 1, 1)
-    assert assignment.index == talker.cluster.store.index
+    assert assignment.index == manual.cluster.store.index
 
 
 def test_confirmation_of_an_earlier_session_does_not_count_for_a_later_one() -> None:
-    talker = Talker()
-    talker.register()
+    manual = ManualAgent()
+    manual.register()
     later = SessionKey("n1", "later", "n3")
-    talker.say(Register("n1", "later", talker.cluster.description("n1"), "127.0.0.1:7001"), later)
-    effects = talker.step()
-    assert talker.heard(effects, SessionEnded) == [SessionEnded("mine", "the node opened a newer session")]
-    talker.cluster.manager.dispatcher.on_leadership_confirmed([KEY])
-    assert talker.heard(talker.step(), Assignment) == []
+    manual.send(Register("n1", "later", manual.cluster.description("n1"), "127.0.0.1:7001"), later)
+    effects = manual.step()
+    assert manual.received(effects, SessionEnded) == [SessionEnded("mine", "the node opened a newer session")]
+    manual.cluster.manager.dispatcher.on_leadership_confirmed([KEY])
+    assert manual.received(manual.step(), Assignment) == []
 
 
 def test_changes_follow_the_complete_set() -> None:
-    talker = Talker()
-    talker.register()
-    talker.cluster.service(replicas=1, constraints=("node.hostname == n1",))
-    (assignment,) = talker.heard(talker.step(), Assignment)
+    manual = ManualAgent()
+    manual.register()
+    manual.cluster.service(replicas=1, constraints=("node.hostname == n1",))
+    (assignment,) = manual.received(manual.step(), Assignment)
     assert isinstance(assignment, Assignment)
     (task,) = assignment.tasks
     assert not assignment.complete
     assert task.desired_state is TaskState.RUNNING
     running = TaskStatus(TaskState.RUNNING, WALL + 1000, "running", pid=5)
-    talker.say(StatusReport("mine", 1, ((task.id, running),)))
-    assert talker.heard(talker.cluster.manager.effects(talker.cluster.moment), ReportReceived) == []
-    effects = talker.step()
-    assert talker.heard(effects, ReportReceived) == [ReportReceived("mine", 1)]
-    assert talker.heard(effects, Assignment) == []  # an agent's own report is not sent back to it
-    talker.cluster.scale("web", 0)
-    (assignment,) = talker.heard(talker.step(), Assignment)
+    manual.send(StatusReport("mine", 1, ((task.id, running),)))
+    assert manual.received(manual.cluster.manager.effects(manual.cluster.moment), ReportReceived) == []
+    effects = manual.step()
+    assert manual.received(effects, ReportReceived) == [ReportReceived("mine", 1)]
+    assert manual.received(effects, Assignment) == []  # an agent's own report is not sent back to it
+    manual.cluster.scale("web", 0)
+    (assignment,) = manual.received(manual.step(), Assignment)
     assert isinstance(assignment, Assignment)
     assert [each.desired_state for each in assignment.tasks] == [TaskState.REMOVE]
     stopped = TaskStatus(TaskState.SHUTDOWN, WALL + 1001, "shutdown")
-    talker.say(StatusReport("mine", 2, ((task.id, stopped),)))
-    (assignment,) = talker.heard(talker.step(), Assignment)
+    manual.send(StatusReport("mine", 2, ((task.id, stopped),)))
+    (assignment,) = manual.received(manual.step(), Assignment)
     assert isinstance(assignment, Assignment)
     assert assignment.removed == (task.id,)
 
 
 def test_a_shutdown_from_before_the_session_does_not_disconnect_the_node() -> None:
     """A node that was stopped while there was no quorum must not stay Disconnected after it returns."""
-    talker = Talker()
-    talker.register()
-    talker.cluster.service(replicas=1, constraints=("node.hostname == n1",))
-    (assignment,) = talker.heard(talker.step(), Assignment)
+    manual = ManualAgent()
+    manual.register()
+    manual.cluster.service(replicas=1, constraints=("node.hostname == n1",))
+    (assignment,) = manual.received(manual.step(), Assignment)
     assert isinstance(assignment, Assignment)
     (task,) = assignment.tasks
-    stopped = talker.cluster.moment.wall + 1
-    talker.cluster.now += 2
+    stopped = manual.cluster.moment.wall + 1
+    manual.cluster.now += 2
     again = SessionKey("n1", "again", "n2")
-    talker.say(Register("n1", "again", talker.cluster.description("n1"), "127.0.0.1:7001"), again)
-    talker.say(StatusReport("again", 1, ((task.id, TaskStatus(TaskState.SHUTDOWN, stopped, "shutdown")),)), again)
-    talker.step()
-    assert talker.cluster.store.get(Node, "n1").status.state is NodeState.READY
-    (task,) = [each for each in talker.cluster.store.tasks(node_id="n1") if each.status.state < TaskState.SHUTDOWN]
+    manual.send(Register("n1", "again", manual.cluster.description("n1"), "127.0.0.1:7001"), again)
+    manual.send(StatusReport("again", 1, ((task.id, TaskStatus(TaskState.SHUTDOWN, stopped, "shutdown")),)), again)
+    manual.step()
+    assert manual.cluster.store.get(Node, "n1").status.state is NodeState.READY
+    (task,) = [each for each in manual.cluster.store.tasks(node_id="n1") if each.status.state < TaskState.SHUTDOWN]
     for serial, state in ((2, TaskState.RUNNING), (3, TaskState.SHUTDOWN)):
-        status = TaskStatus(state, talker.cluster.moment.wall, state.word.lower())
-        talker.say(StatusReport("again", serial, ((task.id, status),)), again)
-    talker.step()
-    assert talker.cluster.store.get(Node, "n1").status.state is NodeState.DISCONNECTED
+        status = TaskStatus(state, manual.cluster.moment.wall, state.word.lower())
+        manual.send(StatusReport("again", serial, ((task.id, status),)), again)
+    manual.step()
+    assert manual.cluster.store.get(Node, "n1").status.state is NodeState.DISCONNECTED
 
 
 @pytest.mark.parametrize("state", [TaskState.PENDING, TaskState.ASSIGNED, TaskState.ORPHANED, TaskState.REMOVE])
 def test_states_that_only_the_manager_may_set_are_ignored_in_reports(state: TaskState) -> None:
-    talker = Talker()
-    talker.register()
-    talker.cluster.service(replicas=1, constraints=("node.hostname == n1",))
-    talker.step()
-    (task,) = talker.cluster.tasks()
-    talker.say(StatusReport("mine", 1, ((task.id, TaskStatus(state, WALL + 1000)),)))
-    effects = talker.step()
-    assert talker.heard(effects, ReportReceived) == [ReportReceived("mine", 1)]
-    assert talker.cluster.tasks()[0].status.state is TaskState.ASSIGNED
+    manual = ManualAgent()
+    manual.register()
+    manual.cluster.service(replicas=1, constraints=("node.hostname == n1",))
+    manual.step()
+    (task,) = manual.cluster.tasks()
+    manual.send(StatusReport("mine", 1, ((task.id, TaskStatus(state, WALL + 1000)),)))
+    effects = manual.step()
+    assert manual.received(effects, ReportReceived) == [ReportReceived("mine", 1)]
+    assert manual.cluster.tasks()[0].status.state is TaskState.ASSIGNED
 
 
 def test_a_report_on_another_nodes_task_is_ignored() -> None:
-    talker = Talker()
-    talker.register()
-    talker.cluster.service(replicas=1, constraints=("node.hostname == n2",))
-    talker.cluster.run(0.2)
-    (task,) = talker.cluster.running()
-    talker.say(
+    manual = ManualAgent()
+    manual.register()
+    manual.cluster.service(replicas=1, constraints=("node.hostname == n2",))
+    manual.cluster.run(0.2)
+    (task,) = manual.cluster.running()
+    manual.send(
         StatusReport("mine", 1, ((task.id, TaskStatus(TaskState.FAILED, WALL + 1000)), ("nonsense", task.status)))
     )
-    assert talker.heard(talker.step(), ReportReceived) == [ReportReceived("mine", 1)]
-    assert talker.cluster.running() == [task]
+    assert manual.received(manual.step(), ReportReceived) == [ReportReceived("mine", 1)]
+    assert manual.cluster.running() == [task]
 
 
 def test_a_large_report_is_batched_and_acknowledged_once_fully_stored() -> None:
-    talker = Talker()
-    talker.register()
-    talker.cluster.service(replicas=450, constraints=("node.hostname == n1",))
+    manual = ManualAgent()
+    manual.register()
+    manual.cluster.service(replicas=450, constraints=("node.hostname == n1",))
     for _ in range(5):
-        talker.step()
-    tasks = talker.cluster.tasks()
-    before = len(talker.cluster.transactions)
+        manual.step()
+    tasks = manual.cluster.tasks()
+    before = len(manual.cluster.transactions)
     statuses = tuple((task.id, TaskStatus(TaskState.RUNNING, WALL + 1000, "running")) for task in tasks)
-    talker.say(StatusReport("mine", 7, statuses))
-    acknowledged = [talker.heard(talker.step(), ReportReceived) for _ in range(3)]
+    manual.send(StatusReport("mine", 7, statuses))
+    acknowledged = [manual.received(manual.step(), ReportReceived) for _ in range(3)]
     assert [each for each in acknowledged if each] == [[ReportReceived("mine", 7)]]
-    assert len(talker.cluster.transactions) - before == 3
-    assert len(talker.cluster.running()) == 450
+    assert len(manual.cluster.transactions) - before == 3
+    assert len(manual.cluster.running()) == 450
 
 
 def test_overlong_texts_are_cut() -> None:
-    talker = Talker()
-    talker.register()
-    talker.cluster.service(replicas=1, constraints=("node.hostname == n1",))
-    talker.step()
-    (task,) = talker.cluster.tasks()
-    talker.say(StatusReport("mine", 1, ((task.id, TaskStatus(TaskState.RUNNING, WALL + 1000, error="x" * 100_000)),)))
-    talker.step()
-    assert len(talker.cluster.tasks()[0].status.error) == 1000
+    manual = ManualAgent()
+    manual.register()
+    manual.cluster.service(replicas=1, constraints=("node.hostname == n1",))
+    manual.step()
+    (task,) = manual.cluster.tasks()
+    manual.send(StatusReport("mine", 1, ((task.id, TaskStatus(TaskState.RUNNING, WALL + 1000, error="x" * 100_000)),)))
+    manual.step()
+    assert len(manual.cluster.tasks()[0].status.error) == 1000
 
 
 @pytest.mark.parametrize(
@@ -187,41 +187,41 @@ def test_overlong_texts_are_cut() -> None:
     ],
 )
 def test_registration_under_another_id_is_refused(register: Register, reason: str) -> None:
-    talker = Talker()
-    talker.say(register)
-    assert talker.heard(talker.step(), SessionEnded) == [SessionEnded(register.session, reason)]
-    assert any(reason in said.text for said in talker.cluster.manager.take_narrations())
+    manual = ManualAgent()
+    manual.send(register)
+    assert manual.received(manual.step(), SessionEnded) == [SessionEnded(register.session, reason)]
+    assert any(reason in said.text for said in manual.cluster.manager.take_narrations())
 
 
 def test_unknown_nodes_and_too_frequent_registrations_are_refused() -> None:
-    talker = Talker()
+    manual = ManualAgent()
     key = SessionKey("nobody", "s", "n2")
-    talker.say(Register("nobody", "s", NodeDescription(), "a"), key)
-    assert talker.heard(talker.step(), SessionEnded) == [SessionEnded("s", "this cluster has no such node")]
+    manual.send(Register("nobody", "s", NodeDescription(), "a"), key)
+    assert manual.received(manual.step(), SessionEnded) == [SessionEnded("s", "this cluster has no such node")]
     answers: list[object] = []
     for number in range(20):
         key = SessionKey("n1", f"s{number}", "n2")
-        talker.say(Register("n1", f"s{number}", NodeDescription(), "a"), key)
-        answers += talker.heard(talker.step(), Registered)
+        manual.send(Register("n1", f"s{number}", NodeDescription(), "a"), key)
+        answers += manual.received(manual.step(), Registered)
     assert len(answers) == 16
-    talker.cluster.now += 8
-    talker.say(Register("n1", "again", NodeDescription(), "a"), SessionKey("n1", "again", "n2"))
-    assert len(talker.heard(talker.step(), Registered)) == 1
+    manual.cluster.now += 8
+    manual.send(Register("n1", "again", NodeDescription(), "a"), SessionKey("n1", "again", "n2"))
+    assert len(manual.received(manual.step(), Registered)) == 1
 
 
 def test_a_message_from_an_unknown_session_gets_session_ended() -> None:
-    talker = Talker()
-    talker.say(Beat("mine"))
-    effects = talker.cluster.manager.effects(talker.cluster.moment)
-    assert talker.heard(effects, SessionEnded) == [SessionEnded("mine", "the session is unknown to this leader")]
+    manual = ManualAgent()
+    manual.send(Beat("mine"))
+    effects = manual.cluster.manager.effects(manual.cluster.moment)
+    assert manual.received(effects, SessionEnded) == [SessionEnded("mine", "the session is unknown to this leader")]
 
 
 def test_heartbeats_are_answered_without_waking_the_control_loops() -> None:
-    talker = Talker()
-    talker.register()
-    assert talker.cluster.manager.feed(KEY, Beat("mine"), talker.cluster.moment) is False
-    effects = talker.cluster.manager.effects(talker.cluster.moment)
-    assert talker.heard(effects, Beat) == [Beat("mine")]
+    manual = ManualAgent()
+    manual.register()
+    assert manual.cluster.manager.feed(KEY, Beat("mine"), manual.cluster.moment) is False
+    effects = manual.cluster.manager.effects(manual.cluster.moment)
+    assert manual.received(effects, Beat) == [Beat("mine")]
 
 
 def test_a_node_that_accepts_connections_is_not_down_when_its_session_breaks(cluster: MiniCluster) -> None:
@@ -232,7 +232,7 @@ def test_a_node_that_accepts_connections_is_not_down_when_its_session_breaks(clu
         cluster.break_session("n2")
         cluster.run(0.5)
     assert {task.id for task in cluster.running()} == before
-    assert not any("down" in text for text in cluster.said)
+    assert not any("down" in text for text in cluster.logged)
 
 
 def test_a_broken_session_of_a_node_that_hangs_is_unknown_then_down_by_silence(cluster: MiniCluster) -> None:
@@ -268,7 +268,7 @@ def test_tasks_lost_in_a_quick_node_restart_are_replaced_at_once(cluster: MiniCl
     cluster.start("n2")
     cluster.run(0.3)
     assert len(cluster.running()) == 3
-    assert any("n2 was restarted" in text for text in cluster.said)
+    assert any("n2 was restarted" in text for text in cluster.logged)
 
 
 def test_removed_node_loses_its_session(cluster: MiniCluster) -> None:
@@ -291,7 +291,7 @@ def test_the_manager_recovers_from_missed_store_changes(cluster: MiniCluster) ->
     assert len({task.slot for task in cluster.tasks() if task.desired_state <= TaskState.RUNNING}) == 7
 
 
-# ----------------------------------------------------------------------------------------------------------- silence
+# ---- silence ----
 
 
 def test_a_node_expires_only_at_the_recheck() -> None:
@@ -337,7 +337,7 @@ def test_a_reported_suspension_restarts_all_timeouts(cluster: MiniCluster) -> No
         cluster.resume(name)
     cluster.run(10.0)
     assert {task.id for task in cluster.running()} == before
-    assert not any("down" in text for text in cluster.said)
+    assert not any("down" in text for text in cluster.logged)
 
 
 def test_an_unreported_suspension_marks_no_node_down(cluster: MiniCluster) -> None:
@@ -350,4 +350,4 @@ def test_an_unreported_suspension_marks_no_node_down(cluster: MiniCluster) -> No
     for name in cluster.agents:
         cluster.resume(name)
     cluster.run(5.0)
-    assert not any("down" in text for text in cluster.said)
+    assert not any("down" in text for text in cluster.logged)

@@ -14,8 +14,8 @@ SECOND_NS = 1_000_000_000
 
 def delays(cluster: MiniCluster) -> list[float]:
     """Return the restart delays that were logged."""
-    said = [text.rpartition(" in ")[2].removesuffix(" s") for text in cluster.said if ": restart" in text]
-    return [float(seconds) for seconds in said]
+    logged = [text.rpartition(" in ")[2].removesuffix(" s") for text in cluster.logged if ": restart" in text]
+    return [float(seconds) for seconds in logged]
 
 
 def crashing(restart: RestartPolicy | None = None, healthy_s: float = 0.0, **settings: float) -> MiniCluster:
@@ -57,7 +57,7 @@ def test_a_spec_change_resets_the_backoff() -> None:
     cluster.respec(force=1)
     assert cluster.run_until(lambda: any(cluster.running())) < 0.5
     cluster.programs["web"] = Program(ends=0.5, code=1)
-    cluster.said.clear()
+    cluster.logged.clear()
     cluster.respec(force=2)  # the new version fails too, which starts a new backoff
     cluster.run(6.0)
     assert delays(cluster) == [1, 2, 4]

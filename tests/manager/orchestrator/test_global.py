@@ -8,8 +8,12 @@ import pytest
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import RestartPolicy, UpdateConfig
-from swarmtui.objects.states import Availability, FailureAction, RestartCondition, TaskState, UpdateOrder, UpdateState
+from swarmtui.objects.states import Availability, FailureAction, RestartCondition, TaskState, UpdateState
 from tests.manager.minicluster import MiniCluster, Program
+from tests.manager.orchestrator.update_helpers import (
+    START_FIRST,
+    versions,
+)
 
 
 def test_one_task_on_every_node_also_on_new_ones(cluster: MiniCluster) -> None:
@@ -63,7 +67,7 @@ def test_a_global_task_logs_once_why_it_left_its_node(cluster: MiniCluster) -> N
     cluster.run(1.0)
     cluster.edit_node("n1", labels={"zone": "elsewhere"})
     cluster.run(1.0)
-    assert [text for text in cluster.said if text.startswith("agent on")] == [
+    assert [text for text in cluster.logged if text.startswith("agent on")] == [
         "agent on n2 is lost: n2 is down",
         "agent on n3 is stopping: n3 is drained",
     ]
@@ -105,13 +109,7 @@ def test_removed_node_takes_its_global_tasks_with_it(cluster: MiniCluster) -> No
     assert all(task.status.state is TaskState.ORPHANED for task in cluster.tasks("web") if task.node_id == "n2")
 
 
-# ------------------------------------------------------------------------------------------------------------ updates
-
-START_FIRST = UpdateConfig(order=UpdateOrder.START_FIRST)
-
-
-def versions(cluster: MiniCluster, name: str = "web") -> list[str]:
-    return [task.spec.container_spec.args[0] for task in cluster.running(name)]
+# ---- updates ----
 
 
 def state_of(cluster: MiniCluster, name: str = "web") -> str:

@@ -7,8 +7,15 @@ import attrs
 from swarmtui.objects.states import UpdateState
 from swarmtui.objects.updates import restarted, with_newer_image
 from tests.manager.minicluster import MiniCluster, Program
-from tests.manager.orchestrator.test_restarts import CRASHES, give, scale
-from tests.manager.orchestrator.test_update_failures import BACK, running, status_of, web
+from tests.manager.orchestrator.update_helpers import (
+    CRASHES,
+    ROLL_BACK,
+    change_service,
+    scale,
+    start_old_version,
+    status_of,
+    web,
+)
 
 
 def report(cluster: MiniCluster, image_id: str) -> None:
@@ -23,20 +30,20 @@ def pins(cluster: MiniCluster) -> set[str]:
 
 
 def test_the_first_image_is_pinned_without_replacing_a_task_and_later_tasks_get_it(cluster: MiniCluster) -> None:
-    running(cluster)
+    start_old_version(cluster)
     report(cluster, "A")
     assert (web(cluster).image_id, len(cluster.tasks()), pins(cluster)) == ("A", 3, {""})
-    give(cluster, scale(0), 5.0)
+    change_service(cluster, scale(0), 5.0)
     cluster.lead()
-    give(cluster, scale(2), 5.0)
+    change_service(cluster, scale(2), 5.0)
     assert pins(cluster) == {"A"}
 
 
 def test_a_failed_update_to_a_newer_image_goes_back_to_the_pinned_one(cluster: MiniCluster) -> None:
-    running(cluster, update=BACK)
+    start_old_version(cluster, update=ROLL_BACK)
     report(cluster, "A")
     cluster.programs["web old"] = CRASHES
-    give(cluster, lambda service: with_newer_image(service, "B", service.spec), 0.3)
+    change_service(cluster, lambda service: with_newer_image(service, "B", service.spec), 0.3)
     assert pins(cluster) == {"", "B"}
     cluster.programs["web old"] = Program()
     cluster.run(20.0)
@@ -45,8 +52,8 @@ def test_a_failed_update_to_a_newer_image_goes_back_to_the_pinned_one(cluster: M
 
 
 def test_a_missing_pinned_image_is_replaced_and_logged_once(cluster: MiniCluster) -> None:
-    running(cluster)
-    give(cluster, lambda service: restarted(attrs.evolve(service, image_id="A")), 10.0)
+    start_old_version(cluster)
+    change_service(cluster, lambda service: restarted(attrs.evolve(service, image_id="A")), 10.0)
     report(cluster, "B")
     assert web(cluster).image_id == "B"
-    assert sum("its image A is gone" in text for text in cluster.said) == 1
+    assert sum("its image A is gone" in text for text in cluster.logged) == 1

@@ -30,7 +30,7 @@ def test_each_slot_runs_once_and_no_more_at_a_time_than_allowed(max_concurrent, 
     jobs.run(10)
     assert sorted(jobs.begun) == [(1, slot) for slot in range(1, 6)]
     assert jobs.most == most
-    assert [text for text in jobs.said if ": run " in text or "restart" in text] == [
+    assert [text for text in jobs.logged if ": run " in text or "restart" in text] == [
         "job job: run 1 started",
         "job job: run 1 finished: 5/5 completed",
     ]
@@ -155,7 +155,7 @@ def test_a_scheduled_time_during_a_run_is_skipped():
     jobs.run(26)
     assert (jobs.runs, jobs.most) == (2, 1)
     assert status_of(jobs.job).started_at == pytest.approx(THREE + 20, abs=0.1)
-    assert "job job: scheduled run skipped: run 1 has not finished" in jobs.said
+    assert "job job: scheduled run skipped: run 1 has not finished" in jobs.logged
 
 
 @pytest.mark.parametrize("rounds", range(4))

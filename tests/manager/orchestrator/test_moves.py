@@ -26,18 +26,18 @@ def wanted(cluster: MiniCluster) -> list[str]:
     return [task.id for task in cluster.tasks() if task.desired_state <= TaskState.RUNNING]
 
 
-def one_task(cluster: MiniCluster, **wishes: object):
-    cluster.service("web", 1, **wishes)
+def one_task(cluster: MiniCluster, **options: object):
+    cluster.service("web", 1, **options)
     cluster.run(5)
     (old,) = cluster.running()
     return old
 
 
-def all_on_n1(cluster: MiniCluster, replicas: int, **wishes: object) -> None:
+def all_on_n1(cluster: MiniCluster, replicas: int, **options: object) -> None:
     others = [name for name in cluster.agents if name != "n1"]
     for name in others:
         cluster.drain(name)
-    cluster.service("web", replicas, **wishes)
+    cluster.service("web", replicas, **options)
     cluster.run(5)
     for name in others:
         cluster.activate(name)
@@ -137,7 +137,7 @@ def test_a_rebalance_ends_at_the_first_task_that_fails(cluster):
     cluster.programs["web"] = Program(ends=0.3, code=1)
     cluster.rebalance("web")
     assert fewest_running(cluster, 3) == 5
-    assert "rebalance of web aborted: web.6 exited: exit status 1" in cluster.said
+    assert "rebalance of web aborted: web.6 exited: exit status 1" in cluster.logged
 
 
 def test_a_rebalance_respects_constraints_and_paused_nodes(cluster):

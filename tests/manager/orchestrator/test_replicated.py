@@ -245,7 +245,7 @@ def test_killed_node_is_down_at_once_and_its_tasks_run_elsewhere_without_delay(c
     assert cluster.store.get(Node, "n2").status.state is NodeState.DOWN
     assert cluster.spread() == {"n1": 3, "n2": 0, "n3": 3}
     assert others <= {task.id for task in cluster.running()}
-    assert any(text.startswith("n2 down: its session ended") for text in cluster.said)
+    assert any(text.startswith("n2 down: its session ended") for text in cluster.logged)
 
 
 def test_the_restart_delay_does_not_apply_to_tasks_lost_with_their_node(cluster: MiniCluster) -> None:
@@ -276,7 +276,7 @@ def test_paused_node_is_down_after_silence_and_its_processes_are_stopped_when_it
     cluster.pause("n2")
     took = cluster.run_until(lambda: cluster.store.get(Node, "n2").status.state is NodeState.DOWN)
     assert 1.9 <= took <= 3.3
-    assert any("n2 down: no heartbeat for 3" in text for text in cluster.said)
+    assert any("n2 down: no heartbeat for 3" in text for text in cluster.logged)
     cluster.run(0.1)
     assert len(cluster.running()) == 3
     cluster.resume("n2")
@@ -391,7 +391,7 @@ def test_refused_connections_are_ignored_just_after_a_cluster_start(cluster: Min
     cluster.start("n3")
     cluster.run(4.0)
     assert cluster.spread() == {"n1": 1, "n2": 1, "n3": 1}
-    assert not any("n3 down" in text for text in cluster.said)
+    assert not any("n3 down" in text for text in cluster.logged)
 
 
 def test_shutting_down_restarts_nothing_and_everything_comes_back(cluster: MiniCluster) -> None:

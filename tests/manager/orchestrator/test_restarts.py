@@ -2,45 +2,41 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 import attrs
 import pytest
 
 from swarmtui.commands.query.convergence import convergence_of
-from swarmtui.objects.operations import Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
-from swarmtui.objects.specs import Dependency, ReplicatedMode, UpdateConfig, with_tasks_anew
+from swarmtui.objects.specs import Dependency, UpdateConfig, with_tasks_anew
 from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, UpdateOrder, UpdateState
-from swarmtui.objects.updates import forced, respecified, restarted, started, stopped
+from swarmtui.objects.updates import forced, restarted, started, stopped
 from tests.manager.minicluster import MiniCluster, Program
-from tests.manager.orchestrator.test_update_failures import BACK, deploy, running, status_of, versions, web
-from tests.manager.orchestrator.test_update_interruptions import NEVER, down_and_up
-
-Order = Callable[[Service], Service]
-CRASHES = Program(ends=0.5, code=1)
-
-
-def give(cluster: MiniCluster, order: Order, seconds: float = 0.0) -> None:
-    cluster.apply(Update(order(web(cluster)), version=web(cluster).version))
-    if seconds:
-        cluster.run(seconds)
-
-
-def scale(replicas: int) -> Order:
-    return lambda service: respecified(service, attrs.evolve(service.spec, mode=ReplicatedMode(replicas)))
+from tests.manager.orchestrator.update_helpers import (
+    CRASHES,
+    NEVER_RESTART,
+    ROLL_BACK,
+    ServiceChange,
+    change_service,
+    deploy,
+    down_and_up,
+    scale,
+    start_old_version,
+    status_of,
+    versions,
+    web,
+)
 
 
 def ids(cluster: MiniCluster, name: str = "web") -> set[str]:
     return {task.id for task in cluster.running(name)}
 
 
-def updated(cluster: MiniCluster, replicas: int | None = 3, **wishes: object) -> None:
+def updated(cluster: MiniCluster, replicas: int | None = 3, **options: object) -> None:
     """Create the service with version `old`, and complete an update to `new`."""
     cluster.overlap_allowed = True
-    running(cluster, replicas)
-    deploy(cluster, "new", replicas, **{"update": BACK, **wishes})
+    start_old_version(cluster, replicas)
+    deploy(cluster, "new", replicas, **{"update": ROLL_BACK, **options})
     cluster.run(20.0)
     assert (status_of(cluster).state, versions(cluster)) == (UpdateState.COMPLETED, ["new"] * 3)
 
@@ -50,10 +46,10 @@ def updated(cluster: MiniCluster, replicas: int | None = 3, **wishes: object) ->
 def test_a_failing_restart_keeps_the_version_and_goes_on_when_its_slot_recovers(
     cluster: MiniCluster, replicas: int | None, order: UpdateOrder
 ) -> None:
-    updated(cluster, replicas, update=attrs.evolve(BACK, order=order))
+    updated(cluster, replicas, update=attrs.evolve(ROLL_BACK, order=order))
     status, before = status_of(cluster), ids(cluster)
     cluster.programs["web new"] = CRASHES
-    give(cluster, restarted, 10.0)
+    change_service(cluster, restarted, 10.0)
     cluster.lead()
     cluster.run(10.0)
     assert len(before & ids(cluster)) == (3 if order is UpdateOrder.START_FIRST else 2)
@@ -64,25 +60,25 @@ def test_a_failing_restart_keeps_the_version_and_goes_on_when_its_slot_recovers(
 
 
 def test_a_permanently_failed_slot_blocks_the_restart_and_ends_the_wait(cluster: MiniCluster) -> None:
-    updated(cluster, restart=NEVER)
+    updated(cluster, restart=NEVER_RESTART)
     cluster.programs["web new"] = CRASHES
-    give(cluster, restarted, 20.0)
+    change_service(cluster, restarted, 20.0)
     standing = convergence_of(web(cluster), cluster.tasks(), cluster.store.all(Node))
     assert (standing.outdated, len(standing.failures), standing.is_over) == (2, 1, True)
 
 
 def test_a_restart_stops_at_the_first_slot_that_loses_its_node(cluster: MiniCluster) -> None:
-    running(cluster)
+    start_old_version(cluster)
     for node in cluster.agents:
         cluster.edit_node(node, availability=Availability.PAUSE)
-    give(cluster, restarted, 20.0)
+    change_service(cluster, restarted, 20.0)
     assert versions(cluster) == ["old"] * 2
 
 
 def test_a_restart_keeps_the_pace_of_an_update(cluster: MiniCluster) -> None:
-    running(cluster, update=UpdateConfig(delay_ns=10 * SECOND_NS))
+    start_old_version(cluster, update=UpdateConfig(delay_ns=10 * SECOND_NS))
     before, left = ids(cluster), []
-    give(cluster, restarted)
+    change_service(cluster, restarted)
     for _ in range(3):
         cluster.run(8.0)
         left.append(len(before & ids(cluster)))
@@ -90,11 +86,11 @@ def test_a_restart_keeps_the_pace_of_an_update(cluster: MiniCluster) -> None:
 
 
 @pytest.mark.parametrize("orders", [(restarted,), (stopped, started)])
-def test_a_crash_soon_after_a_restart_pauses_nothing(cluster: MiniCluster, orders: tuple[Order, ...]) -> None:
-    running(cluster, restart=NEVER)
+def test_a_crash_soon_after_a_restart_pauses_nothing(cluster: MiniCluster, orders: tuple[ServiceChange, ...]) -> None:
+    start_old_version(cluster, restart=NEVER_RESTART)
     cluster.programs["web old"] = Program(ends=4.0, code=1)
     for order in orders:
-        give(cluster, order, 1.0)
+        change_service(cluster, order, 1.0)
     cluster.run(20.0)
     assert web(cluster).update_status is None
     assert not any(task.monitor_s or task.by_update for task in cluster.tasks())
@@ -103,25 +99,25 @@ def test_a_crash_soon_after_a_restart_pauses_nothing(cluster: MiniCluster, order
 def test_a_failing_forced_update_pauses_on_its_version(cluster: MiniCluster) -> None:
     updated(cluster)
     cluster.programs["web new"] = CRASHES
-    give(cluster, lambda service: forced(service, with_tasks_anew(service.spec)), 20.0)
+    change_service(cluster, lambda service: forced(service, with_tasks_anew(service.spec)), 20.0)
     assert (status_of(cluster).state, set(versions(cluster))) == (UpdateState.PAUSED, {"new"})
 
 
 def test_a_dependent_is_restarted_once_and_without_an_update(cluster: MiniCluster) -> None:
-    running(cluster)
+    start_old_version(cluster)
     cluster.service("app", depends_on=(Dependency("web", restart=True),))
     cluster.run(5.0)
     before = ids(cluster, "app")
-    give(cluster, restarted, 20.0)
+    change_service(cluster, restarted, 20.0)
     app = cluster.store.by_name(Service, "app")
     assert (app.spec.task_template.force_update, app.update_status) == (1, None)
     assert len(ids(cluster, "app") - before) == 1
 
 
 def test_a_node_that_missed_a_completed_update_does_not_roll_it_back(cluster: MiniCluster) -> None:
-    running(cluster, None)
+    start_old_version(cluster, None)
     cluster.edit_node("n3", availability=Availability.PAUSE)
-    deploy(cluster, "new", None, update=BACK)
+    deploy(cluster, "new", None, update=ROLL_BACK)
     cluster.run(20.0)
     status = status_of(cluster)
     cluster.programs["web new"] = CRASHES
@@ -146,28 +142,28 @@ def test_a_node_that_missed_a_completed_update_does_not_roll_it_back(cluster: Mi
 )
 def test_an_interrupted_update_gets_its_verdict(
     cluster: MiniCluster,
-    pause: Order,
-    resume: Order,
+    pause: ServiceChange,
+    resume: ServiceChange,
     after_s: float | None,
     version: str,
     action: FailureAction,
     state: UpdateState,
     left: str,
 ) -> None:
-    running(cluster)
+    start_old_version(cluster)
     if after_s is None:
-        give(cluster, pause, 5.0)
+        change_service(cluster, pause, 5.0)
     deploy(cluster, version, web(cluster).mode.replicas, update=UpdateConfig(failure_action=action))
     if after_s is not None:
         if after_s:
             cluster.run(after_s)
-        give(cluster, pause)
+        change_service(cluster, pause)
     if web(cluster).wants_none:
         cluster.run(10.0)
         down_and_up(cluster)
         cluster.run(10.0)
         assert status_of(cluster).state is UpdateState.UPDATING
-    give(cluster, resume, 30.0)
+    change_service(cluster, resume, 30.0)
     assert (status_of(cluster).state, web(cluster).spec.task_template.container_spec.args) == (state, (left,))
     assert state is UpdateState.PAUSED or versions(cluster) == [left] * 3
 
@@ -175,15 +171,15 @@ def test_an_interrupted_update_gets_its_verdict(
 @pytest.mark.parametrize(("pause", "resume"), [(stopped, started), (scale(0), scale(3))])
 @pytest.mark.parametrize(("program", "state"), [(CRASHES, UpdateState.PAUSED), (Program(), UpdateState.COMPLETED)])
 def test_a_paused_update_is_over_only_when_its_version_works(
-    cluster: MiniCluster, pause: Order, resume: Order, program: Program, state: UpdateState
+    cluster: MiniCluster, pause: ServiceChange, resume: ServiceChange, program: Program, state: UpdateState
 ) -> None:
-    running(cluster)
+    start_old_version(cluster)
     deploy(cluster, "bad")
     cluster.run(5.0)
-    give(cluster, pause, 10.0)
+    change_service(cluster, pause, 10.0)
     assert status_of(cluster).state is UpdateState.PAUSED
     cluster.programs["web bad"] = program
-    give(cluster, resume, 20.0)
+    change_service(cluster, resume, 20.0)
     assert status_of(cluster).state is state
 
 

@@ -5,52 +5,27 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.client.changes import spec_update
 from swarmtui.commands.deploy.apply_file import Change, change_of, labelled
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.records import Service, UpdateStatus
+from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, TaskState, UpdateOrder, UpdateState
 from swarmtui.objects.updates import respecified, rolled_back
 from tests.manager.minicluster import MiniCluster, Program, make_spec
-
-BACK = UpdateConfig(failure_action=FailureAction.ROLLBACK)
-
-
-def status_of(cluster: MiniCluster) -> UpdateStatus:
-    status = web(cluster).update_status
-    assert status is not None
-    return status
-
-
-def web(cluster: MiniCluster) -> Service:
-    service = cluster.store.get(Service, "id-web")
-    assert service is not None
-    return service
-
-
-def versions(cluster: MiniCluster) -> list[str]:
-    return [task.spec.container_spec.args[0] for task in cluster.running()]
-
-
-def deploy(cluster: MiniCluster, version: str, replicas: int | None = 3, **wishes: object) -> None:
-    """Update the service's spec as a client would."""
-    service = web(cluster)
-    spec = make_spec("web", replicas, args=(version,), **wishes)
-    cluster.apply(spec_update(service, respecified(service, spec)))
-
-
-def running(cluster: MiniCluster, replicas: int | None = 3, **wishes: object) -> None:
-    cluster.service("web", replicas, args=("old",), **wishes)
-    cluster.run(1.0)
-    assert versions(cluster) == ["old"] * 3
-    cluster.programs["web bad"] = Program(ends=0.5, code=1)
+from tests.manager.orchestrator.update_helpers import (
+    ROLL_BACK,
+    deploy,
+    start_old_version,
+    status_of,
+    versions,
+    web,
+)
 
 
 @pytest.mark.parametrize("replicas", [3, None])
 def test_a_failed_update_pauses_and_the_other_slots_run_on(cluster: MiniCluster, replicas: int | None) -> None:
-    running(cluster, replicas)
+    start_old_version(cluster, replicas)
     deploy(cluster, "bad", replicas)
     cluster.run(30.0)
     assert versions(cluster).count("old") == 2
@@ -61,7 +36,7 @@ def test_a_failed_update_pauses_and_the_other_slots_run_on(cluster: MiniCluster,
 
 
 def test_a_paused_update_resumes_for_a_new_version_but_not_for_scaling(cluster: MiniCluster) -> None:
-    running(cluster)
+    start_old_version(cluster)
     deploy(cluster, "bad")
     cluster.run(5.0)
     cluster.scale("web", 4)
@@ -75,7 +50,7 @@ def test_a_paused_update_resumes_for_a_new_version_but_not_for_scaling(cluster: 
 
 
 def test_a_paused_update_restarts_when_its_status_is_cleared(cluster: MiniCluster) -> None:
-    running(cluster)
+    start_old_version(cluster)
     deploy(cluster, "bad")
     cluster.run(5.0)
     cluster.programs["web bad"] = Program()
@@ -103,8 +78,8 @@ def test_a_paused_update_completes_when_all_slots_recover(cluster: MiniCluster) 
 
 @pytest.mark.parametrize("replicas", [3, None])
 def test_a_failed_update_is_rolled_back(cluster: MiniCluster, replicas: int | None) -> None:
-    running(cluster, replicas)
-    deploy(cluster, "bad", replicas, update=BACK)
+    start_old_version(cluster, replicas)
+    deploy(cluster, "bad", replicas, update=ROLL_BACK)
     cluster.run(0.1)
     cluster.run_until(lambda: status_of(cluster).state is UpdateState.ROLLBACK_STARTED)
     assert "update rolled back due to failure or early termination of task web" in status_of(cluster).message
@@ -115,8 +90,8 @@ def test_a_failed_update_is_rolled_back(cluster: MiniCluster, replicas: int | No
 
 
 def test_a_failing_rollback_pauses_and_is_not_rolled_back(cluster: MiniCluster) -> None:
-    running(cluster)
-    deploy(cluster, "bad", update=BACK)
+    start_old_version(cluster)
+    deploy(cluster, "bad", update=ROLL_BACK)
     cluster.programs["web old"] = Program(ends=0.3, code=1)
     cluster.run(40.0)
     assert status_of(cluster).state is UpdateState.ROLLBACK_PAUSED
@@ -125,15 +100,15 @@ def test_a_failing_rollback_pauses_and_is_not_rolled_back(cluster: MiniCluster) 
 
 
 def test_a_rollback_without_a_previous_spec_pauses_instead(cluster: MiniCluster) -> None:
-    running(cluster)
-    cluster.respec(replicas=3, args=("bad",), update=BACK)
+    start_old_version(cluster)
+    cluster.respec(replicas=3, args=("bad",), update=ROLL_BACK)
     cluster.run(5.0)
     assert status_of(cluster).state is UpdateState.PAUSED
     assert status_of(cluster).message.endswith("there is no previous spec to roll back to")
 
 
 def test_failure_action_continue_replaces_every_task(cluster: MiniCluster) -> None:
-    running(cluster)
+    start_old_version(cluster)
     deploy(cluster, "bad", update=UpdateConfig(failure_action=FailureAction.CONTINUE))
     cluster.run(5.0)
     assert status_of(cluster).state is UpdateState.COMPLETED
@@ -163,7 +138,7 @@ def test_an_update_pauses_above_the_failure_ratio_across_leader_changes(ratio: f
 def test_only_failures_within_the_monitor_period_count(
     cluster: MiniCluster, monitor_s: int, state: UpdateState
 ) -> None:
-    running(cluster)
+    start_old_version(cluster)
     cluster.programs["web bad"] = Program(ends=3.0, code=1)
     deploy(cluster, "bad", update=UpdateConfig(parallelism=0, monitor_ns=monitor_s * SECOND_NS))
     cluster.run(2.9)
@@ -176,9 +151,9 @@ def test_only_failures_within_the_monitor_period_count(
 @pytest.mark.parametrize("bad", [Program(starts_s=9.0, ends=2.0, code=1), Program(ends=0.5, code=1)])
 def test_start_first_keeps_all_old_tasks_when_the_new_version_fails(cluster: MiniCluster, bad: Program) -> None:
     cluster.overlap_allowed = True
-    running(cluster)
+    start_old_version(cluster)
     cluster.programs["web bad"] = bad  # ends before it is healthy
-    deploy(cluster, "bad", update=attrs.evolve(BACK, order=UpdateOrder.START_FIRST))
+    deploy(cluster, "bad", update=attrs.evolve(ROLL_BACK, order=UpdateOrder.START_FIRST))
     for _ in range(100):
         cluster.run(0.1)
         assert versions(cluster).count("old") == 3
@@ -187,7 +162,7 @@ def test_start_first_keeps_all_old_tasks_when_the_new_version_fails(cluster: Min
 
 
 def test_completing_is_no_failure_with_restart_on_failure(cluster: MiniCluster) -> None:
-    running(cluster)
+    start_old_version(cluster)
     cluster.programs["web job"] = Program(ends=0.5)
     deploy(cluster, "job", restart=RestartPolicy(RestartCondition.ON_FAILURE))
     cluster.run(10.0)
@@ -195,9 +170,9 @@ def test_completing_is_no_failure_with_restart_on_failure(cluster: MiniCluster) 
 
 
 def test_scaling_during_an_update_survives_its_rollback(cluster: MiniCluster) -> None:
-    running(cluster)
+    start_old_version(cluster)
     cluster.programs["web bad"] = Program(ends=3.0, code=1)
-    deploy(cluster, "bad", update=BACK)
+    deploy(cluster, "bad", update=ROLL_BACK)
     cluster.run(1.0)
     service = web(cluster)
     scaled = attrs.evolve(service.spec, mode=ReplicatedMode(5))
@@ -207,7 +182,7 @@ def test_scaling_during_an_update_survives_its_rollback(cluster: MiniCluster) ->
 
 
 def test_an_update_is_rolled_back_by_hand_and_forward_again(cluster: MiniCluster) -> None:
-    running(cluster)
+    start_old_version(cluster)
     deploy(cluster, "good")
     for version in ("old", "good"):
         cluster.run(10.0)
@@ -233,7 +208,7 @@ def test_a_rollback_uses_the_rollback_config(cluster: MiniCluster) -> None:
 
 def test_an_update_is_not_judged_by_the_tasks_of_the_one_before(cluster: MiniCluster) -> None:
     """The failed tasks of the completed update are still in the history."""
-    running(cluster)
+    start_old_version(cluster)
     deploy(cluster, "bad", update=UpdateConfig(failure_action=FailureAction.CONTINUE))
     cluster.run(5.0)
     cluster.programs["web bad"] = Program()
@@ -250,7 +225,7 @@ def test_an_update_is_not_judged_by_the_tasks_of_the_one_before(cluster: MiniClu
 
 def test_versions_that_never_come_up_do_not_pile_up_beside_the_old_one(cluster: MiniCluster) -> None:
     cluster.overlap_allowed = True
-    running(cluster)
+    start_old_version(cluster)
     for version in ("stuck1", "stuck2", "stuck3"):
         cluster.programs[f"web {version}"] = Program(starts_s=999.0)
         deploy(cluster, version, update=UpdateConfig(order=UpdateOrder.START_FIRST))
@@ -261,11 +236,11 @@ def test_versions_that_never_come_up_do_not_pile_up_beside_the_old_one(cluster: 
 
 @pytest.mark.parametrize("second", ["bad", "worse"])
 def test_two_quick_changes_still_roll_back_to_the_running_version(cluster: MiniCluster, second: str) -> None:
-    running(cluster)
+    start_old_version(cluster)
     cluster.programs["web worse"] = cluster.programs["web bad"]
-    deploy(cluster, "bad", update=BACK)
+    deploy(cluster, "bad", update=ROLL_BACK)
     assert web(cluster).update_status is None
-    deploy(cluster, second, 4, update=BACK)
+    deploy(cluster, second, 4, update=ROLL_BACK)
     cluster.run(20.0)
     assert versions(cluster) == ["old"] * 4
 
@@ -273,7 +248,7 @@ def test_two_quick_changes_still_roll_back_to_the_running_version(cluster: MiniC
 @pytest.mark.parametrize("by_file", [True, False])
 def test_what_was_rolled_back_does_not_count_as_changed_by_hand(cluster: MiniCluster, by_file: bool) -> None:
     """Otherwise the next `up` would keep the old command."""
-    old, bad = (make_spec("web", 3, args=(version,), update=BACK) for version in ("old", "bad"))
+    old, bad = (make_spec("web", 3, args=(version,), update=ROLL_BACK) for version in ("old", "bad"))
     cluster.apply(Change(labelled(old), old).operation)
     cluster.run(1.0)
     cluster.programs["web bad"] = Program(ends=0.5, code=1)

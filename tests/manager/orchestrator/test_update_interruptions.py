@@ -12,14 +12,23 @@ from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY
 from swarmtui.objects.operations import Advance, Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Task
-from swarmtui.objects.specs import RestartPolicy, UpdateConfig
-from swarmtui.objects.states import RestartCondition, TaskState, UpdateOrder, UpdateState
+from swarmtui.objects.specs import UpdateConfig
+from swarmtui.objects.states import TaskState, UpdateOrder, UpdateState
 from swarmtui.objects.updates import resumed
 from tests.manager.minicluster import MiniCluster, Program
-from tests.manager.orchestrator.test_update_failures import BACK, deploy, running, status_of, versions, web
+from tests.manager.orchestrator.update_helpers import (
+    NEVER_RESTART,
+    ROLL_BACK,
+    START_FIRST,
+    deploy,
+    down_and_up,
+    power_cut,
+    start_old_version,
+    status_of,
+    versions,
+    web,
+)
 
-NEVER = RestartPolicy(RestartCondition.NONE)
-START_FIRST = UpdateConfig(order=UpdateOrder.START_FIRST)
 Interruption = Callable[[MiniCluster], None]
 
 
@@ -41,25 +50,6 @@ def drain(cluster: MiniCluster) -> None:
     cluster.activate(node)
 
 
-def power_cut(cluster: MiniCluster) -> None:
-    for node in cluster.agents:
-        cluster.kill(node)
-    cluster.now += 60.0
-    for node in cluster.agents:
-        cluster.start(node)
-    cluster.lead()
-
-
-def down_and_up(cluster: MiniCluster) -> None:
-    cluster.edit_cluster(shutting_down=True)
-    for agent in cluster.agents.values():
-        for process in agent.tasks.values():
-            agent.set(process, TaskState.SHUTDOWN)
-    cluster.settle()
-    power_cut(cluster)
-    cluster.edit_cluster(shutting_down=False)
-
-
 def one_slot(replicas: int | None) -> MiniCluster:
     cluster = MiniCluster(1, task_history_limit=1)
     cluster.overlap_allowed = True
@@ -79,7 +69,7 @@ def test_the_replacement_of_a_lost_task_decides_the_outcome(
     interrupt: Interruption, replicas: int | None, version: str, state: UpdateState, left: str
 ) -> None:
     cluster = one_slot(replicas)
-    deploy(cluster, version, replicas, update=BACK)
+    deploy(cluster, version, replicas, update=ROLL_BACK)
     cluster.run(2.0)
     interrupt(cluster)
     cluster.run(2.5)
@@ -93,7 +83,7 @@ def test_an_update_ordered_while_the_only_node_is_down_is_judged_when_it_returns
     cluster = one_slot(replicas)
     cluster.kill("n1")
     cluster.run(1.0)
-    deploy(cluster, "bad", replicas, update=BACK)
+    deploy(cluster, "bad", replicas, update=ROLL_BACK)
     cluster.run(10.0)
     cluster.start("n1")
     cluster.run(15.0)
@@ -103,7 +93,7 @@ def test_an_update_ordered_while_the_only_node_is_down_is_judged_when_it_returns
 @pytest.mark.parametrize("interrupt", [kill, drain, power_cut])
 def test_a_lost_task_that_is_never_replaced_fails_the_update(interrupt: Interruption) -> None:
     cluster = one_slot(1)
-    deploy(cluster, "good", 1, restart=NEVER)
+    deploy(cluster, "good", 1, restart=NEVER_RESTART)
     cluster.run(2.0)
     interrupt(cluster)
     cluster.run(10.0)
@@ -113,7 +103,7 @@ def test_a_lost_task_that_is_never_replaced_fails_the_update(interrupt: Interrup
 
 def test_a_lost_task_does_not_let_the_update_take_the_next_slot(cluster: MiniCluster) -> None:
     cluster.add_node("n4")
-    running(cluster)
+    start_old_version(cluster)
     cluster.programs["web slow"] = Program(starts_s=20.0)
     deploy(cluster, "slow", health=True)
     cluster.run(1.0)
@@ -137,7 +127,7 @@ def test_down_and_up_gives_a_slot_with_two_tasks_one_replacement() -> None:
 def test_an_unhealthy_task_that_keeps_running_fails_the_update(message: str, state: UpdateState) -> None:
     cluster = one_slot(1)
     cluster.programs["web sick"] = Program(starts_s=999.0)
-    deploy(cluster, "sick", 1, restart=NEVER, health=True)
+    deploy(cluster, "sick", 1, restart=NEVER_RESTART, health=True)
     cluster.run(2.0)
     task = newest(cluster)
     status = attrs.evolve(task.status, timestamp=cluster.moment.wall, message=message, error=f"{UNHEALTHY}no answer")
@@ -149,7 +139,7 @@ def test_an_unhealthy_task_that_keeps_running_fails_the_update(message: str, sta
 def test_the_old_task_does_not_complete_a_paused_update() -> None:
     cluster = one_slot(1)
     cluster.programs["web bad"] = Program(rejected=True)
-    deploy(cluster, "bad", 1, restart=NEVER, update=START_FIRST)
+    deploy(cluster, "bad", 1, restart=NEVER_RESTART, update=START_FIRST)
     cluster.run(20.0)
     assert (status_of(cluster).state, versions(cluster)) == (UpdateState.PAUSED, ["old"])
 
@@ -157,8 +147,8 @@ def test_the_old_task_does_not_complete_a_paused_update() -> None:
 @pytest.mark.parametrize("order", list(UpdateOrder))
 def test_a_resumed_update_tries_its_failed_slot_again(cluster: MiniCluster, order: UpdateOrder) -> None:
     cluster.overlap_allowed = True
-    running(cluster)
-    deploy(cluster, "bad", restart=NEVER, update=UpdateConfig(order=order))
+    start_old_version(cluster)
+    deploy(cluster, "bad", restart=NEVER_RESTART, update=UpdateConfig(order=order))
     cluster.run(5.0)
     assert status_of(cluster).state is UpdateState.PAUSED
     cluster.programs["web bad"] = Program()
@@ -168,8 +158,8 @@ def test_a_resumed_update_tries_its_failed_slot_again(cluster: MiniCluster, orde
 
 
 def test_a_slot_that_has_passed_stays_so_when_its_agent_forgets(cluster: MiniCluster) -> None:
-    running(cluster)
-    deploy(cluster, "good", restart=NEVER, update=UpdateConfig(delay_ns=7 * SECOND_NS))
+    start_old_version(cluster)
+    deploy(cluster, "good", restart=NEVER_RESTART, update=UpdateConfig(delay_ns=7 * SECOND_NS))
     cluster.run(6.0)
     task = newest(cluster)
     agent = cluster.agents[task.node_id]
@@ -180,7 +170,7 @@ def test_a_slot_that_has_passed_stays_so_when_its_agent_forgets(cluster: MiniClu
 
 def test_old_tasks_count_as_serving_at_every_step_of_a_failing_start_first_update(cluster: MiniCluster) -> None:
     cluster.overlap_allowed = True
-    running(cluster)
+    start_old_version(cluster)
     deploy(cluster, "bad", update=START_FIRST)
     for _ in range(30):
         cluster.now += 0.1
@@ -190,9 +180,9 @@ def test_old_tasks_count_as_serving_at_every_step_of_a_failing_start_first_updat
 
 def test_a_task_lost_for_good_while_starting_does_not_hold_up_the_other_slots(cluster: MiniCluster) -> None:
     cluster.add_node("n4")
-    running(cluster)
+    start_old_version(cluster)
     cluster.programs["web slow"] = Program(starts_s=2.0)
-    deploy(cluster, "slow", restart=NEVER, health=True, update=UpdateConfig(max_failure_ratio=0.5))
+    deploy(cluster, "slow", restart=NEVER_RESTART, health=True, update=UpdateConfig(max_failure_ratio=0.5))
     cluster.run(1.0)
     cluster.kill(newest(cluster).node_id)
     cluster.run(15.0)
