@@ -23,7 +23,7 @@ import pytest
 from hypothesis import HealthCheck, is_hypothesis_test, settings
 
 import swarmtui
-from tests.container_engine import OwnEngine, own_engine, why_none
+from tests.container_engine import OwnEngine, own_engine, why_unavailable
 
 pytest_plugins = ["tests.required", "tests.docker_swarm.fake_engine", "tests.docker_swarm.real_swarm"]
 
@@ -102,7 +102,7 @@ def _old_objects_frozen() -> None:
 @pytest.fixture(scope="module")
 def engine() -> Iterator[OwnEngine]:
     """A private Docker engine that the tests of one module share."""
-    if reason := why_none():
+    if reason := why_unavailable():
         pytest.skip(reason)
     with own_engine() as engine:
         yield engine

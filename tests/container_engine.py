@@ -45,7 +45,7 @@ START_TIMEOUT_S = 60.0
 STOP_TIMEOUT_S = 30.0
 
 
-def why_none() -> str:
+def why_unavailable() -> str:
     """Return why no engine can be started here, or "" if one can."""
     if shutil.which("dockerd") is None:
         return "dockerd is not installed (Debian: docker.io)"

@@ -17,7 +17,7 @@ CLONE_NEWNET = 0x40000000
 RULES = "table inet outage {\n chain input {\n type filter hook input priority 0\n meta l4proto tcp drop\n }\n}\n"
 
 
-def why_none() -> str:
+def why_unavailable() -> str:
     """Return why packets cannot be dropped here, or "" if they can."""
     if not (shutil.which("nft") and shutil.which("ip")):
         return "not installed: nftables or iproute2"

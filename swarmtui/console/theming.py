@@ -21,7 +21,7 @@ from textual.theme import Theme
 from swarmtui.console.drawing.styles import nearest_of_256
 from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.parsing.tables import InvalidClusterFile
-from swarmtui.parsing.text_files import decode_text, foreign_byte
+from swarmtui.parsing.text_files import decode_text, invalid_utf8_message
 from swarmtui.parsing.toml import line_of, read_toml
 from swarmtui.parsing.user_files import read_user_file
 
@@ -75,7 +75,7 @@ class Themes:
 
 def parse_theme(name: str, text: str) -> Theme:
     """Parse a theme file. Raises BrokenTheme, with the line number if it is known."""
-    if foreign := foreign_byte(text):
+    if foreign := invalid_utf8_message(text):
         raise BrokenTheme(f"theme {name}: {foreign}")
     try:
         data = read_toml(text)

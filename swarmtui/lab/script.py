@@ -16,7 +16,7 @@ from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.lab.challenges import CHALLENGES
 from swarmtui.lab.rules import RULES
 from swarmtui.parsing.suggestions import did_you_mean
-from swarmtui.parsing.text_files import decode_text, foreign_byte
+from swarmtui.parsing.text_files import decode_text, invalid_utf8_message
 from swarmtui.parsing.user_files import read_user_file
 
 DEFAULT_NODES = 3
@@ -85,7 +85,7 @@ def _comment(text: str) -> list[str]:
 
 def parse_script(name: str, text: str) -> Script:
     """Read the settings and moves. The moves themselves are checked when they are played."""
-    if problem := foreign_byte(text):
+    if problem := invalid_utf8_message(text):
         raise InvalidScript(f"{name}: {problem}")
     script = Script(name)
     steps: list[Step] = []

@@ -1,6 +1,7 @@
 """Decodes text files, handling byte order marks, UTF-16 and all line endings.
 
-Invalid UTF-8 bytes are kept as lone surrogates (`surrogateescape`). Callers that reject them use `foreign_byte`.
+Invalid UTF-8 bytes are kept as lone surrogates (`surrogateescape`). Callers that reject them use
+`invalid_utf8_message`.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ def _guess_encoding(data: bytes) -> str:
     return "utf-8"
 
 
-def foreign_byte(text: str) -> str:
+def invalid_utf8_message(text: str) -> str:
     """Return an error message for the first invalid UTF-8 byte, or "" if there is none."""
     found = _SURROGATE.search(text)
     if found is None:

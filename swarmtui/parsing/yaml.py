@@ -12,7 +12,7 @@ from typing import Any
 
 from swarmtui.parsing.located import Located, Merge, Source
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
-from swarmtui.parsing.text_files import foreign_byte
+from swarmtui.parsing.text_files import invalid_utf8_message
 
 YAML_BYTES_MAX = 256 * 1024  # a few thousand services; the library parses about 100 KiB per second
 VALUES_MAX = 100_000  # after expanding aliases, which can grow exponentially
@@ -33,7 +33,7 @@ def read_yaml(text: str, source: Source, unquoted: Callable[[str], str] | None =
 
     if len(text.encode(errors="surrogateescape")) > YAML_BYTES_MAX:
         raise InvalidClusterFile("", f"the file is larger than {YAML_BYTES_MAX} bytes", file=source.name)
-    if foreign := foreign_byte(text):
+    if foreign := invalid_utf8_message(text):
         raise InvalidClusterFile("", foreign, file=source.name)
     yaml = YAML(typ="safe", pure=True)
     yaml.composer.warn_double_anchors = False  # an anchor may be redefined, and the last one wins

@@ -42,7 +42,7 @@ from swarmtui.project.compose.ignored import ignored_notes
 from swarmtui.project.compose.networks import with_networks
 from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
-from swarmtui.project.compose.service import ReadFile, Surroundings, read_service
+from swarmtui.project.compose.service import ReadFile, ServiceInputs, read_service
 from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
 from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_source_paths
 from swarmtui.project.timing_profiles import PROFILES, Profile
@@ -144,7 +144,7 @@ def parse_project(
     """
     problems = Problems()
     reader = ProjectReader(environment, read_file, problems)
-    surroundings = Surroundings(environment, read_file, for_all or {})
+    surroundings = ServiceInputs(environment, read_file, for_all or {})
     root, services, read = Located({}, Source("")), ProjectServices(), None
     with problems.collecting():
         root = reader.read(files)
@@ -223,7 +223,7 @@ def _read_cluster(
     name: str,
     managers: int | None,
     workers: int | None,
-    surroundings: Surroundings,
+    surroundings: ServiceInputs,
     problems: Problems,
     managers_default: int,
 ) -> ClusterFile:
@@ -264,7 +264,7 @@ def _read_cluster(
     )
 
 
-def _read_services(top: Table, surroundings: Surroundings) -> dict[str, ServiceSpec]:
+def _read_services(top: Table, surroundings: ServiceInputs) -> dict[str, ServiceSpec]:
     services: dict[str, ServiceSpec] = {}
     for key, value in named_tables(top, "services"):
         with top.problems.collecting():

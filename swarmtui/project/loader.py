@@ -21,7 +21,7 @@ from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
 from swarmtui.parsing.located import Located, Merge, Source, locate
 from swarmtui.parsing.merging import OWN_KEY, merged, without_duplicates, without_overridden, without_tags
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, describe_value, error_at, nearest
-from swarmtui.parsing.text_files import foreign_byte
+from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.parsing.toml import read_located_toml
 from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.extends import CHAIN_TOO_LONG, Scope, with_base
@@ -152,7 +152,7 @@ class ProjectReader:
         """Interpolate a string value. Any other value is returned unchanged."""
         if not isinstance(one.value, str):
             return one
-        if foreign := foreign_byte(one.value):
+        if foreign := invalid_utf8_message(one.value):
             self.refuse(one, key, f"contains invalid UTF-8 {foreign[foreign.rindex('(') :]}")
             return one
         try:

@@ -10,7 +10,9 @@ from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.specs import ServiceSpec
 
 
-def chosen(services: Mapping[str, ServiceSpec], names: Collection[str], alone: bool = False) -> dict[str, ServiceSpec]:
+def select_services(
+    services: Mapping[str, ServiceSpec], names: Collection[str], alone: bool = False
+) -> dict[str, ServiceSpec]:
     """Return the named services and their dependencies. With `alone`, dependencies are neither added nor awaited."""
     if alone:
         return {name: attrs.evolve(services[name], depends_on=()) for name in services if name in names}

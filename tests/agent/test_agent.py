@@ -24,7 +24,7 @@ from tests.agent.helpers import until
 
 
 @attrs.define
-class World:
+class AgentHarness:
     agent: Agent
     executor: FakeExecutor
     connector: FakeConnector
@@ -33,7 +33,7 @@ class World:
 
 
 @asynccontextmanager
-async def world(directory: Path, *, accept: bool = True) -> AsyncIterator[World]:
+async def world(directory: Path, *, accept: bool = True) -> AsyncIterator[AgentHarness]:
     executor, connector, stories = FakeExecutor(), FakeConnector(), Stories()
     agent = Agent(
         node=NODE, cluster_id="c1", directory=directory, executor=executor, connect=connector, narrate=stories
@@ -44,7 +44,7 @@ async def world(directory: Path, *, accept: bool = True) -> AsyncIterator[World]
             session = await connector.opened.receive()
         if accept:
             await session.accept()
-        yield World(agent, executor, connector, stories, session)
+        yield AgentHarness(agent, executor, connector, stories, session)
         nursery.cancel_scope.cancel()
 
 

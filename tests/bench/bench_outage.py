@@ -14,7 +14,7 @@ from pathlib import Path
 
 import swarmtui
 from swarmtui.client import ClientError
-from tests.dropped_packets import IsolatedCluster, isolated_cluster, why_none
+from tests.dropped_packets import IsolatedCluster, isolated_cluster, why_unavailable
 
 LIMIT_S = 180
 
@@ -40,8 +40,8 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=60, help="length of each outage")
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
-    if why_none():
-        sys.exit(why_none())
+    if why_unavailable():
+        sys.exit(why_unavailable())
     with tempfile.TemporaryDirectory() as directory, isolated_cluster(Path(directory)) as real:
         times = [recovery_s(real, options.seconds) for _ in range(options.rounds)]
     print(f"next write after {statistics.median(times):.2f} s (rounds: {', '.join(f'{one:.2f}' for one in times)})")

@@ -9,7 +9,7 @@ import pytest
 from swarmtui.datadir.host_info import is_held
 from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import box, compose
-from tests.container_engine import OwnEngine, own_engine, why_none
+from tests.container_engine import OwnEngine, own_engine, why_unavailable
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -47,7 +47,7 @@ def test_the_output_and_the_files_of_processes_can_be_read_until_down(cluster: R
     cluster.run("stop", expect=4)
 
 
-@pytest.mark.skipif(bool(why_none()), reason=why_none())
+@pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_stopped_containers_stay_until_rm_or_down(cluster: RealCluster, engine: OwnEngine) -> None:
     def containers(*flags: str) -> int:
         return len(engine.docker("ps", "-q", *flags).stdout.split())

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
-from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none
+from tests.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
 from tests.container_registry import own_registry
 from tests.ports import free_port
 
@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 @pytest.fixture
 def engine(cluster: RealCluster) -> Iterator[OwnEngine]:
-    if reason := why_none():
+    if reason := why_unavailable():
         pytest.skip(reason)
     with own_engine() as engine:
         cluster.environment["DOCKER_HOST"] = engine.address

@@ -6,10 +6,14 @@ import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import box, compose, page
-from tests.container_engine import OwnEngine, why_none
+from tests.container_engine import OwnEngine, why_unavailable
 from tests.ports import free_port
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 COUNT_STARTS = 'test -z "$$BAD" || exit 1; echo -n s >> /word; echo started; exec httpd -f -p 80 -h /'
 QUICK = {"update_config": {"monitor": "1ms"}}

@@ -12,10 +12,14 @@ import pytest
 from swarmtui.engine.blocked_peers import HELPER_IMAGE
 from tests.cluster.conftest import RealCluster, ended, wait_for
 from tests.cluster.test_containers import box, compose, page
-from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none
+from tests.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
 from tests.ports import free_port
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 ANSWERED, FAILED, SILENT = 0, 1, 143  # the exit codes of a request; `timeout` kills one that gets no response
 # A node that is marked down has its tasks replaced, which would take containers away from the next test.

@@ -8,10 +8,14 @@ import sys
 import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
-from tests.container_engine import IMAGE, OwnEngine, why_none
+from tests.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.ports import free_port
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 SUBNET = f"10.199.{os.getpid() % 250}"
 BOX = f"""

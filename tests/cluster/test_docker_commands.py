@@ -9,9 +9,13 @@ import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import box, compose
-from tests.container_engine import OwnEngine, why_none
+from tests.container_engine import OwnEngine, why_unavailable
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 COUNT_STARTS = "trap 'sleep 0.5; exit 0' TERM; echo -n s >> /starts; echo started $$(cat /starts); sleep 300 & wait"
 

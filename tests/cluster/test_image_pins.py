@@ -6,9 +6,13 @@ import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import compose
-from tests.container_engine import IMAGE, OwnEngine, why_none
+from tests.container_engine import IMAGE, OwnEngine, why_unavailable
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 WEB = {
     "image": "app:latest",

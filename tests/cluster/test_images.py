@@ -13,9 +13,13 @@ from swarmtui.project.compose.build import Build
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import box, compose, start_command
 from tests.commands.images.test_build import IGNORED, make_files
-from tests.container_engine import IMAGE, OwnEngine, why_none
+from tests.container_engine import IMAGE, OwnEngine, why_unavailable
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 COPY_ALL = f"FROM {IMAGE}\nCOPY . /app\n"
 
 

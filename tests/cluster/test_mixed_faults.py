@@ -11,10 +11,14 @@ import pytest
 
 from tests.cluster.conftest import RealCluster, ended, wait_for
 from tests.cluster.test_containers import box, compose
-from tests.container_engine import own_engine, why_none
+from tests.container_engine import own_engine, why_unavailable
 from tests.ports import free_port
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 FETCH = "import sys, urllib.request as web; web.build_opener(web.ProxyHandler({})).open(sys.argv[1], timeout=1)"
 HOLD_OPEN = """import socket, sys, time

@@ -8,9 +8,13 @@ from pathlib import Path
 import pytest
 
 from tests.cluster.conftest import is_whole, wait_for
-from tests.dropped_packets import isolated_cluster, why_none
+from tests.dropped_packets import isolated_cluster, why_unavailable
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 
 def open_at_both_ends() -> set[tuple[str, str]]:

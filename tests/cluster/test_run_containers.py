@@ -13,9 +13,13 @@ from contextlib import contextmanager
 import pytest
 
 from tests.cluster.conftest import PATIENCE_S, RealCluster
-from tests.container_engine import IMAGE, OwnEngine, why_none
+from tests.container_engine import IMAGE, OwnEngine, why_unavailable
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 
 @pytest.fixture

@@ -21,7 +21,7 @@ import swarmtui
 from swarmtui.client import Refused
 from swarmtui.datadir.output_directory import find_output
 from tests.cluster.conftest import RealCluster, ended, wait_for
-from tests.container_engine import IMAGE, own_engine, why_none
+from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.promises.released import FORMAT_1
 
 pytestmark = pytest.mark.cluster
@@ -228,7 +228,7 @@ def test_configs_larger_than_one_message_reach_a_worker(cluster: RealCluster) ->
 
 
 @pytest.mark.soak
-@pytest.mark.skipif(bool(why_none()), reason=why_none())
+@pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_a_container_reads_secrets_and_configs_as_its_own_user(cluster: RealCluster) -> None:
     (cluster.directory / "password.txt").touch(0o600)  # a private source stays private
     (cluster.directory / "password.txt").write_text(FIRST)

@@ -7,12 +7,12 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.cluster.conftest import RealCluster, wait_for
-from tests.container_engine import IMAGE, own_engine, why_none
+from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.docker_swarm.real_swarm import RealSwarm
 from tests.ports import free_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
-needs_engine = pytest.mark.skipif(bool(why_none()), reason=why_none())
+needs_engine = pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 
 PROCESSES = """
 services:

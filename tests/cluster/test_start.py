@@ -23,7 +23,7 @@ from swarmtui.client import NotHealthy, Refused, StartFailed
 from swarmtui.client.temporary import OWNER_MODULE
 from swarmtui.objects.states import TaskState
 from tests.cluster.conftest import RealCluster, ended, is_alive, wait_for
-from tests.container_engine import IMAGE, own_engine, why_none
+from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.ports import free_port
 
 pytestmark = pytest.mark.cluster
@@ -319,7 +319,7 @@ networks: {{back: {{name: backend}}}}
 
 
 @slow
-@pytest.mark.skipif(bool(why_none()), reason=why_none())
+@pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_containers_take_no_volume_or_name_of_the_project(project: RealCluster) -> None:
     def objects() -> set[str]:
         listed = (engine.docker(kind, "ls", "--format", "{{.Name}}").stdout.decode() for kind in ("volume", "network"))

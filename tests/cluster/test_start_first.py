@@ -6,11 +6,11 @@ import pytest
 
 from tests.bench.bench_start_first import FILE, SERVER, is_answered, load, serving, update_and_drain
 from tests.cluster.conftest import RealCluster, wait_for
-from tests.container_engine import why_none
+from tests.container_engine import why_unavailable
 from tests.ports import free_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
-needs_engine = pytest.mark.skipif(bool(why_none()), reason=why_none())
+needs_engine = pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 
 
 @pytest.mark.parametrize("containers", [False, pytest.param(True, marks=needs_engine)])

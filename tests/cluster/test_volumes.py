@@ -13,9 +13,13 @@ import trio
 from swarmtui.commands.machine import held_volumes
 from tests.cluster.conftest import RealCluster, wait_for
 from tests.cluster.test_containers import box, compose
-from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none
+from tests.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 DATABASE = "db:1"  # has VOLUME /store
 COUNT_STARTS = "echo -n s >> /store/n; echo -n c >> /cache/n; cat /store/n /cache/n > /out/$$SLOT; exec sleep 300"

@@ -7,14 +7,14 @@ import subprocess
 from pathlib import Path
 
 from tests.cluster.conftest import RealCluster
-from tests.container_engine import OwnEngine, why_none
+from tests.container_engine import OwnEngine, why_unavailable
 
 COMMAND_LIMIT_S = 90.0
 
 
 def why_no_compose() -> str:
     """Return why the comparison cannot run here, or ""."""
-    return why_none() or ("" if shutil.which("docker-compose") else "not installed: docker-compose")
+    return why_unavailable() or ("" if shutil.which("docker-compose") else "not installed: docker-compose")
 
 
 class Project(RealCluster):

@@ -10,10 +10,14 @@ import pytest
 
 from tests.cluster.conftest import ended
 from tests.compose.runner import Project
-from tests.container_engine import OwnEngine, why_none
+from tests.container_engine import OwnEngine, why_unavailable
 from tests.container_registry import own_registry
 
-pytestmark = [pytest.mark.slow, pytest.mark.cluster, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.cluster,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 BOX = {"image": "box:1", "command": "sleep 300", "stop_signal": "SIGKILL"}
 

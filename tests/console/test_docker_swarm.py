@@ -17,7 +17,7 @@ from swarmtui.docker_swarm.client import DockerSwarm
 from tests.cluster.conftest import PATIENCE_S, RealCluster
 from tests.commands.docker_swarm.conftest import writes
 from tests.console.real_terminal import on_terminal
-from tests.container_engine import why_none
+from tests.container_engine import why_unavailable
 from tests.docker_swarm.real_swarm import real_swarm
 
 
@@ -231,7 +231,7 @@ def test_a_real_swarm_is_scaled_from_a_terminal(one_node_swarm, tmp_path):
 
 @pytest.mark.soak
 @pytest.mark.timeout(600)
-@pytest.mark.skipif(bool(why_none()), reason=why_none())
+@pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_three_real_managers_lose_their_leader_and_then_the_quorum(tmp_path):
     with real_swarm(managers=3) as swarm:
         swarm.create_service("web", "--replicas=3")

@@ -15,7 +15,7 @@ from swarmtui.console.replay_app import ReplayApp
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
-from tests.explain.test_raft import VOTERS, became, election, said
+from tests.explain.test_raft import VOTERS, became, election, narrated
 
 RECORDING = Path(__file__).parents[1] / "data" / "recording-1.rec"
 BEHIND = Why("log-behind", my_last=41, my_term=6, its_last=39, its_term=5)
@@ -34,7 +34,7 @@ def test_only_reported_answers_get_arrows():
 
 def test_a_request_is_drawn_before_the_new_term_that_it_causes():
     newer = Why("newer-term/candidate", seen=7, of="n5", mine=6)
-    events = [became("n4", Role.FOLLOWER, newer), said("n4", "vote granted", to="n5")]
+    events = [became("n4", Role.FOLLOWER, newer), narrated("n4", "vote granted", to="n5")]
     assert [row.text for _, row in election_rows(events)] == ["RequestVote", "n4 moves to term 7", "vote granted"]
 
 
@@ -46,7 +46,7 @@ def test_a_leader_is_drawn_before_a_follower_that_reported_it_sooner():
 
 
 def test_a_refusal_is_drawn_once_whichever_end_reports_it():
-    voter, candidate = said("n4", "vote refused", BEHIND, to="n2"), said("n2", "vote refused", BEHIND, by="n4")
+    voter, candidate = narrated("n4", "vote refused", BEHIND, to="n2"), narrated("n2", "vote refused", BEHIND, by="n4")
     for events in ([voter], [candidate], [voter, candidate]):
         assert arrows(events) == [("n2", "n4", "RequestVote"), ("n4", "n2", "vote refused:")]
 
@@ -54,16 +54,16 @@ def test_a_refusal_is_drawn_once_whichever_end_reports_it():
 def test_answers_belong_to_the_term_that_the_candidate_asked_for():
     events = [
         became("n2", Role.PRE_CANDIDATE, term=3),
-        said("n4", "pre-vote refused", BEHIND, term=2, to="n2"),
-        said("n3", "pre-vote granted", term=1, to="n2", asked=4),
-        said("n5", "vote refused", Why("old-term/vote", asked=4, mine=9), term=9, to="n2"),
+        narrated("n4", "pre-vote refused", BEHIND, term=2, to="n2"),
+        narrated("n3", "pre-vote granted", term=1, to="n2", asked=4),
+        narrated("n5", "vote refused", Why("old-term/vote", asked=4, mine=9), term=9, to="n2"),
     ]
     assert elections_in(events) == {4: events}
 
 
 @pytest.mark.parametrize("width", [60, 73, 140])
 def test_a_long_reason_is_wrapped_without_losing_words(width):
-    events = [said("n4", "vote refused", BEHIND, to="n2"), *election(voters=VOTERS)]
+    events = [narrated("n4", "vote refused", BEHIND, to="n2"), *election(voters=VOTERS)]
     lines = ["".join(text for text, _ in line) for line in election_lines(events, width)]
     assert max(map(len, lines)) <= width
     words = " ".join(" ".join(lines).replace("│", "").split())

@@ -4,7 +4,7 @@ import pytest
 
 from tests.cluster.conftest import RealCluster, ended
 from tests.console.real_terminal import on_terminal
-from tests.container_engine import IMAGE, own_engine, why_none
+from tests.container_engine import IMAGE, own_engine, why_unavailable
 
 pytestmark = [pytest.mark.cluster, pytest.mark.soak, pytest.mark.timeout(240)]
 
@@ -24,7 +24,7 @@ def test_a_shell_ends_with_its_task(tmp_path):
         ended(cluster)
 
 
-@pytest.mark.skipif(bool(why_none()), reason=why_none())
+@pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_a_container_has_its_usage_and_a_shell_with_a_terminal(tmp_path):
     cluster = RealCluster(tmp_path)
     (cluster.directory / "compose.yaml").write_text(

@@ -24,7 +24,7 @@ from typing import Any
 import httpcore
 import pytest
 
-from tests.container_engine import IMAGE, START_TIMEOUT_S, STOP_TIMEOUT_S, busybox_archive, why_none
+from tests.container_engine import IMAGE, START_TIMEOUT_S, STOP_TIMEOUT_S, busybox_archive, why_unavailable
 
 SUBNET = "10.77.0"
 BRIDGE_ADDRESS = f"{SUBNET}.254"
@@ -190,7 +190,7 @@ def real_swarm(managers: int = 1, workers: int = 0) -> Iterator[RealSwarm]:
 @pytest.fixture(scope="session")
 def shared_swarm() -> Iterator[RealSwarm]:
     """One node for the whole test run. A test that changes the node must change it back."""
-    if reason := why_none():
+    if reason := why_unavailable():
         pytest.skip(reason)
     with real_swarm() as swarm:
         yield swarm

@@ -8,11 +8,15 @@ from swarmtui.docker_swarm.errors import NoLeader, NotAManager
 from swarmtui.docker_swarm.logs import LogLine, open_logs
 from swarmtui.docker_swarm.poller import Link, PollTiming
 from swarmtui.objects.counting import down_nodes, replica_counts
-from tests.container_engine import why_none
+from tests.container_engine import why_unavailable
 from tests.docker_swarm.observing import observing
 from tests.docker_swarm.real_swarm import real_swarm, wait_until
 
-pytestmark = [pytest.mark.soak, pytest.mark.timeout(600), pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.soak,
+    pytest.mark.timeout(600),
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 
 def running(update):

@@ -20,10 +20,14 @@ from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.project.export.conversions import Reason
 from swarmtui.project.export.wider_access import UNSUPPORTED
 from tests.commands.docker_swarm.conftest import Shell
-from tests.container_engine import IMAGE, why_none
+from tests.container_engine import IMAGE, why_unavailable
 from tests.docker_swarm.real_swarm import wait_until
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 STACKS = Path(__file__).with_name("stacks")
 KINDS = ("service", "network", "secret", "config")

@@ -17,10 +17,14 @@ from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.objects.stacks import STACK_LABEL
 from tests.cluster.conftest import RealCluster
 from tests.commands.docker_swarm.conftest import Shell
-from tests.container_engine import IMAGE, busybox_archive, why_none
+from tests.container_engine import IMAGE, busybox_archive, why_unavailable
 from tests.docker_swarm.real_swarm import BRIDGE_ADDRESS, real_swarm, wait_until
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 REGISTRY = f"{BRIDGE_ADDRESS}:5000"
 PASSWORD, PASSWORD_HASH = "test-password", "$2b$04$prSReMR.SrMhgSLtpHafjeApQQfioDHoA94a6bXUDlezZDSV73ykC"

@@ -17,10 +17,10 @@ from swarmtui.commands.query.service_health import Kind, standings_of, trouble_o
 from swarmtui.docker_swarm.client import connect
 from swarmtui.objects.crashing import EXITS_MIN
 from tests.commands.docker_swarm.conftest import Shell
-from tests.container_engine import why_none
+from tests.container_engine import why_unavailable
 from tests.docker_swarm.real_swarm import wait_until
 
-pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
 
 POLICIES = {
     "always": (),

@@ -14,7 +14,7 @@ from swarmtui.host.faults import FaultKind, FaultTable
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
-from tests.explain.test_raft import TIMER, VOTERS, became, election, facts, said
+from tests.explain.test_raft import TIMER, VOTERS, became, election, facts, narrated
 
 PORT_CLOSED = Why("dial-refused", left_ms=655, leader="n1")
 TABLE = FaultTable(VOTERS)
@@ -32,7 +32,7 @@ def candidacy(term: int, voters: str, why: Why) -> list[Event]:
     """Return the events of n4 getting these votes and then starting a pre-vote for the next term."""
     return [
         became("n4", Role.CANDIDATE, why, term),
-        *(said(name, "vote granted", term=term, to="n4") for name in voters.split()),
+        *(narrated(name, "vote granted", term=term, to="n4") for name in voters.split()),
         became("n4", Role.PRE_CANDIDATE, why, term),
     ]
 
@@ -59,7 +59,7 @@ def test_lost_terms_are_named_with_their_cause(voters, why, cause, rule):
 def test_a_lost_term_names_a_killed_or_overtaken_candidate():
     votes = [
         became("n1", Role.CANDIDATE, term=6),
-        *(said(n, "vote granted", term=6, to="n1") for n in ("n2", "n3")),
+        *(narrated(n, "vote granted", term=6, to="n1") for n in ("n2", "n3")),
     ]
     assert (
         describe_lost_terms(7, won_after(*votes, fault(KILLED))) == "term 6 had no winner: the candidate n1 was killed"
@@ -69,7 +69,7 @@ def test_a_lost_term_names_a_killed_or_overtaken_candidate():
 
 def test_a_term_whose_leader_only_a_follower_reported_is_not_lost():
     follows = became("n2", Role.FOLLOWER, Why("leader-heard", leader="n1"), 6, leader="n1")
-    assert describe_lost_terms(7, won_after(said("n2", "vote granted", term=6, to="n1"), follows)) == ""
+    assert describe_lost_terms(7, won_after(narrated("n2", "vote granted", term=6, to="n1"), follows)) == ""
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,7 @@ TIMER = Why("timer", timer_ms=3200)
 SEQ = itertools.count(1)
 
 
-def said(node: str, what: str, why: Why | None = None, term: int = 7, **operands: object) -> Event:
+def narrated(node: str, what: str, why: Why | None = None, term: int = 7, **operands: object) -> Event:
     effect, seq = Narrate("election" if "vote" in what else "raft", what, term, 0, operands, why), next(SEQ)
     return Event(seq / 100, node, seq, effect.topic, str(effect), term, data=data_of(effect))
 
@@ -40,7 +40,7 @@ def election(**more: object) -> list[Event]:
         became("n5", Role.PRE_CANDIDATE, term=6),
         became("n5", Role.CANDIDATE),
         became("n5", Role.LEADER, votes=["n5", "n3", "n2"], **more),
-        said("n4", "vote granted", to="n5"),
+        narrated("n4", "vote granted", to="n5"),
     ]
 
 
@@ -63,7 +63,7 @@ def test_a_winner_is_not_called_first_when_another_was_refused_before():
     behind = Why("log-behind", my_last=41, my_term=6, its_last=39, its_term=6)
     events = [
         became("n2", Role.PRE_CANDIDATE, term=6),
-        said("n4", "pre-vote refused", behind, 6, to="n2"),
+        narrated("n4", "pre-vote refused", behind, 6, to="n2"),
         *election(),
     ]
     explanation = explain_term(7, facts(events))
@@ -92,14 +92,14 @@ def test_a_winner_is_not_called_first_when_another_was_refused_before():
     ],
 )
 def test_a_refusal_reads_the_same_from_both_ends(why, text, section):
-    for event in (said("n4", "vote refused", why, to="n2"), said("n2", "vote refused", why, by="n4")):
+    for event in (narrated("n4", "vote refused", why, to="n2"), narrated("n2", "vote refused", why, by="n4")):
         explanation = explain_event(event, facts([event]))
         assert explanation.answer == [f"n4 refused n2: {text}."]
         assert explanation.rules[0].source == f"Raft paper, section {section}"
 
 
 def test_split_votes_are_counted_and_unknown_terms_are_reported_as_unknown():
-    events = [became("n1", Role.CANDIDATE), became("n2", Role.CANDIDATE), said("n3", "vote granted", to="n1")]
+    events = [became("n1", Role.CANDIDATE), became("n2", Role.CANDIDATE), narrated("n3", "vote granted", to="n1")]
     known = facts(events, n1=Standing("follower", 8))
     assert explain_term(7, known).answer == [
         "Nobody won term 7: n1 and n2 split the votes. 3 of 5 votes are needed, and n1 got 2, n2 got 1."
@@ -116,7 +116,7 @@ def test_a_restarted_leader_is_not_said_to_have_stepped_down():
 
 
 def test_the_committed_entry_is_explained_even_if_a_minority_holds_another():
-    lost = said("n2", "truncated", after=40, last=43, entries=[[41, 6, "put a = 1"]])
+    lost = narrated("n2", "truncated", after=40, last=43, entries=[[41, 6, "put a = 1"]])
     known = facts(
         [lost],
         n1=Standing("leader", 6, last=43, commit=40),
@@ -165,7 +165,7 @@ def test_lines_fit_their_width_and_hold_no_escape_sequence():
 
 
 def test_repeated_pre_votes_collapse_into_one_row():
-    asked = [said("n5", "pre-vote asked again", Why("timer", timer_ms=500 + 100 * at)) for at in range(20)]
+    asked = [narrated("n5", "pre-vote asked again", Why("timer", timer_ms=500 + 100 * at)) for at in range(20)]
     *_, (_, before), (_, last) = explain_node("n5", facts([*election(), *asked])).rows
     assert "n5 won" in before
     assert last.endswith("(20 times in a row)")

@@ -8,7 +8,7 @@ import tomllib
 from contextlib import suppress
 
 from swarmtui.parsing.env_file import CHARACTERS_MAX, FAULTS_MAX, read_env_file
-from swarmtui.parsing.text_files import decode_text, foreign_byte
+from swarmtui.parsing.text_files import decode_text, invalid_utf8_message
 from swarmtui.parsing.toml import line_of
 from swarmtui.project.cluster_file import InvalidClusterFile, parse_project
 from swarmtui.project.export.cluster_toml import as_toml
@@ -25,9 +25,9 @@ def text_file(data: bytes) -> None:
     assert "\r" not in text
     try:
         text.encode()
-        assert foreign_byte(text) == ""
+        assert invalid_utf8_message(text) == ""
     except UnicodeEncodeError:
-        assert re.match(r"line \d+ contains invalid UTF-8 \(0x[89a-f][0-9a-f]\)", foreign_byte(text))
+        assert re.match(r"line \d+ contains invalid UTF-8 \(0x[89a-f][0-9a-f]\)", invalid_utf8_message(text))
     assert decode_text(codecs.BOM_UTF8 + text.encode(errors="surrogateescape")) == text
 
 

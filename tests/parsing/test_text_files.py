@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.parsing.text_files import decode_text, foreign_byte
+from swarmtui.parsing.text_files import decode_text, invalid_utf8_message
 
 TEXT = 'name = "Grüße"\n# two\n'
 
@@ -30,13 +30,13 @@ TEXT = 'name = "Grüße"\n# two\n'
 )
 def test_every_encoding_and_line_ending_decodes_to_the_same_text(data: bytes) -> None:
     assert decode_text(data) == TEXT
-    assert foreign_byte(decode_text(data)) == ""
+    assert invalid_utf8_message(decode_text(data)) == ""
 
 
 def test_an_invalid_utf_8_byte_is_kept_and_reported() -> None:
     text = decode_text(b"a\nb\nna\xefve\n")
     assert text.encode(errors="surrogateescape") == b"a\nb\nna\xefve\n"
-    assert foreign_byte(text) == "line 3 contains invalid UTF-8 (0xef); save the file as UTF-8"
+    assert invalid_utf8_message(text) == "line 3 contains invalid UTF-8 (0xef); save the file as UTF-8"
 
 
 @given(st.binary(max_size=200))

@@ -10,7 +10,7 @@ import sys
 import time
 from contextlib import nullcontext
 
-from tests.container_engine import own_engine, why_none
+from tests.container_engine import own_engine, why_unavailable
 from tests.sequences.generator import generate
 from tests.sequences.projects import Variant
 from tests.sequences.runner import THIS_CHECKOUT, Outcome, run_seed, script
@@ -37,7 +37,7 @@ def main() -> int:
         print(script(generate(*next(plan))))
         return 0
     needs_engine = variants != [Variant.PROCESSES]
-    if needs_engine and (reason := why_none()):
+    if needs_engine and (reason := why_unavailable()):
         sys.exit(f"{reason}; use --variant processes")
     # Both signals clean up. A background job starts with SIGINT ignored, which the commands would inherit.
     for number in (signal.SIGINT, signal.SIGTERM):

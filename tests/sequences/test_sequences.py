@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from tests.compose.runner import why_no_compose
-from tests.container_engine import OwnEngine, why_none
+from tests.container_engine import OwnEngine, why_unavailable
 from tests.sequences.differences import DIFFERENCES, Difference
 from tests.sequences.generator import generate
 from tests.sequences.projects import Variant
@@ -39,7 +39,7 @@ def test_processes_follow_the_manual(seed: int) -> None:
 @pytest.mark.slow
 @pytest.mark.cluster
 @pytest.mark.timeout(300)
-@pytest.mark.skipif(bool(why_none()), reason=why_none())
+@pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 @pytest.mark.parametrize("seed", SEEDS[Variant.CONTAINERS])
 def test_containers_follow_the_manual(seed: int, engine: OwnEngine) -> None:
     passes(seed, Variant.CONTAINERS, engine)

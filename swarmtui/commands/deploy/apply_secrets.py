@@ -20,7 +20,7 @@ from swarmtui.objects.secret_references import BYTES_MAX, SECRET, TaskFile, refe
 from swarmtui.objects.shell_variables import withhold
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.user_files import read_user_file
-from swarmtui.project.compose.secrets import ValueSource, secret_variables, used_by
+from swarmtui.project.compose.secrets import ValueSource, secret_variables, sources_used_by
 from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
@@ -90,7 +90,7 @@ async def store_values(
 
     withhold_variables(context.cluster.directory, sources)
     stored, changed = BoundServices({}, []), []
-    own = [source for source in used_by(services.values(), sources) if not source.external]
+    own = [source for source in sources_used_by(services.values(), sources) if not source.external]
     lacking = {(source.kind, source.name) for source in own}
     for source in own:
         with collect_rejection(stored.refused), read_value(source) as value:

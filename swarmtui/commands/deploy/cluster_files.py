@@ -22,11 +22,11 @@ from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.cluster_file import PROFILES, ClusterFile, InvalidClusterFile, parse_project
 from swarmtui.project.compose.secrets import ValueSource
-from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.loader import FileText, is_yaml
 from swarmtui.project.naming import name_project
 from swarmtui.project.normalize.services import ALL_PROFILES
-from swarmtui.project.selection import chosen
+from swarmtui.project.selection import select_services
 
 
 @attrs.frozen
@@ -52,7 +52,7 @@ class ProjectTexts:
     """
 
     files: Sequence[FileText]
-    surroundings: Surroundings
+    surroundings: ServiceInputs
     profiles: Sequence[str]
     notes: Sequence[str]
     read: Sequence[Path] = ()
@@ -81,7 +81,7 @@ def project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Map
         for path in paths
     ]
     profiles = (*choice.profiles, *filter(None, environment.get("COMPOSE_PROFILES", "").split(",")))
-    return ProjectTexts(files, Surroundings(environment, read_file, named or {}), profiles, notes, read)
+    return ProjectTexts(files, ServiceInputs(environment, read_file, named or {}), profiles, notes, read)
 
 
 def read_project_files(
@@ -140,7 +140,7 @@ def _select_services(file: ClusterFile, choice: Choice) -> ClusterFile:
     for name in choice.services:
         if name not in file.services:
             raise CommandFailed(f"no such service: {name}; {nearest(name, [*file.services, *file.others])}")
-    services = chosen(file.services, choice.services, choice.alone)
+    services = select_services(file.services, choice.services, choice.alone)
     left = [name for name in file.services if name not in services]
     return attrs.evolve(file, services=services, others=(*file.others, *left))
 

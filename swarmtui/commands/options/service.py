@@ -35,12 +35,12 @@ from swarmtui.objects.states import RestartCondition
 from swarmtui.objects.templates import as_template, check_template
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import as_choice
-from swarmtui.parsing.text_files import foreign_byte
+from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.project.compose.deploy import check_constraint, parse_preference
 from swarmtui.project.compose.modes import with_setting
 from swarmtui.project.compose.ports import parse_port
 from swarmtui.project.compose.resources import parse_pids
-from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.compose.service import ServiceInputs
 
 Spec = ServiceSpec
 E = TypeVar("E", bound=enum.StrEnum)
@@ -185,13 +185,13 @@ UPDATE: tuple[Parameter, ...] = (
 )
 
 
-NO_SURROUNDINGS = Surroundings({})
+NO_SURROUNDINGS = ServiceInputs({})
 
 
 def build_spec(
     arguments: Arguments,
     name: str,
-    surroundings: Surroundings = NO_SURROUNDINGS,
+    surroundings: ServiceInputs = NO_SURROUNDINGS,
     warn: Callable[[str], None] = lambda text: None,
 ) -> Spec:
     """Build the spec for `service create`, passing warnings to `warn`. Raises WrongUsage or CommandFailed."""
@@ -227,7 +227,7 @@ def build_spec(
     return _check_fixed_port(attrs.evolve(spec, task_template=with_image_label(template)))
 
 
-def updated_spec(spec: Spec, arguments: Arguments, surroundings: Surroundings = NO_SURROUNDINGS) -> Spec:
+def updated_spec(spec: Spec, arguments: Arguments, surroundings: ServiceInputs = NO_SURROUNDINGS) -> Spec:
     """Apply the options of `service update` to `spec`. Raises WrongUsage."""
     container = spec.task_template.container_spec
     args = arguments.texts("command") or arguments.get(ARGS) or ()
@@ -366,7 +366,7 @@ def _edit_labels(labels: Mapping[str, str], arguments: Arguments, name: str) -> 
     return kept | dict(arguments.by_name(f"{name}_add") or ())
 
 
-def _env_from_arguments(entries: Iterable[str], surroundings: Surroundings) -> tuple[str, ...]:
+def _env_from_arguments(entries: Iterable[str], surroundings: ServiceInputs) -> tuple[str, ...]:
     """Expand --env entries as Docker does: a bare KEY is copied from the caller's environment, or dropped if unset."""
     here = surroundings.environment
     written = (
@@ -375,7 +375,7 @@ def _env_from_arguments(entries: Iterable[str], surroundings: Surroundings) -> t
     return tuple(written)
 
 
-def _env_from_files(names: Iterable[str], surroundings: Surroundings, warn: Callable[[str], None]) -> tuple[str, ...]:
+def _env_from_files(names: Iterable[str], surroundings: ServiceInputs, warn: Callable[[str], None]) -> tuple[str, ...]:
     entries: list[str] = []
     for name in names:
         try:
@@ -386,7 +386,7 @@ def _env_from_files(names: Iterable[str], surroundings: Surroundings, warn: Call
             for note in read.notes:
                 warn(f"--env-file {name}: {note}")
             for key, value in read.variables.items():
-                if foreign_byte(value):
+                if invalid_utf8_message(value):
                     raise ValueError(f"{key} is not valid UTF-8; save the file as UTF-8")
                 entries.append(parse_env(f"{key}={as_template(value)}"))
         except OSError as error:

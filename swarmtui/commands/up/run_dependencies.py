@@ -37,7 +37,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Dependency
-from swarmtui.project.selection import chosen
+from swarmtui.project.selection import select_services
 
 
 @attrs.frozen
@@ -163,7 +163,7 @@ class _Dependencies:
                     context.out.show(Note(last_note))
 
     def _transitive_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:
-        return set(chosen(self._services, [one.service for one in dependencies]))
+        return set(select_services(self._services, [one.service for one in dependencies]))
 
     def _unmet(self, tables: Tables) -> tuple[Dependency, ...]:
         return unmet_dependencies(

@@ -54,7 +54,7 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.updates import forced, respecified, with_newer_image
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
-from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.compose.service import ServiceInputs
 
 DETACH = flag("-d --detach", "Return immediately instead of waiting for the service to converge")
 CONTINUES_IN_BACKGROUND = "the operation continues in the background; check with: swarmtui service ls"
@@ -119,11 +119,11 @@ async def run_create(context: Context, arguments: Arguments) -> None:
         await wait_for_services(context, [service.id], quiet=arguments.flag("quiet"))
 
 
-def _surroundings(context: Context) -> Surroundings:
+def _surroundings(context: Context) -> ServiceInputs:
     def read_file(name: str) -> str:
         return decode_text(read_user_file(context.place.start / name))
 
-    return Surroundings(context.place.environment, read_file)
+    return ServiceInputs(context.place.environment, read_file)
 
 
 async def run_update(context: Context, arguments: Arguments) -> None:

@@ -27,7 +27,7 @@ from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import started, stopped
-from swarmtui.project.selection import chosen
+from swarmtui.project.selection import select_services
 from swarmtui.wire.host_calls import Power
 
 STOP_MARGIN_S = 5.0  # added to the tasks' stop grace period
@@ -72,7 +72,9 @@ async def start_service(context: Context, service: Service, spec: ServiceSpec) -
     """
     if service.spec.depends_on:
         services = (await fetch(context, "service")).services
-        needed = chosen({one.name: one.spec for one in services}, [one.service for one in service.spec.depends_on])
+        needed = select_services(
+            {one.name: one.spec for one in services}, [one.service for one in service.spec.depends_on]
+        )
         await start_in_order(context, [one.name for one in services if one.left_out and one.name in needed])
     written = await _change(context, service, lambda now: started(now, spec if now.spec == service.spec else None))
     if not (service.stopped and service.schedule):  # a stopped scheduled job only resumes its schedule

@@ -120,7 +120,7 @@ def secret_variables(sources: Iterable[ValueSource]) -> set[str]:
     return {source.variable for source in sources if source.variable and source.kind == SECRET}
 
 
-def used_by(services: Iterable[ServiceSpec], sources: Iterable[ValueSource]) -> list[ValueSource]:
+def sources_used_by(services: Iterable[ServiceSpec], sources: Iterable[ValueSource]) -> list[ValueSource]:
     used = {(kind, reference.name) for spec in services for kind, reference in references_of(spec)}
     return [source for source in sources if (source.kind, source.name) in used]
 

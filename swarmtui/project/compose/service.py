@@ -36,7 +36,7 @@ from swarmtui.parsing.tables import (
     describe_value,
     is_false,
 )
-from swarmtui.parsing.text_files import foreign_byte
+from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.project.compose.container_options import (
     check_container_signal,
     skip_container_options,
@@ -67,7 +67,7 @@ ReadFile = Callable[[str], str]
 
 
 @attrs.frozen
-class Surroundings:
+class ServiceInputs:
     """The variables, files, secrets and configs that a service may refer to.
 
     `for_all` holds variables that every service receives. `notes` collects warnings, as an ordered set.
@@ -80,7 +80,7 @@ class Surroundings:
     sources: tuple[ValueSource, ...] = ()
 
 
-def read_service(name: str, value: object, path: str, surroundings: Surroundings, problems: Problems) -> ServiceSpec:
+def read_service(name: str, value: object, path: str, surroundings: ServiceInputs, problems: Problems) -> ServiceSpec:
     """Parse the service at `path` into a spec, adding errors to `problems`.
 
     Raises InvalidClusterFile if an invalid value has no default with which parsing could continue.
@@ -125,7 +125,7 @@ def read_service(name: str, value: object, path: str, surroundings: Surroundings
     return spec
 
 
-def _read_process(table: Table, surroundings: Surroundings) -> ContainerSpec:
+def _read_process(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     none: tuple[str, ...] = ()
     args = table.read("entrypoint", read_program, none)
     args += table.read("command", read_argv if args else read_program, none)
@@ -145,7 +145,7 @@ def _read_process(table: Table, surroundings: Surroundings) -> ContainerSpec:
     return attrs.evolve(spec, mounts=named)
 
 
-def _read_container(table: Table, surroundings: Surroundings) -> ContainerSpec:
+def _read_container(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     """Read a container's spec. Unlike a process, it gets no `for_all` variables and needs no command."""
     if not table.text("image", ""):
         table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
@@ -193,7 +193,7 @@ def _with_common_keys(table: Table, spec: ContainerSpec, *, is_container: bool) 
     )
 
 
-def _with_secrets_and_configs(spec: ContainerSpec, table: Table, surroundings: Surroundings) -> ContainerSpec:
+def _with_secrets_and_configs(spec: ContainerSpec, table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     secrets, configs = (read_references(table, kind, surroundings.sources) for kind in (SECRET, CONFIG))
     spec = attrs.evolve(spec, secrets=secrets, configs=configs)
     for fault in reference_errors(spec):
@@ -201,7 +201,7 @@ def _with_secrets_and_configs(spec: ContainerSpec, table: Table, surroundings: S
     return spec
 
 
-def _read_environment(table: Table, surroundings: Surroundings) -> tuple[str, ...]:
+def _read_environment(table: Table, surroundings: ServiceInputs) -> tuple[str, ...]:
     """Read `environment` as `KEY=value` entries. A bare `KEY` takes its value from the shell, or is dropped."""
     value = table.raw("environment", {})
     if isinstance(value, list):
@@ -222,7 +222,7 @@ def _read_environment(table: Table, surroundings: Surroundings) -> tuple[str, ..
     return tuple(filled)
 
 
-def _unset_names(table: Table, surroundings: Surroundings) -> list[str]:
+def _unset_names(table: Table, surroundings: ServiceInputs) -> list[str]:
     """Return the names in `environment` that have no value, either in the file or in the shell."""
     entries = table.read("environment", as_entries, list[str]()) if isinstance(table.raw("environment"), list) else []
     return [entry for entry in entries if "=" not in entry and entry not in surroundings.environment]
@@ -232,7 +232,7 @@ def _as_env_entries(variables: Mapping[str, str]) -> tuple[str, ...]:
     return tuple(f"{key}={as_template(text)}" for key, text in variables.items())
 
 
-def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
+def read_env_files(table: Table, surroundings: ServiceInputs) -> dict[str, str]:
     """Read a service's env files. As in Compose, a value may refer to its `environment` and to earlier files."""
     value = table.raw("env_file", [])
     variables = dict(surroundings.for_all)
@@ -253,7 +253,7 @@ def read_env_files(table: Table, surroundings: Surroundings) -> dict[str, str]:
 
 
 def _load_env_file(
-    name: object, syntax: object, surroundings: Surroundings, earlier: Mapping[str, str]
+    name: object, syntax: object, surroundings: ServiceInputs, earlier: Mapping[str, str]
 ) -> dict[str, str]:
     if not isinstance(name, str):
         raise ValueError(f"must be a file name or a list of file names, not {describe_value(name)}")
@@ -266,7 +266,7 @@ def _load_env_file(
     if read.faults:
         raise ValueError(f"{name!r}: {'; '.join(read.faults)}")
     for key, text in read.variables.items():
-        if foreign_byte(text):
+        if invalid_utf8_message(text):
             raise ValueError(f"{name!r}: {key} contains invalid UTF-8; save the file as UTF-8")
     surroundings.notes.update(dict.fromkeys(f"{name}: {note}" for note in read.notes))
     return read.variables

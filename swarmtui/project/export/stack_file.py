@@ -20,7 +20,7 @@ from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, error_a
 from swarmtui.project.cluster_file import combine_errors
 from swarmtui.project.compose.build import default_image
 from swarmtui.project.compose.secrets import ValueSource, read_source
-from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.cluster_toml import escaped
 from swarmtui.project.export.comparison import variable_conversions, with_dockers_merge
 from swarmtui.project.export.conversions import Conversion, Reason
@@ -61,7 +61,7 @@ class SwarmFile:
 
 def swarm_file(
     files: Sequence[FileText],
-    surroundings: Surroundings,
+    surroundings: ServiceInputs,
     *,
     name: str,
     directory: str,

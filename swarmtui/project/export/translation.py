@@ -11,7 +11,7 @@ import attrs
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.tables import Problems, error_at
 from swarmtui.project.compose.secrets import ValueSource
-from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.conversions import Conversion
 from swarmtui.project.export.docker_readings import fill_variables
 from swarmtui.project.export.earlier_readings import EarlierReading, Path
@@ -54,7 +54,7 @@ class Translation:
 
     reader: ProjectReader
     problems: Problems
-    surroundings: Surroundings
+    surroundings: ServiceInputs
     directory: str
     shell: Shell
     awaited: Collection[str]

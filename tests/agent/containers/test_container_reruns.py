@@ -13,9 +13,13 @@ from swarmtui.engine.api import Engine, EngineAway
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from tests.agent.containers.test_containers import container, engine, executor  # noqa: F401  (a fixture)
-from tests.container_engine import OwnEngine, why_none
+from tests.container_engine import OwnEngine, why_unavailable
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 
 @pytest.mark.parametrize("lost", ["start", "wait", "signals"])

@@ -34,11 +34,11 @@ from swarmtui.objects.specs import (
 from swarmtui.objects.states import MountType, PublishMode, Runtime
 from tests.agent.fakes import NODE, make_task
 from tests.agent.helpers import until
-from tests.container_engine import IMAGE, OwnEngine, own_engine, why_none
+from tests.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
 from tests.container_registry import own_registry
 from tests.objects.project_files import project
 
-pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
 
 
 @pytest.fixture(scope="module")

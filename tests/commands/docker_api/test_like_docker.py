@@ -14,10 +14,14 @@ from docker.types import RestartPolicy, UpdateConfig
 
 from tests.cluster.conftest import BARE, wait_for
 from tests.commands.docker_api.conftest import served_cluster
-from tests.container_engine import IMAGE, own_engine, why_none
+from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.docker_swarm.real_swarm import real_swarm
 
-pytestmark = [pytest.mark.slow, pytest.mark.cluster, pytest.mark.skipif(bool(why_none()), reason=why_none())]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.cluster,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
 
 
 @pytest.fixture(scope="module")

@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 
 from swarmtui.parsing.tables import InvalidClusterFile
-from swarmtui.project.compose.service import Surroundings
+from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.conversions import Reason
 from swarmtui.project.export.earlier_readings import keep_earlier_readings
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, swarm_file
 from swarmtui.project.loader import FileText
 
-INPUTS = Surroundings({"N": "3", "TOKEN": "hunter2"}, lambda name: "A='a b'\nTOKEN=hunter2\n")
+INPUTS = ServiceInputs({"N": "3", "TOKEN": "hunter2"}, lambda name: "A='a b'\nTOKEN=hunter2\n")
 
 
 def translated(text: str, name: str = "compose.yaml") -> SwarmFile:
