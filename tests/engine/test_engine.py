@@ -216,7 +216,7 @@ async def test_a_too_old_api_version_is_retried_with_the_engines_minimum(tmp_pat
         async with trio.open_nursery() as nursery:
             nursery.start_soon(engine.ping)
             nursery.start_soon(engine.ping)
-        fake.asked.kill_leftovers()
+        fake.asked.clear()
         fake.answers["GET /v1.44/_ping"] = too_old
         with pytest.raises(EngineRefused):
             await engine.ping()
