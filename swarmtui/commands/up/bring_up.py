@@ -35,7 +35,8 @@ STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  
 MAY_START = "the cluster may be starting; check it with: swarmtui status"
 
 
-async def bring_up(context: Context, options: UpOptions) -> None:
+async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
+    """Run `up`. In a terminal, return the console to open, behind which the remaining steps run."""
     plan = await prepare_project(context, options)
     deployment = create_deployment(context, options, plan)
     if options.renew_anon_volumes:  # must precede the start of the host, which starts the services
@@ -48,9 +49,10 @@ async def bring_up(context: Context, options: UpOptions) -> None:
     if options.in_foreground:
         await _up_in_foreground(context, deployment)
     elif context.place.has_screen and not (options.detach or options.wait or options.watch):
-        await _up_with_console(context, deployment)
+        return await _up_with_console(context, deployment)
     else:
         await up_detached(context, deployment)
+    return None
 
 
 async def _up_in_foreground(context: Context, deployment: Deployment) -> None:
@@ -62,7 +64,7 @@ async def _up_in_foreground(context: Context, deployment: Deployment) -> None:
     await stay_in_foreground(context, deployment, partial(_start, deployment=deployment), apply)
 
 
-async def _up_with_console(context: Context, deployment: Deployment) -> None:
+async def _up_with_console(context: Context, deployment: Deployment) -> OpenConsole:
     directory = deployment.plan.directory
     if deployment.was_running:  # an upgrade asks for confirmation, which needs the terminal
         await _start(context, deployment)
@@ -75,7 +77,7 @@ async def _up_with_console(context: Context, deployment: Deployment) -> None:
         async with context.machine.connect(directory) as cluster:
             await apply_and_wait(attrs.evolve(context, found=cluster), deployment, health_timeout_s, on_applied)
 
-    context.follow_up = OpenConsole(directory, rest_of_up=RestOfUp(context, deployment.options.project_words, steps))
+    return OpenConsole(directory, rest_of_up=RestOfUp(context, deployment.options.project_words, steps))
 
 
 async def up_detached(context: Context, deployment: Deployment) -> None:

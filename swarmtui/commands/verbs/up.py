@@ -30,7 +30,7 @@ def _parse_timing(text: str) -> str:
 async def run_up(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.up.bring_up import bring_up  # slow to import
 
-    await bring_up(context, UpOptions.from_arguments(arguments))
+    context.follow_up = await bring_up(context, UpOptions.from_arguments(arguments))
 
 
 COMMANDS: tuple[Command, ...] = (

@@ -69,8 +69,7 @@ async def test_a_terminal_that_cannot_draw_gets_no_console(machine, tmp_path, au
     (tmp_path / "cluster.toml").write_text(FILE)
     place = Place(None, tmp_path, {"TERM": "dumb"}, is_terminal=True)
     context = Context(out=Recorder(), place=place, machine=machine)
-    await bring_up(context, UpOptions.from_arguments(parse(split_line("up")).arguments))
-    assert context.follow_up is None
+    assert await bring_up(context, UpOptions.from_arguments(parse(split_line("up")).arguments)) is None
     with pytest.raises(CommandFailed, match="cannot draw on this terminal \\(TERM is 'dumb'\\); use: swarmtui status"):
         await run_console(context, parse(split_line("console")).arguments)
 
@@ -79,8 +78,8 @@ async def rest_of_up(machine, tmp_path):
     machine.cluster = None
     (tmp_path / "cluster.toml").write_text(FILE)
     context = Context(out=Recorder(), place=Place(None, tmp_path, {}, is_terminal=True), machine=machine)
-    await bring_up(context, UpOptions.from_arguments(parse(["up"]).arguments))
-    return context, context.follow_up.rest_of_up
+    console = await bring_up(context, UpOptions.from_arguments(parse(["up"]).arguments))
+    return context, console.rest_of_up
 
 
 async def test_who_leaves_the_console_at_once_gets_the_services_all_the_same(machine, tmp_path, autojump_clock):
