@@ -52,7 +52,7 @@ class Restarts:
         self._context = context
         self._written: list[Service] = []
 
-    async def order(self, service: Service) -> None:
+    async def request(self, service: Service) -> None:
         from swarmtui.client.changes import change_service
 
         await self._refuse_to_spread_update(service)

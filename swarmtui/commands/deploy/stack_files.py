@@ -85,7 +85,7 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
     refuse_port_conflicts(file.services)
     for note in file.notes:
         context.out.show(Note(note))
-    file = await with_built_images(context, file, directory, again=False)
+    file = await with_built_images(context, file, directory, rebuild=False)
     if directory != project:
         moved = {name: from_directory(spec, directory, project) for name, spec in file.services.items()}
         file = attrs.evolve(file, services=moved)

@@ -40,14 +40,14 @@ async def with_built_images(
     context: Context,
     file: ClusterFile,
     directory: Path,
-    again: bool,
-    said: type[Line | Note] = Line,
+    rebuild: bool,
+    message_type: type[Line | Note] = Line,
     flags: Sequence[str] = (),
     always: Sequence[str] = (),
 ) -> ClusterFile:
     """Build the missing images, and return the file with each image's ID in its services' labels.
 
-    `again` rebuilds all images, and `always` names services to rebuild. `directory` is the project's. Raises
+    `rebuild` rebuilds all images, and `always` names services to rebuild. `directory` is the project's. Raises
     CommandFailed.
     """
     services = dict(file.services)
@@ -69,14 +69,14 @@ async def with_built_images(
         if (build := file.builds.get(name)) and (name in services or tagged(build.image) in used - own)
     }
     images = {
-        name: "" if again or name in always else await image_id(context.place.environment, build.image)
+        name: "" if rebuild or name in always else await image_id(context.place.environment, build.image)
         for name, build in builds.items()
     }
     _refuse_without_dockerfile({name: build for name, build in builds.items() if not images[name]}, directory)
     for name, build in builds.items():
         image = images[name]
         if not image:
-            context.out.show(said(f"building {name}"))
+            context.out.show(message_type(f"building {name}"))
             await build_image(context, name, build, directory, flags)
             image = await image_id(context.place.environment, build.image)
         for user, spec in file.services.items():  # a worker often names the image that the web service builds

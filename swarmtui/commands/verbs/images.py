@@ -33,7 +33,7 @@ async def run_build(context: Context, arguments: Arguments) -> None:
     flags = [word for name, word in switches.items() if arguments.flag(name)]
     flags += [f"--build-arg={text}" for text in arguments.texts("build_arg")]
     flags += [f"--ssh={text}" for text in arguments.texts("ssh")]
-    await with_built_images(context, file, directory, again=True, said=Note, flags=flags)
+    await with_built_images(context, file, directory, rebuild=True, message_type=Note, flags=flags)
     if arguments.flag("push"):
         await run_push(context, arguments)
 

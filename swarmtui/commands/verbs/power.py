@@ -98,7 +98,7 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
         elif isinstance(target, NodeTarget):
             await context.cluster.host.power(target.name, action, for_s=arguments.get(FOR), order=order)
         elif isinstance(target, ServiceTarget) and action == "restart" and not target.service.stopped:
-            await restarts.order(target.service)
+            await restarts.request(target.service)
         else:
             _refuse_for_option(arguments, target)
             await with_stop_timeout(
