@@ -138,7 +138,7 @@ def _last_applied_spec(service: Service, file: ServiceSpec) -> ServiceSpec:
     return before if count is None else attrs.evolve(before, mode=ReplicatedMode(int(count)))
 
 
-def change_of(
+def plan_change(
     service: Service, file: ServiceSpec, *, reset: bool = False, ended: Sequence[Task] | None = None
 ) -> Change | None:
     """Return the change that the file requires of an existing service, or None.
@@ -226,7 +226,7 @@ def plan_changes(
             refused.append(
                 f"{name}: cannot change the mode of a service; remove it first with: swarmtui service rm {name}"
             )
-        elif change := change_of(service, file, reset=name in reset, ended=ended.get(name)):
+        elif change := plan_change(service, file, reset=name in reset, ended=ended.get(name)):
             (new if service.left_out else update).append(change)
     orphans = [service.name for service in find_orphans(existing.values(), {*wanted, *others}, stack)]
     return Changes((*create, *update), tuple(refused), tuple(orphans))

@@ -32,7 +32,7 @@ from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.up.create import create_deployment
 from swarmtui.commands.up.prepare import prepare_project
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
-from swarmtui.commands.waiting.stop_start import say_stopped
+from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Service
@@ -127,7 +127,7 @@ class _Dependencies:
             return False
         if await self._differ_from_file(deployed):
             return False
-        say_stopped(self._context, deployed)
+        report_stopped(self._context, deployed)
         return True
 
     async def _differ_from_file(self, services: list[Service]) -> bool:

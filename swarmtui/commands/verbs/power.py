@@ -49,10 +49,10 @@ from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services
 from swarmtui.commands.waiting.stop_start import (
-    start_ended,
+    start_exited_replicas,
     start_service,
     stop_service,
-    until_replaced,
+    wait_until_replaced,
     warn_of_tasks_left,
 )
 from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
@@ -179,7 +179,7 @@ async def _apply_to_service_or_task(
     for task in tasks:
         await _signal_task(context, task, names, "stop" if action == "restart" else action)
         if action == "restart":
-            await until_replaced(context, task)
+            await wait_until_replaced(context, task)
 
 
 def _refuse_during_update(view: View, task: Task) -> None:
@@ -200,7 +200,7 @@ async def _try_service_action(context: Context, view: View, service: Service, ac
     if action in _START_ACTIONS and (service.stopped or not current_tasks(view, service)):
         await start_service(context, service, await current_spec(context, service))
         return True
-    return action == "start" and await start_ended(context, service)
+    return action == "start" and await start_exited_replicas(context, service)
 
 
 def _check_started(target: TaskTarget | ServiceTarget, tasks: Sequence[Task]) -> None:

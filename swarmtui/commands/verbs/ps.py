@@ -25,7 +25,7 @@ from swarmtui.commands.query.listing_options import (
 from swarmtui.commands.query.service_health import trouble_of
 from swarmtui.commands.query.targets import resolve, tasks_of
 from swarmtui.commands.query.views import Tables, fetch_for_listing
-from swarmtui.commands.waiting.stop_start import say_stopped
+from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.objects.states import TaskState
 
 
@@ -58,7 +58,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     if not arguments.flag("quiet"):
         _explain_hidden_services(context, tables, hidden)
         if not words:
-            say_stopped(context, tables.services)
+            report_stopped(context, tables.services)
 
 
 def _explain_hidden_services(context: Context, tables: Tables, service_ids: Collection[str]) -> None:

@@ -154,9 +154,9 @@ def _effective_spec(name: str, described: dict[str, ServiceSpec], there: dict[st
     """Return the spec that `up` would give the service: the file's, plus manual changes that it does not override."""
     wanted, stands = described.get(name), there.get(name)
     if wanted is not None and stands is not None:
-        from swarmtui.commands.deploy.apply_file import change_of
+        from swarmtui.commands.deploy.apply_file import plan_change
 
-        change = change_of(stands, wanted)
+        change = plan_change(stands, wanted)
         return change.wanted if change is not None else stands.spec
     found = stands.spec if stands is not None else wanted
     if found is None:

@@ -81,7 +81,7 @@ async def start_service(context: Context, service: Service, spec: ServiceSpec) -
         await wait_for_written(context, [written])
 
 
-async def start_ended(context: Context, service: Service) -> bool:
+async def start_exited_replicas(context: Context, service: Service) -> bool:
     """Start the replicas that have exited for good and wait until they run. Return False if there are none."""
     tables = await fetch(context, "task", "node", service_id=service.id)
     if service.is_job or not convergence_of(service, tables.tasks, tables.nodes).ended:
@@ -90,7 +90,7 @@ async def start_ended(context: Context, service: Service) -> bool:
     return True
 
 
-async def until_replaced(context: Context, task: Task) -> None:
+async def wait_until_replaced(context: Context, task: Task) -> None:
     """Wait until a task that was asked to stop has a running successor, and start one if the restart policy does not.
 
     For a job, the restart policy alone decides.
@@ -104,7 +104,7 @@ async def until_replaced(context: Context, task: Task) -> None:
     if waiting.cancelled_caught:
         raise CommandFailed(f"timed out waiting for {task.name} to stop; see: swarmtui service ps {task.service_name}")
     for service in tables.services:
-        if service.id == task.service_id and not service.is_job and not await start_ended(context, service):
+        if service.id == task.service_id and not service.is_job and not await start_exited_replicas(context, service):
             await wait_for_written(context, [service])
 
 
@@ -112,7 +112,7 @@ async def start_or_report_stopped(context: Context, names: Collection[str], by_n
     """Start the stopped services among `names` if the user named them, without waiting. Otherwise only report them."""
     services = [service for service in (await fetch(context, "service")).services if service.name in names]
     if not by_name:
-        say_stopped(context, services)
+        report_stopped(context, services)
         return
     for service in services:
         if service.stopped:
@@ -169,7 +169,7 @@ async def start_lost_services(context: Context, names: Collection[str]) -> set[s
     return set(lost)
 
 
-def say_stopped(context: Context, services: Iterable[Service]) -> None:
+def report_stopped(context: Context, services: Iterable[Service]) -> None:
     """Show a note for each service that is stopped."""
     for service in services:
         if service.stopped:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.deploy.apply_file import Change, change_of, labelled
+from swarmtui.commands.deploy.apply_file import Change, labelled, plan_change
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service
@@ -254,12 +254,12 @@ def test_what_was_rolled_back_does_not_count_as_changed_by_hand(cluster: MiniClu
     cluster.programs["web bad"] = Program(ends=0.5, code=1)
     (service,) = cluster.store.all(Service)
     by_hand = Update(respecified(service, labelled(bad)), version=service.version)
-    cluster.apply(change_of(service, bad).operation if by_file else by_hand)
+    cluster.apply(plan_change(service, bad).operation if by_file else by_hand)
     cluster.run(20.0)
     (service,) = cluster.store.all(Service)
     assert service.update_status.state is UpdateState.ROLLBACK_COMPLETED
-    assert change_of(service, bad).wanted.task_template == bad.task_template
-    assert change_of(service, old) is None
+    assert plan_change(service, bad).wanted.task_template == bad.task_template
+    assert plan_change(service, old) is None
 
 
 @pytest.mark.parametrize("order", list(UpdateOrder))
