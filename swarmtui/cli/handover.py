@@ -117,7 +117,10 @@ def _send_request(connection: socket, argv: list[str]) -> None:
 
 
 def _run_in_fork(connection: socket, pid: int) -> int | None:
-    """Let the fork begin, and return its exit code or die of its signal. None or OSError means that it never began."""
+    """Start the command in the fork and return its exit code. If a signal kills the fork, kill this process with it.
+
+    If the command never began, return None or raise OSError.
+    """
     here = open_path(".")
     files = b"".join(number.to_bytes(4, sys.byteorder) for number in (0, 1, 2, here))
     connection.settimeout(None)

@@ -40,7 +40,7 @@ def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> i
     except BrokenPipeError:
         silence(sys.stdout)
         return DONE  # the reader closed the pipe early, as `| head` does
-    except OSError as error:  # from standard output; `run_command` reports all other errors
+    except OSError as error:  # writing the output failed; `run_command` reports other errors
         from swarmtui.interpreter.terminal import OutputLost
 
         silence(sys.stdout)

@@ -35,7 +35,7 @@ from swarmtui.platforms.linux_calls import limit_of, peer_of
 REQUEST_TIMEOUT_S = 1.0
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}
 LIMITS = [getattr(resource, name) for name in dir(resource) if name.startswith("RLIMIT_")]
-# Limits that a command could hit.
+# A fork declines the command if it cannot copy one of these limits, since the command could hit them.
 RELEVANT_LIMITS = {resource.RLIMIT_AS, resource.RLIMIT_CPU, resource.RLIMIT_DATA, resource.RLIMIT_FSIZE}
 
 

@@ -34,9 +34,8 @@ def reset_signals() -> None:
 
 
 def close_files(*kept: int) -> None:
-    """Close all descriptors except `kept` and the standard streams. They are listed, since the limit may be a
-    billion.
-    """
+    """Close all descriptors except `kept` and the standard streams."""
+    # Looping up to the descriptor limit would be too slow, because it may be a billion.
     for descriptor in map(int, os.listdir("/proc/self/fd")):
         if descriptor > 2 and descriptor not in kept:
             with contextlib.suppress(OSError):  # the descriptor that listdir used is already closed
