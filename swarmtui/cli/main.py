@@ -57,8 +57,8 @@ def _print_help(text: str) -> int:
 
 
 def _run(parsed: Parsed, when_done: Callable[[], None] | None) -> int:
-    from swarmtui.cli.run_command import run_here
+    from swarmtui.cli.run_command import run_in_shell
 
     gc.freeze()
     gc.enable()  # a command such as `events --follow` may run for days
-    return run_here(parsed, when_done)
+    return run_in_shell(parsed, when_done)

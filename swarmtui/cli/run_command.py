@@ -60,7 +60,7 @@ if TYPE_CHECKING:
 FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})
 
 
-def run_here(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
+def run_in_shell(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
     """Call `run` with the standard streams of this process."""
     environment = {**os.environ, "TERM": "dumb"} if parsed.is_plain else os.environ
     terminal = shell_terminal(parsed.format, quiet=parsed.arguments.flag("quiet"), environment=environment)

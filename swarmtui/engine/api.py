@@ -147,11 +147,11 @@ class Engine:
 
     async def wait(self, id: str) -> int:
         """Wait until a container has exited, and return its exit code."""
-        async with self.awaiting(id) as exit_code:
+        async with self.begin_wait(id) as exit_code:
             return await exit_code()
 
     @asynccontextmanager
-    async def awaiting(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
+    async def begin_wait(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
         """Begin waiting for a container, and yield a function that returns its exit code even if it is removed
         meanwhile.
         """

@@ -12,7 +12,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.output_directory import journal_directory
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import InvalidFault
-from swarmtui.host.journal import journal_pieces
+from swarmtui.host.journal import stream_journal
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.ports import PublishedPorts
@@ -75,7 +75,7 @@ class CallHandlers:
             case Observe():
                 return self._host.events.read(call.after_seq, follow=call.follow)
             case ReadJournal():
-                return journal_pieces(self._journal_directory(call.node), events_only=call.events_only)
+                return stream_journal(self._journal_directory(call.node), events_only=call.events_only)
             case PowerNode():
                 return self._run_operation(lambda: power.set_power(call))
             case CutLinks():

@@ -114,7 +114,7 @@ class Fault:
         rule = self.between_services
         if rule is None:
             return self
-        gone = [end for end in healed if _concerns(rule, end)]
+        gone = [end for end in healed if _is_on_a_side(rule, end)]
         if not gone:
             return self
         sides = tuple(tuple(end for end in side if not any(one.includes(end) for one in gone)) for side in rule.sides)
@@ -405,7 +405,7 @@ def _node_sides(groups: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
     return tuple(tuple(End(EndKind.NODE, name) for name in group) for group in groups)
 
 
-def _concerns(rule: TrafficRule, end: End) -> bool:
+def _is_on_a_side(rule: TrafficRule, end: End) -> bool:
     """Whether the rule puts any task of this service or slot on one of its sides."""
     named = [one for side in rule.sides for one in side]
     if any(end.includes(one) for one in named):

@@ -98,7 +98,7 @@ class Feed:
         self._managers = tuple(managers)
         self._views: dict[str, View] = {}
         self._last = View()  # the best view at the time when a manager was last removed
-        self._follows: dict[tuple[str, str], trio.CancelScope] = {}  # keyed by node ID and address
+        self._watches: dict[tuple[str, str], trio.CancelScope] = {}  # keyed by node ID and address
         self._managers_changed = trio.Event()
 
     @property
@@ -122,20 +122,20 @@ class Feed:
         return max(graces, default=STOP_GRACE_S)
 
     async def run(self) -> None:
-        self._follows.clear()  # a failed run may have left entries
+        self._watches.clear()  # a failed run may have left entries
         async with trio.open_nursery() as nursery:
             while True:
                 self._managers_changed = trio.Event()
                 wanted = {(node.id, node.address): node for node in self._managers}
-                for key in [key for key in self._follows if key not in wanted]:
-                    self._follows.pop(key).cancel()
+                for key in [key for key in self._watches if key not in wanted]:
+                    self._watches.pop(key).cancel()
                 for key, node in wanted.items():
-                    if key not in self._follows:
-                        self._follows[key] = scope = trio.CancelScope()
-                        nursery.start_soon(self._follow, node, scope)
+                    if key not in self._watches:
+                        self._watches[key] = scope = trio.CancelScope()
+                        nursery.start_soon(self._watch_manager, node, scope)
                 await self._managers_changed.wait()
 
-    async def _follow(self, node: NodeEntry, scope: trio.CancelScope) -> None:
+    async def _watch_manager(self, node: NodeEntry, scope: trio.CancelScope) -> None:
         view = self._views[node.id] = self._views.get(node.id) or View()
         pause_s = FIRST_RETRY_S
         with scope:

@@ -113,10 +113,10 @@ class NodeControl:
 
     def startup_faults(self, node_id: str) -> SetLinkFaults:
         """Return the link faults and pace that a starting node must enforce, and record them as sent."""
-        state = self._confirmed[node_id] = self._to_enforce()[node_id]
+        state = self._confirmed[node_id] = self._wanted_states()[node_id]
         return state
 
-    def _to_enforce(self) -> dict[str, SetLinkFaults]:
+    def _wanted_states(self) -> dict[str, SetLinkFaults]:
         return {id: SetLinkFaults(links, self._pacing.stretch) for id, links in self.links().items()}
 
     def power_of(self, node_id: str) -> Power | None:
@@ -225,7 +225,7 @@ class NodeControl:
         now = self._now()
         self._set_table(self._table.paced(pace, now, for_s, stop=call.stop))
         self._pacing.set_holder(call.holder if pace > 1 else "")
-        await self._pacing.reached()
+        await self._pacing.wait_reached()
         if pace == 1:
             return "pace 1: full speed"
         limit = "" if for_s is None else f" for {for_s:g} s"
@@ -284,7 +284,7 @@ class NodeControl:
                     continue
                 now = self._now()
                 ended = self._set_table(self._table.expire(now), "time is up")
-                nursery.start_soon(self._restore, ended)
+                nursery.start_soon(self._undo_effects, ended)
 
     def power_changed(self) -> None:
         """Wake all tasks that wait for a change of the faults or of a node's power state."""
@@ -350,7 +350,7 @@ class NodeControl:
     async def _begin_fault(self, table: FaultTable) -> str:
         self._set_table(table)
         await self._wait_confirmed()
-        await self._tasks.settled()
+        await self._tasks.wait_settled()
         return table.faults[-1].text
 
     async def _end_faults(self, table: FaultTable) -> tuple[list[str], list[str]]:
@@ -358,18 +358,18 @@ class NodeControl:
         start.
         """
         ended = self._set_table(table)
-        refused = await self._restore(ended)
+        refused = await self._undo_effects(ended)
         return [fault.text for fault in ended], refused
 
-    async def _restore(self, ended: list[Fault]) -> list[str]:
+    async def _undo_effects(self, ended: list[Fault]) -> list[str]:
         """Undo the effects of ended faults: start nodes and update links. Return the errors of nodes that cannot
         start.
         """
         powered = {name for fault in ended if fault.kind.is_power for name in fault.nodes}
         refused = await self._power_on(name for name in self.supervisors if name in powered)
-        await self._pacing.reached()
+        await self._pacing.wait_reached()
         await self._wait_confirmed()
-        await self._tasks.settled()
+        await self._tasks.wait_settled()
         return list(refused.values())
 
     async def _power_on(self, names: Iterable[str]) -> dict[str, str]:
@@ -390,7 +390,7 @@ class NodeControl:
         with trio.move_on_after(PUSH_TIMEOUT_S):
             while True:
                 changed = self._changed
-                links = self._to_enforce()
+                links = self._wanted_states()
                 running = [
                     supervisor.node.id for supervisor in self.supervisors.values() if supervisor.power is Power.RUNNING
                 ]

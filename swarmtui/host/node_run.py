@@ -32,19 +32,19 @@ class NodeRun:
     ended: trio.Event = attrs.field(factory=trio.Event)
 
 
-async def begin_run(spawn: Spawn, layout: NodeLayout) -> NodeRun:
+async def start_run(spawn: Spawn, layout: NodeLayout) -> NodeRun:
     """Start a node process, retrying while processes, memory or descriptors are short. Raises OSError."""
     for pause_s in SPAWN_RETRY_DELAYS_S:
         try:
-            return await _begin_once(spawn, layout)
+            return await _start_once(spawn, layout)
         except OSError as error:
             if error.errno not in TRANSIENT_ERRNOS:
                 raise
         await trio.sleep(pause_s)
-    return await _begin_once(spawn, layout)
+    return await _start_once(spawn, layout)
 
 
-async def _begin_once(spawn: Spawn, layout: NodeLayout) -> NodeRun:
+async def _start_once(spawn: Spawn, layout: NodeLayout) -> NodeRun:
     log = os.open(layout.log, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         process = await spawn(layout.directory, log)

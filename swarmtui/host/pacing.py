@@ -48,7 +48,7 @@ class Pacing:
         self._held_until = trio.current_time() + HOLD_S
         return True
 
-    async def reached(self) -> None:
+    async def wait_reached(self) -> None:
         """Wait until the nodes run at the requested pace."""
         if self.stretch != Stretch() or self._pace != 1:
             await self._reached.wait()

@@ -17,7 +17,7 @@ from swarmtui.host.forking import preload
 from swarmtui.host.forking.spawning import ForkServer, spawn_forks, spawn_fresh
 from swarmtui.host.host import Host
 from swarmtui.host.log import HostLog
-from swarmtui.host.provision.node_directories import adopt_own
+from swarmtui.host.provision.node_directories import reconcile_manifest
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.wire.certificates import NotCertified
 
@@ -34,7 +34,7 @@ def serve_directory(directory: Path, command: Callable[[Path], Sequence[str]], c
         log.open()
         preload.warm_up()
         log.write("all modules are loaded: the package may be replaced")
-        manifest = adopt_own(layout, read_manifest(directory))
+        manifest = reconcile_manifest(layout, read_manifest(directory))
         events = EventRing(on_event=log.event)
         trio.run(_run, Host(directory, manifest, events, spawn=spawn, fork_server=fork_server))
     except BaseException as error:

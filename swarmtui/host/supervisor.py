@@ -32,7 +32,7 @@ from swarmtui.host import processes
 from swarmtui.host.events import EventRing
 from swarmtui.host.forking.spawning import Spawn
 from swarmtui.host.log import trim_node_log
-from swarmtui.host.node_run import NodeRun, begin_run, interpret_exit
+from swarmtui.host.node_run import NodeRun, interpret_exit, start_run
 from swarmtui.host.retries import describe_error, retry_with_backoff
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.storage.errors import DISK_FAILED_STATUS
@@ -188,7 +188,7 @@ class NodeSupervisor:
         async with self._lock:
             run = self._require_running()
             self._set_power(Power.PAUSED, "")  # first, so that published ports stop forwarding to the node
-            await processes.freeze(run.root, self._marked)
+            await processes.freeze(run.root, self._marked_processes)
 
     async def resume(self) -> None:
         """Send SIGCONT to the node and its tasks, even if we did not pause them: another program may have."""
@@ -220,7 +220,7 @@ class NodeSupervisor:
         faults = attrs.asdict(self._startup_faults(self.node.id))
         line = json.dumps({**faults, "managers": dict(self._managers())}).encode() + b"\n"
         try:
-            run = await begin_run(self._spawn_process, self._layout)
+            run = await start_run(self._spawn_process, self._layout)
         except OSError as error:
             self._set_power(Power.EXITED, f"cannot be started: {error.strerror or error}")
             raise PowerRefused(f"{self.node.name} cannot be started: {error.strerror or error}") from error
@@ -319,11 +319,11 @@ class NodeSupervisor:
         return self._run
 
     async def _resume(self, run: NodeRun) -> None:
-        await processes.thaw(run.root, self._marked)
+        await processes.thaw(run.root, self._marked_processes)
         if self._power is Power.PAUSED:
             self._set_power(Power.RUNNING, "")
 
-    def _marked(self) -> Sequence[psutil.Process]:
+    def _marked_processes(self) -> Sequence[psutil.Process]:
         return self._find_marked(self.node.id)
 
     def _sweep(self) -> None:

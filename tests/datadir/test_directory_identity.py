@@ -20,7 +20,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.provision.create import create_cluster
-from swarmtui.host.provision.node_directories import adopt_own, write_manifest
+from swarmtui.host.provision.node_directories import reconcile_manifest, write_manifest
 from tests.host.helpers import small_file
 
 
@@ -38,7 +38,7 @@ class Directories:
         if not self[name].exists():
             self[name].parent.mkdir()
             create_cluster(small_file(1, 0), self[name].parent)
-        adopt_own(Layout(self[name]), read_manifest(self[name]))
+        reconcile_manifest(Layout(self[name]), read_manifest(self[name]))
         self.noted = self[name]
 
     def copy(self, source: str, target: str) -> None:

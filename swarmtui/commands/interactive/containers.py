@@ -81,7 +81,7 @@ async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None
     """Attach to a container. Request its exit code first, because the node removes it as soon as it exits."""
     async with (
         engine_at(address) as engine,
-        engine.awaiting(id) as exit_code,
+        engine.begin_wait(id) as exit_code,
         contextlib.aclosing(await engine.attach(id, is_terminal=is_terminal)) as attachment,
     ):
         has_ended = await relay_terminal(_ContainerEndpoint(engine, id, attachment), is_terminal=is_terminal, keys=keys)

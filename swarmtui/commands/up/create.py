@@ -86,7 +86,7 @@ def _ensure_cluster(context: Context, plan: UpPlan) -> Manifest:
             f"cannot create {plan.base}: {error.strerror}; "
             f"create a cluster in this directory with: swarmtui up --managers 3"
         ) from None
-    backup = plan.backup.with_held(plan.services) if plan.backup is not None else None
+    backup = plan.backup.with_held_services(plan.services) if plan.backup is not None else None
     created = context.machine.create(file, plan.base, plan.paths, backup)
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
     if created is not None:

@@ -40,7 +40,7 @@ class CommandSocket:
         self.maintain()
 
     @property
-    def unattended(self) -> list[int]:
+    def unserved_listeners(self) -> list[int]:
         """The listener's descriptor while no warm process accepts on it, otherwise an empty list."""
         return [self._listener.fileno()] if self._listener is not None and self._warm is None else []
 
@@ -71,7 +71,7 @@ class CommandSocket:
 
     def start(self, *, persistent: bool, first: socket.socket | None = None) -> None:
         """Fork a warm process unless one is running. `first` is an accepted connection for it to serve."""
-        if not self.unattended:
+        if not self.unserved_listeners:
             return
         with contextlib.suppress(OSError), contextlib.ExitStack() as closing:
             read_end, write_end = os.pipe()

@@ -63,7 +63,7 @@ def prepare(program: str, warm: tuple[str, ...]) -> Prepared:
     gc.set_threshold(*thresholds[:2], 1_000_000)
     run = importlib.import_module(program).main
     for name in warm:
-        getattr(importlib.import_module(name), "warm_up", _nothing)()
+        getattr(importlib.import_module(name), "warm_up", _no_warm_up)()
     gc.collect(1)
     gc.set_threshold(*thresholds)
     gc.freeze()  # keeps the existing objects' pages shared with the forks
@@ -101,7 +101,7 @@ def _become_fork_server(control: socket.socket, prepared: Prepared) -> NoReturn:
         os._exit(0)
 
 
-def _nothing() -> None:
+def _no_warm_up() -> None:
     """Stand in for a missing `warm_up`."""
 
 
@@ -130,15 +130,15 @@ class _ForkServer:
 
     def _step(self) -> bool:
         commands, is_large = self._commands, len(self._nodes) > 1
-        unattended = commands.unattended if commands is not None else []
+        unserved_listeners = commands.unserved_listeners if commands is not None else []
         ready = _wait_readable(
-            [self._control.fileno(), self._signals, *unattended],
-            QUIET_MS if unattended and is_large else POLL_INTERVAL_MS,
+            [self._control.fileno(), self._signals, *unserved_listeners],
+            QUIET_MS if unserved_listeners and is_large else POLL_INTERVAL_MS,
         )
         if self._signals in ready:
             os.read(self._signals, 4096)
         if commands is not None:
-            if ready.intersection(unattended):
+            if ready.intersection(unserved_listeners):
                 commands.accept(persistent=is_large)
             elif not ready and is_large:
                 commands.start(persistent=True)

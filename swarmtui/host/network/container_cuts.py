@@ -90,7 +90,7 @@ class ContainerCuts:
                 await self._apply([*self._rules, rule])
         except _CutFailed as error:
             self._wake()
-            await self.settled()
+            await self.wait_settled()
             raise InvalidFault(f"{NOT_CUT}: {error}") from None
         finally:
             self._wake()
@@ -105,7 +105,7 @@ class ContainerCuts:
         if self._rules and not self.failure:
             self._changed.set()
 
-    async def settled(self) -> None:
+    async def wait_settled(self) -> None:
         """Wait until the containers follow the latest rules, or `failure` says why they do not."""
         await self._settled.wait()
 
@@ -141,7 +141,7 @@ class ContainerCuts:
     async def _apply(self, rules: Sequence[TrafficRule]) -> None:
         """Update every container that needs it. Raises _CutFailed after updating as many as possible."""
         containers = await self._list()
-        wanted = self._wanted(rules, containers)
+        wanted = self._addresses_to_block(rules, containers)
         running = {container.run for container in containers}
         self._blocked = {run: blocked for run, blocked in self._blocked.items() if run in running}
         due = [one for one in containers if self._blocked.get(one.run, frozenset()) != wanted[one.run]]
@@ -153,7 +153,9 @@ class ContainerCuts:
         for task in filter(None, (container.task for container in new)):
             self._report(f"the cut now applies to {self._place_of(task)}; packets may have passed while it started")
 
-    def _wanted(self, rules: Sequence[TrafficRule], containers: Sequence[Container]) -> dict[str, frozenset[str]]:
+    def _addresses_to_block(
+        self, rules: Sequence[TrafficRule], containers: Sequence[Container]
+    ) -> dict[str, frozenset[str]]:
         """Return the addresses to block, by `Container.run`."""
         places = {one.run: self._place_of(one.task) for one in containers if one.task is not None}
         for container in containers:

@@ -110,12 +110,12 @@ class TaskNetwork:
         self._is_released = True
         self.set_faults(())
 
-    async def settled(self) -> None:
+    async def wait_settled(self) -> None:
         """Wait until the latest faults apply to all traffic, and their gaps are known."""
         with trio.move_on_after(SETTLE_TIMEOUT_S):
             if self._unsettled:
                 await self._unsettled[-1].wait()
-            await self._cuts.settled()
+            await self._cuts.wait_settled()
 
     def with_findings(self, report: FaultReport) -> FaultReport:
         fault = self._faults.get(report.id)

@@ -7,7 +7,7 @@
    remove     write cluster.json, delete the directory
 
 `cluster.json` lists the nodes, but each node's own `node.json` is authoritative. After a crash between two steps, the
-next host updates the list from the nodes' files (`adopt_own`).
+next host updates the list from the nodes' files (`reconcile_manifest`).
 
 A Raft log is created before `node.json` refers to it, and never afterwards: a log that is missing later was lost along
 with its vote. A node that is promoted a second time therefore gets a new log and a new member ID.
@@ -118,7 +118,7 @@ def change_role(
         return _save_entry(layout, manifest, changed)
 
 
-def adopt_own(layout: Layout, manifest: Manifest) -> Manifest:
+def reconcile_manifest(layout: Layout, manifest: Manifest) -> Manifest:
     """Update the manifest from the nodes' own files and the directory's current path, and save it. Raises OSError."""
     adopted = manifest.with_home(str(layout.directory))
     for entry in manifest.nodes:

@@ -86,7 +86,7 @@ def _inspect(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
             storage = RaftStorage.open(own.raft_of(node), node.member_id)
             storage.close()
             holding = summarize_log(storage.restored)
-            return _to_survey(node, holding, _why_older(own.directory, own.raft_of(node), node, holding))
+            return _to_survey(node, holding, _older_copy_error(own.directory, own.raft_of(node), node, holding))
     except DirectoryInUse:
         return found(Condition.RUNNING)
     except DirectoryMissing:
@@ -95,7 +95,7 @@ def _inspect(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
         return found(Condition.DAMAGED, str(error).partition(";")[0])
 
 
-def _why_older(directory: Path, raft: Path, node: NodeEntry, holding: Holding) -> str:
+def _older_copy_error(directory: Path, raft: Path, node: NodeEntry, holding: Holding) -> str:
     """Return why the node would refuse to start because its data is an older copy, or "" if it is not."""
     now = Seen(member=node.member_id, term=holding.term, commit=holding.commit)
     try:

@@ -62,7 +62,7 @@ class Backup:
         secrets = () if self.head.secrets_key else self.state.tables.get(Secret.TABLE, {}).values()
         return sorted({secret.name for secret in secrets})
 
-    def with_held(self, names: Collection[str]) -> Backup:
+    def with_held_services(self, names: Collection[str]) -> Backup:
         """Return a copy in which the named services do not start until `up` has applied the project's file."""
         services = {
             id: attrs.evolve(one, held=one.name in names) for id, one in self.state.tables[Service.TABLE].items()

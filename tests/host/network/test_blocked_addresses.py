@@ -53,7 +53,7 @@ class FakeContainers:
 
     async def set_rules(self, *rules: TrafficRule) -> None:
         self.cuts.set_rules(rules)
-        await self.cuts.settled()
+        await self.cuts.wait_settled()
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:

@@ -88,7 +88,7 @@ class Scene:
     async def set(self, table: FaultTable) -> None:
         self.table = table
         self.web.network.set_faults(table.faults)
-        await self.web.network.settled()
+        await self.web.network.wait_settled()
 
     async def cut(self, *written: str) -> None:
         await self.set(self.table.between_services(TrafficRule(sides(*written)), 0.0))

@@ -22,7 +22,7 @@ from swarmtui.host.provision.create import (
     create_cluster,
     repair_node,
 )
-from swarmtui.host.provision.node_directories import adopt_own, forget_node, make_node
+from swarmtui.host.provision.node_directories import forget_node, make_node, reconcile_manifest
 from swarmtui.objects.codec import decode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole
@@ -191,7 +191,7 @@ def test_a_lost_cluster_json_is_rebuilt_from_the_nodes_files(tmp_path: Path, har
     harm(layout.manifest)
     known = read_manifest(layout.directory)
     assert known == attrs.evolve(manifest, home="")
-    assert adopt_own(layout, known) == manifest
+    assert reconcile_manifest(layout, known) == manifest
     assert decode_json(layout.manifest.read_bytes(), Manifest) == manifest
 
 

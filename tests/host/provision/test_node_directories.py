@@ -13,12 +13,12 @@ from swarmtui.host.provision import node_directories
 from swarmtui.host.provision.create import create_cluster, repair_node
 from swarmtui.host.provision.node_directories import (
     NodeChangeRefused,
-    adopt_own,
     change_role,
     forget_node,
     make_node,
     move_node,
     read_node_entry,
+    reconcile_manifest,
 )
 from swarmtui.host.roles import has_new_role
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -165,7 +165,7 @@ def test_cluster_json_is_updated_from_the_nodes_own_files(created: tuple[Layout,
     moved, n1 = move_node(layout, manifest, manifest.nodes[0], "127.0.0.1:9")
     assert n1.address == "127.0.0.1:9"
     node_directories.write_manifest(layout, manifest)  # as if the host had crashed before updating it
-    assert adopt_own(layout, read_manifest(layout.directory)) == moved
+    assert reconcile_manifest(layout, read_manifest(layout.directory)) == moved
     assert read_manifest(layout.directory) == moved
 
 
@@ -182,5 +182,5 @@ def test_a_manifest_of_the_first_release_gets_a_newer_format_number(created: tup
     written = json.loads(layout.manifest.read_text())
     written.pop("format", None)
     layout.manifest.write_text(json.dumps(written))  # as the first release wrote it
-    adopt_own(layout, read_manifest(layout.directory))
+    reconcile_manifest(layout, read_manifest(layout.directory))
     assert json.loads(layout.manifest.read_text())["format"] > 1
