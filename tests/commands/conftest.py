@@ -1,4 +1,4 @@
-"""Fixtures of the commands' tests: a cluster in one process, and orders given to it in words."""
+"""Fixtures that run command lines against an in-process fake cluster."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def cluster(machine: FakeMachine) -> FakeCluster:
 
 @pytest.fixture
 def run_command(machine: FakeMachine, tmp_path: Path) -> Callable[..., Awaitable[Recorder]]:
-    """`await order("service ls")` gives what was shown; errors are raised."""
+    """`await run_command("service ls")` returns the recorded output, or raises the command's error."""
 
     async def run(line: str, *, read_input: bytes = b"", **changes: Any) -> Recorder:
         parsed = parse(split_line(line))

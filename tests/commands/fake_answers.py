@@ -1,4 +1,4 @@
-"""What the cluster in one process says of itself, as a client does, and how it refuses."""
+"""The status objects and errors of the fake cluster."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class FakeRefused(Refused):
 
 
 class FakeConflict(FakeRefused, Conflict):
-    """As the client tells it: somebody else was first."""
+    """A version conflict, as the client raises it."""
 
 
 class FakeUnknown(ExpectedError):

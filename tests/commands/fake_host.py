@@ -1,4 +1,4 @@
-"""The host of the cluster in one process: obeys by writing down what it was ordered."""
+"""A fake host process for the fake cluster."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ if TYPE_CHECKING:
 
 
 class FakeHost:
-    """Notes every order as a line."""
+    """Records each request as a line in `orders`."""
 
     def __init__(self, cluster: FakeCluster) -> None:
         self._cluster = cluster
         self.orders: list[str] = []
         self.refuses: dict[str, str] = {}
         self.powers: dict[str, tuple[Power, str]] = {}
-        self.since = 0.0  # when all of them came to be so
+        self.since = 0.0  # time of every node's last power change
         self.started_at = 0.0
-        self.ends: dict[str, tuple[Power, str]] = {}  # what becomes of those that are started
+        self.ends: dict[str, tuple[Power, str]] = {}  # the state in which a node ends up after a power request
         self.faults: tuple[FaultReport, ...] = ()
-        self.links: dict[str, tuple[LinkFault, ...]] = {}  # by the id of the node that enforces them
+        self.links: dict[str, tuple[LinkFault, ...]] = {}  # keyed by the ID of the node that enforces them
         self.published: tuple[PublishedPort, ...] = ()
 
     async def report(self, timeout_s: float = 1.0) -> HostReport:

@@ -1,4 +1,4 @@
-"""A machine with one directory, and at most one cluster in it."""
+"""A fake machine with one directory and at most one cluster."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.commands.fakes import FakeCluster
 
 
 class VersionedHost(FakeHost):
-    """Tells which version runs."""
+    """A fake host whose reported version can be changed."""
 
     version = __version__
 
@@ -30,7 +30,7 @@ class VersionedHost(FakeHost):
 
 
 class FakeMachine:
-    """Its clusters are made as `up` orders."""
+    """Implements `Machine`, creating a FakeCluster when `up` asks for a cluster."""
 
     def __init__(self, base: Path) -> None:
         self.base = base
@@ -38,10 +38,10 @@ class FakeMachine:
         self.created: list[ClusterFile] = []
         self.text = "[cluster]\nname = 'demo'\nmanagers = 3\n"
         self.removed: list[Path] = []
-        self.left_over: Sequence[str] = ()  # what runs without a host
-        self.silent_ports: set[int] = set()  # where nothing listens
-        self.holders: dict[int, str] = {}  # which process listens
-        self.unregistered = ""  # why `register` cannot
+        self.left_over: Sequence[str] = ()  # processes that outlived their host
+        self.silent_ports: set[int] = set()  # ports on which nothing listens
+        self.holders: dict[int, str] = {}  # the listening process, by port
+        self.unregistered = ""  # the reason why `register` fails
         self.after_connect: Callable[[FakeCluster], None] = lambda cluster: None
 
     def find(self, selector: str | None, start: Path, *, stopped_default: bool = False) -> Path:

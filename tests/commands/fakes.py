@@ -1,4 +1,4 @@
-"""A cluster in one process, for commands: the real store underneath, answers as the client gives them."""
+"""An in-process fake of the client's `Cluster`, backed by the real store."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ class FakeKeys:
 
 
 class FakeCluster:
-    """Three managers and a worker, as a client would show them. `play` is called after each write."""
+    """By default, three managers and a worker. Tests set `play` to simulate the managers' reaction to each write."""
 
     def __init__(self, directory: Path, managers: int = 3, workers: int = 1) -> None:
         entries = [entry(number) for number in range(1, managers + 1)]
@@ -142,7 +142,7 @@ class FakeCluster:
         return found
 
     def run_services(self) -> None:
-        """What the managers would do: every replicated service gets its running tasks, in turns on the nodes."""
+        """Simulate the managers: give every service its running tasks, placed round-robin."""
         for service in self.store.all(Service):
             wanted = (
                 service.spec.mode.replicas
@@ -179,7 +179,7 @@ class FakeCluster:
                 )
 
     def run_services_once(self, state: TaskState, error: str = "") -> None:
-        """What the managers would do where every task ends like this and the restart policy wants no other."""
+        """Simulate the managers for tasks that end in this state and are not restarted."""
         self.run_services()
         for task in self.store.tasks():
             if task.status.state is TaskState.RUNNING:
@@ -195,7 +195,7 @@ class FakeCluster:
             self.write(Create(Node(id=node.id, spec=spec, description=description, status=status, role=node.role)))
 
     def keep_roles(self) -> None:
-        """What the role manager and the host would do: every role becomes what is wanted, every node here ready."""
+        """Simulate the role manager: give each node its desired role, and make it ready unless it is off."""
         for node in self.store.all(Node):
             entry = self.manifest.node(node.id)
             if entry is None:
@@ -207,7 +207,7 @@ class FakeCluster:
             self.manifest = self.manifest.with_node(attrs.evolve(entry, role=node.spec.role))
 
     def turn_off(self, name: str) -> None:
-        """The node is down, and everybody knows."""
+        """Kill a node and mark it as down."""
         self.off.add(name)
         self.states[name] = "down"
         self.host.powers[name] = (Power.KILLED, "")

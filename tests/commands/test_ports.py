@@ -1,4 +1,4 @@
-"""Ports of services as docker writes them."""
+"""Docker's syntax for `--publish`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What Tab offers: a table of words, and the three shells for real."""
+"""Tab completion, as a table of cases and in real bash, zsh and fish."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def offered(line: str, cluster: str = "") -> list[str]:
         ("serv", ["service"]),
         ("service s", ["scale"]),
         ("service rm ", ["web", "worker"]),
-        ("service rm web ", ["worker"]),  # it was written already
+        ("service rm web ", ["worker"]),  # web is already on the line
         ("service rm we", ["web"]),
         ("service scale w", ["web=", "worker="]),
         ("help serv", ["service"]),
@@ -73,7 +73,7 @@ def offered(line: str, cluster: str = "") -> list[str]:
         ("service update --label-add a=b --label-a", ["--label-add"]),  # may be repeated
         ("service update --label-add a=b w", ["web", "worker"]),
         ("up --file ", [FILE.word]),
-        ("up --file=", []),  # the shell itself knows files
+        ("up --file=", []),  # the shell completes files itself
         ("lock deploy -- ", [FILE.word]),
         ("lock deploy -- ./deploy.sh --he", [FILE.word]),
         ("--cl", ["--cluster"]),
@@ -132,7 +132,7 @@ async def test_names_come_from_the_cluster(tmp_path: Path) -> None:
 
 
 def test_a_cluster_is_asked_only_where_one_seems_to_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It is looked for as `find_cluster` does, without what that takes to import."""
+    """The check must agree with `find_cluster`, which is too slow to import."""
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     below = tmp_path / "project" / "src"
     below.mkdir(parents=True)
@@ -158,7 +158,7 @@ def test_a_directory_that_was_deleted_has_no_cluster(tmp_path: Path, monkeypatch
 
 
 def test_without_a_cluster_little_is_imported(tmp_path: Path) -> None:
-    """A person waits for it at every press of Tab: 30 ms on a quiet machine."""
+    """Completion runs on every press of Tab, and takes 30 ms on an idle machine."""
     program = (
         "import sys; from swarmtui.cli.start import main; sys.argv[1:] = ['__complete', 'zsh', 'kill', '']; main(); "
         "print(*sys.modules)"
@@ -241,7 +241,7 @@ def test_bash_gets_words_as_the_open_quote_wants_them(tmp_path: Path, begun: str
 
 @pytest.mark.skipif(shutil.which("zsh") is None, reason="no zsh here")
 def test_zsh_finds_the_script_among_its_functions(tmp_path: Path) -> None:
-    """The first Tab reads the file, and is answered."""
+    """zsh loads the file on the first Tab, which must already complete."""
     (tmp_path / "_swarmtui").write_text(SCRIPTS["zsh"])
     (tmp_path / "swarmtui").write_text("#!/bin/sh\nprintf 'service\\t\\n'\n")
     (tmp_path / "swarmtui").chmod(0o700)

@@ -1,4 +1,4 @@
-"""Golden texts of tables, JSON, plain and templates."""
+"""The exact output of tables, JSON, plain text and templates."""
 
 from __future__ import annotations
 
@@ -115,7 +115,8 @@ def test_a_narrow_terminal_cuts_only_what_may_be_cut():
     assert len(line) <= 50
     assert "xxx…" in line
     assert listing_lines(listing, parse_format(None), quiet=False, width=None)[1].count("x") == 60
-    assert len(listing_lines(listing, parse_format(None), quiet=False, width=5)[1]) < 30  # never below eight
+    # A column keeps at least eight cells.
+    assert len(listing_lines(listing, parse_format(None), quiet=False, width=5)[1]) < 30
 
 
 def test_wide_and_control_characters_keep_the_columns():

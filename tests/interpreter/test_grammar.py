@@ -1,6 +1,4 @@
-"""Words become orders, or one sentence that says what is wrong. Goal: every command parses, every mistake is exit 2
-with the nearest right word. Method: lines as people type them.
-"""
+"""Command lines parse as users type them, and each mistake gives a one-line error with exit code 2."""
 
 from __future__ import annotations
 
@@ -77,7 +75,7 @@ def test_lines_become_orders(line, name, values):
         ("kill -TERM web", "kill always sends SIGKILL"),
         ("logs -5 web", "no such option '-5'. See"),
         ("stat", "unknown command 'stat'; did you mean 'stats'?"),
-        ("put", "did you mean 'kv put'?"),  # and not: did you mean 'cut'?
+        ("put", "did you mean 'kv put'?"),  # not the harmful 'cut'
         ("kil n1", "unknown command 'kil'; did you mean 'kill'?"),
         ("rollback web", "unknown command 'rollback'; did you mean 'service rollback'?"),
         ("xyzzy", "unknown command 'xyzzy'. See 'swarmtui --help'"),
@@ -214,7 +212,7 @@ def test_every_example_parses():
 def test_the_registry_names_every_command_of_every_module():
     modules = [import_module(f"swarmtui.commands.verbs.{module}") for module, _ in registry.MODULES]
     assert dict(REGISTRY) == {command.name: command for module in modules for command in module.COMMANDS}
-    for file in Path(registry.__file__).parent.rglob("*.py"):  # and no module with commands is forgotten
+    for file in Path(registry.__file__).parent.rglob("*.py"):  # no module with commands is missing from the registry
         assert not re.search(r"^COMMANDS\b", file.read_text(), re.MULTILINE) or file.stem in dict(registry.MODULES)
 
 

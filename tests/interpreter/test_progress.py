@@ -51,7 +51,7 @@ class Screen(io.StringIO):
 
     @property
     def lines(self) -> list[str]:
-        """Without the spinner, the times and the alignment."""
+        """The screen's lines without the spinner, the times and the alignment."""
         return [" ".join(re.sub(r"[⠀-⣿]|\d+\.\ds", "", line).split()) for line in self._lines[:-1]]
 
 

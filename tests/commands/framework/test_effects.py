@@ -1,4 +1,4 @@
-"""What a step would do to the quorum and to last replicas: the arithmetic that a person is shown before confirming."""
+"""The predicted effect of a command on the quorum and on last replicas."""
 
 from __future__ import annotations
 
@@ -101,7 +101,7 @@ async def test_a_cut_link_costs_the_quorum_only_where_nobody_hears_enough(five):
     assert not effect_of("cut n2 n3", view).loses_quorum
     three = FakeCluster(Path(), 3, 0)
     view = await view_of(three)
-    assert not effect_of("cut n1 n2", view).loses_quorum  # n3 hears both
+    assert not effect_of("cut n1 n2", view).loses_quorum  # n3 still reaches both
     assert predict_cut(view, [("n1", "n2"), ("n2", "n3"), ("n1", "n3")]).loses_quorum
 
 

@@ -1,4 +1,4 @@
-"""`logs -f`: what several tasks wrote before, in order of time, and then what they write."""
+"""`logs -f` prints the past output of several tasks in time order, and then their live output."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ LIVE = "live"
 
 
 class Talk:
-    """Two tasks of `web`, each with a past of three lines between those of the other, and a line that it writes later."""
+    """Streams for two tasks of `web`, each with three interleaved past lines followed by one live line."""
 
     def __init__(self, cluster: FakeCluster) -> None:
         self.cluster = cluster
         self.slots = {task.id: task.slot for task in cluster.store.all(Task)}
-        self.delay_s = {1: 0.0, 2: FOLLOW_FIRST_RESPONSE_TIMEOUT_S / 2}  # before the past of a slot comes
-        self.read: list[int] = []  # slots whose live line was asked for
+        self.delay_s = {1: 0.0, 2: FOLLOW_FIRST_RESPONSE_TIMEOUT_S / 2}  # response delay by slot
+        self.read: list[int] = []  # slots whose live line was requested
 
     async def stream(self, node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
         slot = self.slots[call.task_id]
@@ -41,7 +41,7 @@ class Talk:
         for number in range(3):
             yield _said(call, NOW + 10 * number + slot, f"{number}", caught_up=number == 2)
         self.read.append(slot)
-        yield _said(call, NOW - 99, LIVE)  # by a clock that is behind: what is new is shown as it comes
+        yield _said(call, NOW - 99, LIVE)  # an old timestamp must not hold back a live line
         await trio.sleep_forever()
 
 
@@ -60,7 +60,7 @@ async def talk(run_command, cluster, monkeypatch) -> Talk:
 
 @pytest.fixture
 def followed_items(cluster, machine):
-    """What is shown when they are followed for so long."""
+    """Follow the logs of `web` for some seconds and return the output items."""
 
     async def follow(seconds: float, **how) -> list[Item]:
         out = Recorder()
@@ -85,14 +85,13 @@ PAST = ["web.1@n1 0", "web.2@n2 0", "web.1@n1 1", "web.2@n2 1", "web.1@n1 2", "w
 
 
 async def test_the_past_of_several_tasks_is_in_order_before_what_is_new(followed, talk, autojump_clock):
-    """It was shown one task after another."""
     shown = await followed(1.0)
     assert shown[:6] == PAST
     assert sorted(shown[6:]) == [f"web.1@n1 {LIVE}", f"web.2@n2 {LIVE}"]
 
 
 async def test_a_task_is_read_no_further_until_the_past_is_shown(followed, talk, autojump_clock):
-    """A slow one must not make the others pile up."""
+    """A slow node must not make the other tasks' output pile up in memory."""
     assert await followed(FOLLOW_FIRST_RESPONSE_TIMEOUT_S / 4) == []
     assert talk.read == []
 
@@ -118,7 +117,7 @@ async def test_a_task_that_has_ended_holds_nobody_up(followed, talk, autojump_cl
 async def test_what_is_new_is_in_order_too_as_far_as_it_comes_within_a_moment(
     followed, talk, autojump_clock, monkeypatch
 ):
-    """Two nodes answer one after the other, whoever wrote first."""
+    """The later line arrives first."""
     delays_s = {1: (0.9 * REORDER_WINDOW_S, 2.9 * REORDER_WINDOW_S), 2: (0.0, 2 * REORDER_WINDOW_S)}
 
     async def live(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
@@ -133,11 +132,11 @@ async def test_what_is_new_is_in_order_too_as_far_as_it_comes_within_a_moment(
     monkeypatch.setattr(talk.cluster, "stream", live)
     assert await followed(4.1 * REORDER_WINDOW_S) == PAST[:4]
     assert await followed(1.1 * REORDER_WINDOW_S) == PAST[:2]
-    assert await followed(0.5 * REORDER_WINDOW_S) == PAST[1:2]  # nothing that has come is lost when it ends
+    assert await followed(0.5 * REORDER_WINDOW_S) == PAST[1:2]  # buffered lines are printed on exit
 
 
 async def test_following_ends_where_asked(followed, talk, autojump_clock, monkeypatch):
-    """What was gathered until then is shown, though a node has not told its past yet."""
+    """The buffered lines are printed even though one node has not responded yet."""
     monkeypatch.setattr(task_output, "FOLLOW_FIRST_RESPONSE_TIMEOUT_S", 60.0)
     talk.delay_s[2] = 60.0
     with trio.fail_after(5):
@@ -145,7 +144,6 @@ async def test_following_ends_where_asked(followed, talk, autojump_clock, monkey
 
 
 async def test_a_long_past_is_shown_while_it_comes_and_never_held_whole(followed, talk, autojump_clock, monkeypatch):
-    """A million lines of one task, and another that wrote between them."""
     told = dict.fromkeys((1, 2), 0)
     ahead = 0
 
@@ -211,7 +209,7 @@ async def test_an_unfinished_line_is_previewed_and_then_shown_whole(talk, machin
 
 
 async def test_a_connection_that_ends_loses_and_doubles_no_line(followed, talk, autojump_clock, monkeypatch):
-    """Several lines have the same time: only so many of them are passed over as were shown."""
+    """Several lines share a timestamp, so the reader must count how many of them to skip."""
     written = [OutputLine(NOW + number // 3, "stdout", str(number)) for number in range(20)]
     asked: list[float] = []
 
@@ -258,7 +256,7 @@ async def test_following_a_cluster_that_was_taken_down_ends(followed, talk, auto
 async def test_a_task_that_cannot_start_again_and_again_says_why_once(
     followed_items, talk, autojump_clock, monkeypatch
 ):
-    """Each time it is another task in the same place."""
+    """Each attempt is a new task in the same slot."""
     first = talk.cluster.store.all(Task)[0]
     failed = attrs.evolve(first.status, state=TaskState.REJECTED, error="exec: no such file")
 
@@ -276,7 +274,7 @@ async def test_a_task_that_cannot_start_again_and_again_says_why_once(
         items = await followed_items(5.0)
     notes = [item.text for item in items if isinstance(item, Note)]
     assert notes.count("web.1@n1: exec: no such file; the task wrote nothing") == 1
-    assert len(notes) == 3  # the two that ran before wrote nothing either
+    assert len(notes) == 3  # one more for each of the two original tasks
 
 
 async def test_logs_does_not_wait_for_a_node_that_the_host_has_paused(run_command, talk, autojump_clock):
@@ -293,7 +291,6 @@ async def test_logs_does_not_wait_for_a_node_that_the_host_has_paused(run_comman
 
 
 async def test_a_node_that_says_nothing_is_named_and_not_waited_for(run_command, talk, autojump_clock):
-    """Somebody paused it; without -f too the others are shown at once."""
     talk.delay_s[2] = 60.0
     stream = talk.stream
 

@@ -1,4 +1,4 @@
-"""`--secret` and its kin, as Docker writes them."""
+"""Docker's `--secret` and `--config` options."""
 
 import pytest
 

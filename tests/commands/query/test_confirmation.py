@@ -1,4 +1,4 @@
-"""Who is asked before the quorum or a last task is lost, and what becomes of a no."""
+"""When a command asks for confirmation, and what happens if the user declines."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from tests.commands.fakes import FakeCluster
 
 @pytest.fixture
 def three(tmp_path: Path) -> FakeCluster:
-    """Three managers, of which n3 is down; `web` runs once."""
+    """Three managers, of which n3 is down, and one replica of `web`."""
     cluster = FakeCluster(tmp_path, 3, 0)
     spec = ServiceSpec("web", task_template=TaskSpec(ContainerSpec(args=("x",))), mode=ReplicatedMode(1))
     cluster.write(Create(Service(id=new_id(), spec=spec)))
@@ -41,7 +41,7 @@ def three(tmp_path: Path) -> FakeCluster:
 
 
 class Person:
-    """Gives the same answer to whatever is asked, and remembers that it was."""
+    """A user who always gives the same answer and counts the prompts."""
 
     def __init__(self, answer: bool) -> None:
         self.answer, self.asked = answer, 0
@@ -66,15 +66,15 @@ async def give(line: str, cluster: FakeCluster, person: Person, **changes: Any) 
         ("kill n2", True),
         ("kill n2 --yes", False),
         ("kill -y n2", False),
-        ("kill n3", False),  # is down already
+        ("kill n3", False),  # already down
         ("stop leader", True),
         ("pause n1 nobody", True),
         ("cut n1 n2", True),
         ("link n1 n2 loss=100%", True),
         ("link n1 n2 loss=99%", False),
         ("partition n1 n3", True),
-        ("partition n1 n1", False),  # is refused
-        ("restart web", False),  # one task after the other
+        ("partition n1 n1", False),  # invalid, so it is refused
+        ("restart web", False),  # a rolling restart
         ("restart web.1", True),
         ("service rm web", True),
         ("service rm nobody", False),
@@ -137,7 +137,7 @@ async def test_what_it_costs_may_change_while_somebody_thinks(
 async def test_links_that_are_cut_already_count(
     three: FakeCluster, monkeypatch: pytest.MonkeyPatch, line: str, asked: bool
 ) -> None:
-    """Nobody hears n2 any more."""
+    """Both of n2's links are already cut."""
     monkeypatch.setattr(asking, "is_interactive", lambda: True)
     three.states, (n1, n2, n3) = {}, three.manifest.nodes
     three.host.links = {n1.id: (LinkFault(n2.id, cut_out=True),), n2.id: (LinkFault(n3.id, cut_in=True),)}

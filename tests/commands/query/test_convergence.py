@@ -1,4 +1,4 @@
-"""When is a service where it should be: pure, by example."""
+"""How far a service is from its desired state, computed from its tasks."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ def test_a_change_of_constraints_alone_leaves_tasks_current():
 
 
 def test_a_task_whose_node_fits_the_new_constraints_no_more_is_yet_to_be_replaced():
-    """`service update` said that it had converged while the updater was still on its way there."""
+    """Otherwise `service update` would report convergence before the updater has moved the task."""
     template = attrs.evolve(TEMPLATE, placement=Placement(("node.hostname == n2",)))
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=template))
     before = [task(1, TaskState.RUNNING, node="id1"), task(2, TaskState.RUNNING, node="id2")]
@@ -106,7 +106,7 @@ def test_what_no_node_fits_is_settled_and_says_why():
 
 
 def test_what_is_updated_only_after_a_slot_that_no_node_fits_is_settled():
-    """up waited for it until its time was over."""
+    """Otherwise `up` would wait until its timeout."""
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     pending = task(1, TaskState.PENDING, node="", status=TaskStatus(TaskState.PENDING, error="no suitable node (x)"))
     behind = task(2, TaskState.RUNNING, spec=old)
@@ -142,7 +142,7 @@ ONCE = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(2)))
 
 
 def over(slot: int, state: TaskState, error: str = "", **changes) -> Task:
-    """It ended, and the managers want no other in its place."""
+    """Return a task that has ended and will not be restarted."""
     return task(slot, state, desired=TaskState.SHUTDOWN, status=TaskStatus(state, error=error), **changes)
 
 
@@ -179,7 +179,7 @@ def test_what_ended_before_an_update_or_in_a_slot_too_many_is_not_over():
 
 
 def test_the_newest_task_is_the_last_that_was_written_whatever_the_clock_says():
-    """The clock was put back, and for an hour `up` told of a task that had failed long ago."""
+    """After the clock is set back, an old failed task has the later timestamp."""
     old = over(1, TaskState.FAILED, "old", created_at=5_000.0, spec_version=11)
     new = over(1, TaskState.COMPLETE, created_at=1_400.0, spec_version=12)
     assert (
@@ -197,7 +197,7 @@ def test_a_task_that_is_replaced_is_not_over():
 
 
 def test_an_update_tells_how_many_serve_meanwhile():
-    """It read like an outage: 0 of 2 ready."""
+    """ "0 of 2 ready" would look like an outage."""
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     standing = convergence_of(WEB, [task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2)], NODES)
     progress = _progress(WEB, standing, done=False, reached=False, stale=False, waits="")
@@ -250,7 +250,7 @@ def test_a_global_service_has_not_failed_on_a_node_where_it_is_not_to_run():
 
 
 def test_a_global_task_that_waits_for_its_own_node_is_not_stuck():
-    """A node that is being stopped gets a replacement until it is marked down, which never happens if the quorum goes with it."""
+    """A stopping node keeps a pending replacement until it is marked down, which needs a quorum."""
     agent = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=GlobalMode()))
     waiting = task(0, TaskState.PENDING, status=TaskStatus(TaskState.PENDING, error="no suitable node"))
     stopping = attrs.evolve(NODES[0], status=NodeStatus(NodeState.DISCONNECTED))

@@ -1,4 +1,4 @@
-"""Objects as the Engine API shows them: the names that `docker inspect` and scripts rely on."""
+"""The Engine API's JSON for each kind of object, whose field names scripts rely on."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The one thing that brings a quorum back, for each way in which managers can be away."""
+"""The advice for restoring a quorum, for each way of losing managers."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.commands.fakes import FakeCluster
 
 @pytest.fixture
 def broken(cluster: FakeCluster) -> FakeCluster:
-    """n2 and n3 are away."""
+    """A cluster in which n2 and n3 are down."""
     cluster.leader = None
     cluster.states = {"n2": "down", "n3": "down"}
     return cluster

@@ -1,4 +1,4 @@
-"""From words to what is meant; what could be meant twice is refused."""
+"""Resolving arguments to nodes, services and tasks."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Services that crash, find no port or no node: what `up`, `status` and the tables say of them."""
+"""How `up`, `status` and the listings report services that crash, cannot bind a port or fit on no node."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def empty(machine: FakeMachine) -> FakeMachine:
 
 
 def texts(out) -> list[str]:
-    """Without the first line where it says only that the file is cluster.toml."""
+    """Return the printed lines, without a leading "using cluster.toml"."""
     said = [item.text for item in out.items if isinstance(item, (Line, Note, Failure))]
     return said[1:] if said[:1] == ["using cluster.toml"] else said
 
@@ -58,7 +58,7 @@ def crash(
     state: TaskState = TaskState.FAILED,
     message: str = "",
 ) -> None:
-    """Its first slot has ended so often until then, and runs again."""
+    """Add `times` failed tasks to the service's first slot, one second apart and ending at `at`."""
     service = cluster.store.by_name(Service, name)
     for number in range(times):
         task = Task(
@@ -78,7 +78,7 @@ def crash(
 
 
 def crash_after(cluster: FakeCluster, looks: int, *, times: int = 3) -> None:
-    """`web` crashes, and does so once more after so many looks at the cluster."""
+    """Make `web` crash `times` times, with the last crash only after this many polls."""
     seen = itertools.count(1)
 
     def play(cluster: FakeCluster) -> None:
@@ -90,7 +90,7 @@ def crash_after(cluster: FakeCluster, looks: int, *, times: int = 3) -> None:
 
 
 def at_each_look(cluster: FakeCluster, play: Callable[[FakeCluster], None]) -> None:
-    """What happens in the cluster until it is looked at."""
+    """Call `play` before each read of the cluster's records."""
     records = cluster.records
 
     async def later(*tables: str, **how):
@@ -104,7 +104,7 @@ def at_each_look(cluster: FakeCluster, play: Callable[[FakeCluster], None]) -> N
 
 
 async def test_up_fails_at_once_where_a_service_crashes_again_and_again(run_command, empty, tmp_path, autojump_clock):
-    """It said that all is up: at any moment a task that has just been started runs."""
+    """A crash-looping service has a running task at almost any moment, and must not count as healthy."""
     (tmp_path / "cluster.toml").write_text(FILE)
     empty.after_connect = lambda cluster: crash_after(cluster, 9, times=4)
     with pytest.raises(SomeFailed):
@@ -117,7 +117,6 @@ async def test_up_fails_at_once_where_a_service_crashes_again_and_again(run_comm
 
 
 async def test_a_service_that_crashes_no_more_is_up(run_command, empty, tmp_path, autojump_clock):
-    """The variable that it lacked is in `.env` now."""
     (tmp_path / "cluster.toml").write_text(FILE)
     await run_command("up -d")
     crash(empty.cluster)
@@ -130,17 +129,16 @@ async def test_a_service_that_crashes_no_more_is_up(run_command, empty, tmp_path
 
 
 async def test_who_creates_a_service_that_crashes_is_told_and_waits_no_longer(run_command, cluster, autojump_clock):
-    """It waited for ever, and a script with it."""
     cluster.play = FakeCluster.run_services
     crash_after(cluster, 8)
     with trio.fail_after(20), pytest.raises(CommandFailed) as failed:
         await run_command("service create --name web -- ./app")
     assert str(failed.value) == "web is crashing: 3 restarts in 2 s: KeyError: 'DATABASE'; see: swarmtui logs web"
-    await run_command("service scale web=3")  # those ends are known
+    await run_command("service scale web=3")  # earlier crashes do not fail a later command
 
 
 async def test_up_fails_as_soon_as_what_is_not_restarted_has_failed(run_command, empty, tmp_path, autojump_clock):
-    """The others go on, and may take as long as they like."""
+    """`up` does not wait for the other services."""
     text = FILE + '[services.once]\ncommand = "migrate"\ndeploy.restart_policy.condition = "none"\n'
     (tmp_path / "cluster.toml").write_text(text)
 
@@ -164,12 +162,12 @@ async def test_up_fails_as_soon_as_what_is_not_restarted_has_failed(run_command,
 
 
 async def test_up_is_patient_while_something_moves(run_command, empty, tmp_path, autojump_clock):
-    """A large service, or a slow machine, took longer than the limit and was called ill."""
+    """The timeout counts from the last progress, so that a large service or a slow machine does not fail."""
     (tmp_path / "cluster.toml").write_text(FILE)
     steps = (TaskState.ASSIGNED, TaskState.PREPARING, TaskState.READY, TaskState.STARTING, TaskState.RUNNING)
 
     def play(cluster: FakeCluster) -> None:
-        """One step each eight seconds."""
+        """Advance the tasks by one state every eight seconds."""
         FakeCluster.run_services(cluster)
         state = steps[min(int(trio.current_time() / 8), len(steps) - 1)]
         for task in cluster.store.tasks():
@@ -200,7 +198,6 @@ async def test_a_service_that_no_node_fits_is_given_up(run_command, cluster, aut
 
 
 async def test_up_fails_for_a_port_that_another_program_has(run_command, empty, tmp_path, autojump_clock):
-    """It said that all is up, and whoever asked at the port got the stranger."""
     (tmp_path / "cluster.toml").write_text(FILE + 'ports = ["8080:auto"]\n')
     ports = (PublishedPort(8080, "web", 2, trouble="Address already in use; tried again every second"),)
     empty.after_connect = lambda cluster: setattr(cluster.host, "published", ports)
@@ -244,7 +241,7 @@ async def test_what_has_just_been_started_is_watched_for_a_moment(run_command, e
     (tmp_path / "cluster.toml").write_text(FILE)
     await run_command("up -d")
     began = trio.current_time()
-    assert began < 0.5  # all of it has run for minutes
+    assert began < 0.5  # the tasks have been running for minutes
     for task in empty.cluster.store.tasks():
         young = attrs.evolve(task, id=task.id.replace("x", "y"), status=attrs.evolve(task.status, timestamp=NOW))
         empty.cluster.write(Remove("task", task.id), Create(young))
@@ -266,7 +263,7 @@ async def test_up_that_gives_up_says_why_a_task_does_not_run(run_command, empty,
 
 
 async def test_only_services_of_the_file_fail_up(run_command, empty, tmp_path, autojump_clock):
-    """One that was taken out of the file and went on crashing failed every `up`."""
+    """A crashing service that was removed from the file is only reported."""
     (tmp_path / "cluster.toml").write_text(FILE + '[services.old]\ncommand = "x"\n')
     await run_command("up -d")
     (tmp_path / "cluster.toml").write_text(FILE)
@@ -333,11 +330,10 @@ async def test_tables_say_why_a_service_crashes(run_command, cluster, web):
     assert len((await run_command("service ls -q")).items) == 1
     (listing,) = (await run_command("ps web")).items
     assert {row.cells["Error"] for row in listing.rows} == {CRASHING.removeprefix("web is ")}
-    assert {row.values["Error"] for row in listing.rows} == {""}  # for scripts: each task's own
+    assert {row.values["Error"] for row in listing.rows} == {""}  # scripts get each task's own error
 
 
 async def test_ps_says_why_a_service_has_no_task(run_command, cluster):
-    """Its table was empty after a failure, as if there were no such service."""
     cluster.play = partial(
         FakeCluster.run_services_once, state=TaskState.FAILED, error="task: non-zero exit (1): taken"
     )
@@ -373,7 +369,7 @@ async def test_an_update_that_paused_is_said_with_both_ways_on(run_command, empt
 
 
 async def test_a_paused_forced_update_offers_no_rollback(run_command, cluster):
-    """That would go back behind a version that had completed."""
+    """A rollback would revert the earlier update, which had completed."""
     await run_command("service create -d --name web -- v1")
     await run_command("service update -d --args v2 web")
     update_status(cluster, UpdateState.COMPLETED, "update completed")
@@ -385,7 +381,7 @@ async def test_a_paused_forced_update_offers_no_rollback(run_command, cluster):
 
 
 async def test_a_paused_update_whose_tasks_are_not_restarted_names_logs_and_force(run_command, cluster):
-    """A plain `service update` starts nothing then."""
+    """A plain `service update` would start nothing."""
     cluster.play = partial(FakeCluster.run_services_once, state=TaskState.FAILED, error="task: non-zero exit (1)")
     await run_command("service create -d --name web --restart-condition none -- x")
     update_status(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
@@ -405,11 +401,11 @@ async def test_up_fails_where_the_new_version_did_and_the_one_before_runs_again(
     assert f"web: rollback completed: {FAILED}; see: swarmtui logs web" in texts(run_command.out)
     empty.after_connect = lambda cluster: None
     await trio.sleep(1)
-    await run_command("up -d")  # that was before
+    await run_command("up -d")  # an earlier rollback does not fail it
 
 
 async def test_what_a_health_check_found_well_is_up_at_once(run_command, cluster, autojump_clock):
-    """Without one a task has to run for a second first."""
+    """Without a health check, a task must run for a second first."""
     cluster.play = FakeCluster.run_services
     await run_command("service create --name plain -- ./app")
     assert trio.current_time() >= 1

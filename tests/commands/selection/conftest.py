@@ -1,4 +1,4 @@
-"""Clusters that exist only on disk, and the real command line up to the point where it would use one."""
+"""Fixtures that run the real CLI on cluster directories, up to the point where it would use a cluster."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from swarmtui.objects.manifest import Manifest
 
 
 class Used(BaseException):
-    """The command went on to use the cluster in this directory."""
+    """Raised when a command starts to use the cluster in this directory."""
 
 
 class IdleMachine(ThisMachine):
@@ -59,7 +59,7 @@ def write(path: Path, text: str) -> Path:
 
 
 def project(base: Path, service: str, name: str = "compose.yaml", more: str = "") -> Path:
-    """Writes a file with one service, and returns its directory."""
+    """Write a project file with one service, and return its directory."""
     texts = {"Procfile": f"{service}: serve\n", "cluster.toml": f"[services.{service}]\ncommand = 'serve'\n"}
     write(base / name, texts.get(name, f"{more}\nservices: {{{service}: {{command: serve}}}}\n"))
     return base
@@ -87,7 +87,7 @@ def make_cluster(base: Path, *files: str, is_noted: bool = True) -> Path:
 
 @pytest.fixture
 def shell(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Outcome]:
-    """`shell(directory, "down -v", VARIABLE="value")`; a directory of None stays where the test is."""
+    """Run a command, as in `shell(directory, "down -v", VARIABLE="value")`. None keeps the working directory."""
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     monkeypatch.setattr("swarmtui.commands.verbs.console._require_screen", lambda context: None)
     for name in [name for name in os.environ if name.startswith("COMPOSE_") or name == "SWARMTUI_CLUSTER"]:

@@ -1,4 +1,4 @@
-"""`COMPOSE_FILE`, in the shell and in `.env`: the files of a project that has others than compose.yaml."""
+"""`COMPOSE_FILE`, set in the shell or in `.env`, selects a project's files."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarmtui.commands.framework.output import Line
 
 @pytest.fixture
 def project(machine, tmp_path):
-    """Files that each have one service, of the same name."""
+    """Three Compose files, each with one service named after the file."""
     machine.cluster = None
     for name in ("compose", "dev", "compose.override"):
         (tmp_path / f"{name}.yaml").write_text(f"services: {{{name.replace('.', '-')}: {{command: x}}}}")
@@ -22,7 +22,6 @@ async def services(run_command, **changes) -> list[str]:
 
 
 async def test_the_files_are_those_of_compose_file(run_command, project):
-    """They were left out without a word: other services came up than with Compose."""
     assert await services(run_command) == ["compose", "compose-override"]
     (project / ".env").write_text("COMPOSE_FILE=compose.yaml:dev.yaml\n")
     assert await services(run_command) == ["compose", "dev"]

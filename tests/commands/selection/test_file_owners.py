@@ -1,4 +1,4 @@
-"""Which cluster.toml is believed: whoever wrote it runs commands as whoever says `up`."""
+"""Project files of other users are not trusted, because their commands would run as the user who runs `up`."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def nearest_file(start: Path) -> Path:
 
 @pytest.fixture
 def owners(monkeypatch: pytest.MonkeyPatch) -> dict[Path, int]:
-    """Files that are somebody else's. Only root may give files away, so the system's answer is played."""
+    """Fake the owners of the files in the returned dict, since only root may call chown."""
     found: dict[Path, int] = {}
     stat = Path.stat
 
@@ -41,7 +41,7 @@ def deep(tmp_path: Path) -> Path:
 
 
 def test_a_strangers_file_is_not_found_upward(tmp_path: Path, deep: Path, owners: dict[Path, int]) -> None:
-    """/tmp/cluster.toml was taken by every `up` below /tmp, root's too, and not even named."""
+    """Otherwise a planted /tmp/cluster.toml would be run by every `up` below /tmp."""
     path = tmp_path / "cluster.toml"
     assert nearest_file(deep) == path
     owners[path] = STRANGER
@@ -55,7 +55,7 @@ def test_a_strangers_file_is_not_found_upward(tmp_path: Path, deep: Path, owners
 
 
 def test_a_shared_project_is_believed_where_one_stands(tmp_path: Path, deep: Path, owners: dict[Path, int]) -> None:
-    """As root in a container that mounts it; but not where anybody may have put the file."""
+    """A container may mount another user's project, but a world-writable directory is never trusted."""
     owners[tmp_path / "cluster.toml"] = STRANGER
     assert nearest_file(tmp_path) == tmp_path / "cluster.toml"
     tmp_path.chmod(0o1777)
@@ -64,7 +64,7 @@ def test_a_shared_project_is_believed_where_one_stands(tmp_path: Path, deep: Pat
 
 
 def test_a_strangers_override_stands_above_no_file(tmp_path: Path, owners: dict[Path, int]) -> None:
-    """Where all may write, one could be put beside the project's own file."""
+    """In a world-writable directory, anyone could put an override beside the project's file."""
     path, override = tmp_path / "compose.yaml", tmp_path / "compose.override.yaml"
     for one in (path, override):
         one.touch()
@@ -72,7 +72,7 @@ def test_a_strangers_override_stands_above_no_file(tmp_path: Path, owners: dict[
     owners[override] = STRANGER
     with pytest.raises(CommandFailed, match="belongs to user 54321, and its commands would run as you"):
         with_override(path)
-    owners[path] = STRANGER  # who is believed already
+    owners[path] = STRANGER  # the main file's owner is already trusted
     assert with_override(path) == (path, override)
 
 

@@ -1,4 +1,4 @@
-"""Which project and cluster a command means, by directory, option and variable."""
+"""Selecting the project and cluster by directory, option and variable."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.commands.selection.conftest import make_cluster, project, write
 
 @pytest.fixture
 def means(shell):
-    """The services that `up` would start there, and the directory of the cluster that `down -v` would delete."""
+    """Return the services that `up` would start, and the directory whose cluster `down -v` would delete."""
 
     def ask(directory, options="", **variables):
         services = shell(directory, f"{options} config --services", **variables).out.split()

@@ -1,4 +1,4 @@
-"""Every command, run in a nested project, in an unusable one and in a deleted directory, does what its scope says."""
+"""Every command follows its scope in a nested project, with an untrusted cluster and in a deleted directory."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarmtui.commands.selection.scopes import SCOPES, Scope
 from swarmtui.interpreter.execution import reads_project
 from tests.commands.selection.conftest import project
 
-# Arguments where the word `db` will not do for each required one.
+# Arguments for the commands that do not accept `db` for every required parameter.
 ARGUMENTS = {
     "down": "-v",
     "run": "mock true",

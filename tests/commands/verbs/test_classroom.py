@@ -1,4 +1,4 @@
-"""`up` for a class: its timing, and one server for all."""
+"""`up` in a classroom: the slow timing profile, and many users on one server."""
 
 from __future__ import annotations
 

@@ -48,7 +48,7 @@ async def test_a_terminal_gets_the_console_though_a_service_does_not_come_up(mac
     assert parsed.command is not None
     await parsed.command.run(context, parsed.arguments)
     assert context.follow_up == OpenConsole(tmp_path / ".swarmtui", watch=False)
-    assert trio.current_time() == began  # the console is not kept waiting
+    assert trio.current_time() == began  # the console opens without waiting
     await context.follow_up.rest_of_up.run()
     await context.follow_up.rest_of_up.finish(context, parsed.arguments)
     assert trio.current_time() - began < 10
@@ -64,7 +64,6 @@ async def test_console_needs_a_terminal_and_a_running_cluster(run_command, machi
 
 
 async def test_a_terminal_that_cannot_draw_gets_no_console(machine, tmp_path, autojump_clock):
-    """Its size is never what the console is told, which redrew without end and answered to no key."""
     machine.cluster = None
     (tmp_path / "cluster.toml").write_text(FILE)
     place = Place(None, tmp_path, {"TERM": "dumb"}, is_terminal=True)

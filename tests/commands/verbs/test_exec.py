@@ -1,4 +1,4 @@
-"""`exec` and `attach`: which task is meant, and what the program beside it finds."""
+"""`exec` and `attach`: choosing the task, the program's environment, and exit codes."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ async def never(*arguments, **options) -> None:
 
 @pytest.fixture
 async def web(run_command, cluster, machine, monkeypatch) -> list[tuple[object, ...]]:
-    """Two tasks of `web`; what is started, or connected to."""
+    """Create two tasks of `web`, and return a list that records each program run and each attach."""
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web --replicas 2 -- sleep 1")
     cluster.answers[EnterTask] = TaskSurroundings((b"PORT=8001", b"A=1=2"), b"/srv", "/run/attach", True, True)

@@ -1,4 +1,4 @@
-"""Breaking and healing, in words: which order reaches whom."""
+"""The fault commands send the right requests to the host process and the nodes."""
 
 from __future__ import annotations
 
@@ -75,14 +75,13 @@ async def test_several_go_on_after_a_failure(run_command, cluster):
 
 @pytest.mark.parametrize("action", ["start", "restart"])
 async def test_a_node_that_ends_in_its_first_moments_was_not_started(run_command, cluster, action):
-    """Its name was printed as that of any other, and why it ended stood in the host's log."""
     cluster.host.ends = {"n2": (Power.REFUSED, "its log is damaged; join anew")}
     with pytest.raises(CommandFailed, match=r"^n2 is refused: its log is damaged; join anew$"):
         await run_command(f"{action} n2")
 
 
 async def test_a_node_that_reads_a_long_log_is_not_waited_for_to_its_end(run_command, cluster, autojump_clock):
-    cluster.host.ends = {"n2": (Power.PAUSED, "")}  # as silent as one that reads
+    cluster.host.ends = {"n2": (Power.PAUSED, "")}  # unresponsive, like a node that replays its log
     assert (await run_command("start n2")).items == [Line("n2")]
 
 
@@ -130,13 +129,12 @@ async def test_start_of_tasks_is_the_managers_business(run_command, cluster, web
     cluster.add_task(dead)
     with pytest.raises(CommandFailed, match="exited replicas with: swarmtui start web"):
         await run_command("start web.9")
-    await run_command("kill web.9")  # what is over is over: done
+    await run_command("kill web.9")  # killing a finished task succeeds
     with pytest.raises(CommandFailed, match="is not running"):
         await run_command("pause web.9")
 
 
 async def test_a_stopped_service_stays_so_until_it_is_started(run_command, cluster, web):
-    """Its tasks were signalled, and the managers brought them back."""
     await run_command("stop web")
     assert cluster.asked == []
     assert cluster.host.orders == []
@@ -155,7 +153,7 @@ async def test_a_stopped_service_stays_so_until_it_is_started(run_command, clust
     assert started.mode.replicas == 4
     assert len(cluster.store.tasks(service_id=web.id)) == 4
     before = cluster.store.index
-    await run_command("start web")  # it runs: done
+    await run_command("start web")  # already running, so nothing is written
     assert cluster.store.index == before
 
 
@@ -257,7 +255,7 @@ async def test_heal_and_undo(run_command, cluster):
 
 
 async def test_transfer_of_leadership(run_command, cluster):
-    assert (await run_command("raft transfer n1")).items == [Line("n1")]  # it leads already
+    assert (await run_command("raft transfer n1")).items == [Line("n1")]  # already the leader
     await run_command("raft transfer n3")
     assert cluster.asked == [("n1", TransferLeadership(cluster.manifest.nodes[2].id))]
     cluster.answers[TransferLeadership] = Done(refused="n2 is too far behind")
@@ -280,7 +278,6 @@ async def test_a_transfer_to_whoever_is_best_says_who_leads_now(run_command, clu
 
 
 async def test_a_task_that_is_not_healthy_yet_can_be_killed(run_command, cluster, web):
-    """It has a process, which may be what is wrong."""
     for task in cluster.store.tasks(service_id=web.id):
         starting = attrs.evolve(
             task, id=task.id.replace("x", "y"), status=attrs.evolve(task.status, state=TaskState.STARTING)

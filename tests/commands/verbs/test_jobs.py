@@ -1,4 +1,4 @@
-"""Services that end: how it is told that their work is done."""
+"""Jobs and other services that run to completion."""
 
 from __future__ import annotations
 

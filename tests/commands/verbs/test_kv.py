@@ -1,4 +1,4 @@
-"""The key-value store: bytes in, bytes out, versions, and compare-and-swap."""
+"""The `kv` commands: binary values, versions and compare-and-swap."""
 
 from __future__ import annotations
 

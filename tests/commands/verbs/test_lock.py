@@ -1,4 +1,4 @@
-"""`lock NAME -- COMMAND…`: what the command is given, and what comes of its end."""
+"""`lock NAME -- COMMAND…`: its options, the command's environment, and the exit code."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from swarmtui.interpreter.grammar import UsageProblem
 
 @pytest.fixture
 def locks(cluster, machine, monkeypatch):
-    """What the lock was asked for and what was run, in order; `code` is what the program ends with."""
+    """Record lock operations and programs in `order`. Set `code` to choose the program's exit code."""
     seen = SimpleNamespace(order=[], code=0)
 
     @asynccontextmanager

@@ -1,4 +1,4 @@
-"""`node promote | demote | rm`, `swarm join | leave`: docker's words, and every refusal with the command that does it."""
+"""`node promote | demote | rm` and `swarm join | leave`: Docker's messages, and the advice in each refusal."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ ARITHMETIC = "after this change 2 voters decide, 2 of them are needed, and n1 he
 
 @pytest.fixture
 def kept(cluster: FakeCluster) -> FakeCluster:
-    """A cluster whose leader does what is wanted at once."""
+    """A cluster whose leader applies role changes at once."""
     cluster.play = FakeCluster.keep_roles
     return cluster
 

@@ -1,4 +1,4 @@
-"""Nodes: docker's list, inspection, labels and availability; `status`; `ps`."""
+"""The `node` commands, `status` and `ps`."""
 
 from __future__ import annotations
 
@@ -167,7 +167,7 @@ async def test_status_answers_the_three_questions_first(run_command, cluster):
         "dev: HEALTHY, leader n1, term 7",
         "3 of 3 managers reachable, 2 needed: 1 may fail",
     ]
-    assert max(len(line) for line in document.text.splitlines()) <= 79  # one row a node on 80 columns
+    assert max(len(line) for line in document.text.splitlines()) <= 79  # fits an 80-column terminal
     assert set(document.value) == {
         "cluster",
         "name",
@@ -198,7 +198,7 @@ async def test_status_in_trouble(run_command, cluster, states, leader, words):
 
 
 async def test_what_nobody_knows_is_not_said_as_if_sure(run_command, cluster):
-    """On a busy machine silence was taken for a lost quorum, and restarts were advised."""
+    """On a busy machine, slow responses must not be reported as a lost quorum."""
     plain = cluster.status
 
     async def status():

@@ -1,4 +1,4 @@
-"""`service rebalance` and `drain --order start-first`: what they write, refuse and say where no leader moves anything."""
+"""`service rebalance` and `drain --order start-first`, on a cluster whose leader never moves a task."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`run`: a program with what a service's tasks find around them."""
+"""`run` starts a program in the environment of a service's tasks."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ profiles = ["debug"]
 
 @pytest.fixture
 def said(run_command, machine: FakeMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Where the programs of a project without a cluster write; they are started for real."""
+    """Run real programs in a project without a cluster, and return the file that they write."""
     real = ThisMachine()
     monkeypatch.setattr(machine, "one_off", real.one_off, raising=False)
     monkeypatch.setattr(machine, "run_program", real.run_program, raising=False)
@@ -48,7 +48,7 @@ async def test_the_project_alone_is_enough(run_command, said, tmp_path):
     describe(tmp_path, port)
     (tmp_path / ".env").write_text("BESIDE=file\n")
     out = await run_command("run web")
-    assert out.items == []  # nothing of its own
+    assert out.items == []  # swarmtui itself prints nothing
     assert said.read_text() == f"green {port} {said.parent}\n"
     await run_command("""run web -- sh -c 'echo $SHELL_SAYS $BESIDE $COLOR "{{.Task.Slot}}" > said'""")
     assert said.read_text() == "hello file green {{.Task.Slot}}\n"

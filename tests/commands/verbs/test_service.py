@@ -1,4 +1,4 @@
-"""Services through the verbs of docker, against a cluster in one process."""
+"""The `service` commands, against the fake cluster."""
 
 from __future__ import annotations
 
@@ -122,13 +122,13 @@ async def test_variables_come_from_files_and_from_whoever_orders_as_in_docker(ru
     assert "--env-file half.env: line 1: PASS refers to a variable that is not set" in out.items[0].text
     with pytest.raises(CommandFailed, match=r"^cannot read --env-file none.env: No such file or directory$"):
         await run_command("service create -d --name b --env-file none.env -- sleep 100")
-    (tmp_path / "some.env").write_text("A={{name}}")  # of a program that has templates of its own
+    (tmp_path / "some.env").write_text("A={{name}}")  # the program's own template syntax
     await run_command("service create -d --name b --env-file some.env -- sleep 100")
     assert the_service(cluster, "b").spec.task_template.container_spec.env == ('A={{"{{"}}name}}',)
 
 
 async def test_a_program_that_listens_on_its_published_port_itself_is_not_scaled(run_command):
-    """The new tasks could never start, and `scale` waited for them for ever."""
+    """The new tasks could never start, so `scale` would wait forever."""
     await run_command("service create -d --name own -p 8000:8000 -- serve")
     for line in ("service scale own=2", "service update --replicas 2 own"):
         with pytest.raises(
@@ -261,7 +261,7 @@ async def test_inspect_prints_the_engines_shape(run_command, cluster):
 
 
 async def test_inspect_shows_the_clusters_restart_delay_where_a_service_sets_none(run_command, cluster):
-    """As docker, which asks for insertDefaults=true."""
+    """Docker's CLI requests insertDefaults=true."""
     settings = cluster.store.all(Cluster)[0]
     cluster.write(Update(attrs.evolve(settings, restart_delay_s=5.0), version=settings.version))
     await run_command("service create -d --name web -- sleep 1")
@@ -337,7 +337,7 @@ async def test_ports_are_added_replaced_and_removed(run_command, cluster):
 
 
 def meanwhile(cluster, run_command, line: str) -> None:
-    """Somebody orders this once the next order has read what there is."""
+    """Run `line` right after the next read, to simulate a concurrent change."""
     plain = cluster.records
 
     async def late(*tables, **how):
@@ -422,7 +422,7 @@ def test_failures_are_items_of_their_own():
 
 
 async def test_a_change_that_changes_nothing_is_refused_without_a_quorum_too(run_command, cluster):
-    """It waited for ever: there was nothing to write, and nothing old counts as converged."""
+    """Otherwise the command would wait forever, because stale state never counts as converged."""
     await run_command("service create -d --name web --replicas 2 -- sleep 1")
     cluster.stale = True
     for line in ("service scale web=2", "service update --replicas 2 web", "activate n1"):

@@ -19,7 +19,7 @@ BOTH = DB + "  web: {command: serve, depends_on: [db], ports: ['8000:auto']}\n"
 @pytest.fixture
 def deploy(run_command, cluster, tmp_path):
     cluster.play = FakeCluster.run_services
-    cluster.connections = cluster  # where `Values` finds the key for secrets
+    cluster.connections = cluster  # `Values` reads the secrets key from here
     cluster.secrets, cluster.configs = Values(cluster, Secret), Values(cluster, Config)
     (tmp_path / "app").mkdir()
 

@@ -1,4 +1,4 @@
-"""`stats`: figures of running tasks under docker's names."""
+"""`stats` shows the resource usage of running tasks under Docker's field names."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ MIB = 1024 * 1024
 
 @pytest.fixture
 async def used(run_command, cluster, machine, monkeypatch):
-    """Two tasks of `web` and one of `api`, each of which uses a quarter of a processor."""
+    """Two tasks of `web` and one of `api`, each using a quarter of a CPU."""
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web --replicas 2 --limit-memory 64m -- sleep 1")
     await run_command("service create -d --name api -- sleep 1")

@@ -1,4 +1,4 @@
-"""Logs, events, the raft log: what is gathered from nodes."""
+"""The commands that read from nodes directly: `logs`, `events` and `raft`."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ async def test_logs_of_a_stack_are_those_of_its_services(run_command, talking):
         task = next(task for task in talking.store.all(Task) if task.service_name == name)
         talking.outputs[task.id] = (OutputLine(NOW, "stdout", name),)
     assert sorted(item.text for item in (await run_command("logs --raw shop")).items) == ["shop_api", "shop_db"]
-    assert len((await run_command("logs web")).items) == 6  # the service of that name
+    assert len((await run_command("logs web")).items) == 6  # the service takes precedence over the stack
     assert [item.text for item in (await run_command("logs --raw stack/web")).items] == ["web_api"]
     with pytest.raises(CommandFailed, match="no such stack: shops"):
         await run_command("logs stack/shops")
@@ -107,7 +107,7 @@ async def test_a_line_is_given_as_it_was_written_where_that_is_no_text(run_comma
 
 
 async def test_lines_end_where_asked(run_command, talking):
-    """As docker's logs; the last lines are then the last before that end."""
+    """As in Docker, --tail counts back from --until."""
     for words, told in (
         ("--until 55s", ["line 0 of 1"]),
         ("--since 55s --until 45s", ["line 1 of 1"]),
@@ -136,16 +136,15 @@ async def test_what_is_in_front_of_a_line_is_as_long_as_asked(run_command, talki
 
 
 async def test_logs_begin_with_the_last_start_of_the_cluster(run_command, talking):
-    """`up --foreground` and `logs --tail 2` showed the lines of former runs first."""
     first = next(task for task in talking.store.all(Task) if task.slot == 1)
     talking.write(Update(attrs.evolve(first, status=ended(first, at=NOW - 39.5)), version=first.version))
-    talking.host.started_at = NOW - 38.5  # the last line of web.2 was written since
+    talking.host.started_at = NOW - 38.5  # only web.2's last line is newer
     assert [item.text for item in (await run_command("logs --raw")).items] == ["line 2 of 2"]
     assert [item.text for item in (await run_command("logs --raw web")).items] == ["line 2 of 2"]
     assert len((await run_command("logs --all")).items) == 6
     assert len((await run_command("logs --since 10m")).items) == 6
     assert len((await run_command("service logs web")).items) == 6
-    assert len((await run_command("logs web.1")).items) == 3  # it is named itself
+    assert len((await run_command("logs web.1")).items) == 3  # a named slot shows all its output
     talking.host.started_at = NOW - 5
     (note,) = (await run_command("logs")).items
     assert note == Note("no output since the cluster started; for earlier output, use: logs --all")
@@ -227,7 +226,7 @@ async def test_an_event_is_one_line_whatever_the_task_of_which_it_tells_wrote(ru
 
 
 async def test_events_end_where_asked(run_command, cluster):
-    """As docker's: with --until alone they begin with what is still known."""
+    """As in Docker, --until alone starts at the oldest retained event."""
     cluster.recent = [Event(NOW - age, "n1", age, "raft", f"{age} s ago") for age in (100, 50, 10)]
     for words, told in (
         ("--since 60s --until 30s", ["50 s ago"]),
@@ -290,7 +289,7 @@ async def test_raft_snapshot(run_command, cluster):
 
 @pytest.fixture
 def saved(cluster, monkeypatch) -> list[dict]:
-    """What backups were asked for; n2 gives one of index 412 to each."""
+    """Record backup requests, and answer each with a backup of index 412 from n2."""
     asked: list[dict] = []
 
     async def save(path: Path, **how):
@@ -330,7 +329,7 @@ async def test_a_stale_state_says_what_it_is_not(run_command, saved):
 async def test_a_stale_state_says_what_force_new_cluster_would_keep_of_the_same_log(
     run_command, cluster, saved, monkeypatch, last, says
 ):
-    """A leader that is lost may have acknowledged entries that this manager holds and was never told to apply."""
+    """A lost leader may have acknowledged entries that this manager holds but has not applied."""
     plain = cluster._report
     monkeypatch.setattr(cluster, "_report", lambda name: attrs.evolve(plain(name), last=last, applied=412))
     _, note = (await run_command("raft snapshot save --stale b.swarm")).items

@@ -1,4 +1,4 @@
-"""`swarm init --force-new-cluster`: refused while a quorum is there or can come back; else shown first, then asked."""
+"""`swarm init --force-new-cluster`: choosing the survivor, the refusals, the preview and the confirmation."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def test_an_older_copy_is_better_than_nothing() -> None:
 
 
 class Lone(FakeCluster):
-    """Three voters until it is begun anew, then one."""
+    """A cluster whose number of voters drops from three to one on recovery."""
 
     voters = 3
 
@@ -116,7 +116,7 @@ class Lone(FakeCluster):
 
 
 class Recovering(FakeMachine):
-    """Two of three managers are lost; n1 runs."""
+    """A machine that reports the given `surveys` and records each recovery in `begun`."""
 
     surveys: tuple[Survey, ...] = ()
     begun: tuple[str, ...] = ()
@@ -176,7 +176,7 @@ async def test_a_quorum_is_never_overruled(run_command: RunCommand, machine: Rec
 async def test_managers_that_were_promoted_again_can_come_back_too(
     run_command: RunCommand, machine: Recovering
 ) -> None:
-    """Each is another member then; the one that runs speaks of nodes."""
+    """A manager that was promoted again has a new member ID, while a running manager reports node IDs."""
     n1, *lost = machine.surveys
     back = [attrs.evolve(one, id=f"{one.id}.1", condition=Condition.INTACT, text="") for one in lost]
     machine.surveys = (n1, *back)

@@ -1,4 +1,4 @@
-"""`service update` and `service rollback`: the policies of updates, and what becomes of one while somebody waits for it."""
+"""`service update` and `service rollback`: the update policies, and waiting for the result."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ async def test_rollback_goes_with_nothing_that_changes_the_spec(run_command):
 
 
 async def test_a_rollback_is_of_the_spec_that_was_seen(run_command, cluster):
-    """Somebody changes the service between its reading and writing: what would come back is not what was meant."""
+    """After a concurrent change, the rollback would restore a spec that the user did not mean."""
     await run_command("service create -d --name web -- x")
     await run_command("service update -d --env-add A=1 web")
     found = web(cluster)
