@@ -103,14 +103,14 @@ class Changes:
     orphans: tuple[str, ...] = ()
 
 
-def labelled(spec: ServiceSpec) -> ServiceSpec:
+def with_digest_label(spec: ServiceSpec) -> ServiceSpec:
     """Return the file's spec with a label that holds its digest."""
     return _with_digest_of(spec, spec)
 
 
 def is_applied(file: ServiceSpec, stored: ServiceSpec) -> bool:
     """Whether the stored spec was written from this version of the file. It may have been changed by hand since."""
-    return stored.labels.get(FILE_LABEL) == labelled(file).labels[FILE_LABEL]
+    return stored.labels.get(FILE_LABEL) == with_digest_label(file).labels[FILE_LABEL]
 
 
 def _with_digest_of(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
@@ -130,7 +130,7 @@ def _last_applied_spec(service: Service, file: ServiceSpec) -> ServiceSpec:
     """Return the spec that the file had when it was last applied. For a service without `file_spec`, reconstruct it."""
     if service.file_spec is not None:
         return service.file_spec
-    if service.spec.labels.get(FILE_LABEL) == labelled(file).labels[FILE_LABEL]:
+    if service.spec.labels.get(FILE_LABEL) == with_digest_label(file).labels[FILE_LABEL]:
         return file
     count = service.spec.labels.get(COUNT_LABEL)
     template = attrs.evolve(service.spec.task_template, force_update=0)
@@ -216,7 +216,7 @@ def plan_changes(
         # New services come first, unless the old tasks of a changed dependency would satisfy their `depends_on`.
         new = update if {one.service for one in file.depends_on} & {one.file.name for one in update} else create
         if service is None:
-            new.append(Change(labelled(file), file))
+            new.append(Change(with_digest_label(file), file))
         elif (owner := stack_of(service.spec.labels)) != stack_of(file.labels):
             refused.append(
                 f"{name}: a service with that name already exists and "

@@ -57,9 +57,11 @@ def _record_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed
     is_whole = file is not None and bool(plan.paths) and not running and not plan.is_restore
     leave_out(plan.directory, others, (*plan.services, *others) if is_whole else None)
     if is_whole and existed:
-        from swarmtui.commands.deploy.apply_file import labelled  # slow to import, and a new cluster does not need it
+        from swarmtui.commands.deploy.apply_file import (
+            with_digest_label,  # slow to import, and a new cluster does not need it
+        )
 
-        expect_digests(plan.directory, [labelled(spec).labels[FILE_LABEL] for spec in plan.services.values()])
+        expect_digests(plan.directory, [with_digest_label(spec).labels[FILE_LABEL] for spec in plan.services.values()])
     else:
         expect_digests(plan.directory, None)
 

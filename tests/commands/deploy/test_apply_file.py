@@ -5,7 +5,13 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.deploy.apply_file import COUNT_LABEL, FILE_LABEL, differing_nodes, labelled, plan_changes
+from swarmtui.commands.deploy.apply_file import (
+    COUNT_LABEL,
+    FILE_LABEL,
+    differing_nodes,
+    plan_changes,
+    with_digest_label,
+)
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
@@ -42,7 +48,7 @@ def test_the_file_digest_of_the_first_release_is_unchanged() -> None:
     text = '[services.web]\ncommand = ["sleep", "1"]\nports = ["8080:auto"]\n'
     spec = parse_cluster_file(text, environment={}, name="x").services["web"]
     assert spec.task_template.container_spec.image == "sleep:fd347df"
-    assert labelled(spec).labels[FILE_LABEL] == "a84afee3b75d"
+    assert with_digest_label(spec).labels[FILE_LABEL] == "a84afee3b75d"
 
 
 def test_a_new_replica_count_keeps_tasks_that_were_restarted_manually() -> None:
@@ -52,7 +58,7 @@ def test_a_new_replica_count_keeps_tasks_that_were_restarted_manually() -> None:
         text = f'[services.web]\ncommand = "app"\nscale = {count}\n'
         return parse_cluster_file(text, environment={}, name="x").services["web"]
 
-    before = labelled(of_file(2))
+    before = with_digest_label(of_file(2))
     forced = attrs.evolve(before, task_template=attrs.evolve(before.task_template, force_update=3))
     (change,) = plan_changes({"web": of_file(3)}, [Service(id="1", spec=forced)]).write
     assert (change.wanted.mode, change.wanted.task_template) == (ReplicatedMode(3), forced.task_template)
@@ -70,21 +76,21 @@ def test_services_are_written_after_their_dependencies() -> None:
 
 def test_up_restarts_a_service_that_has_exited_for_good() -> None:
     spec = parse_cluster_file('[services.once]\ncommand = "x"\n', environment={}, name="x").services["once"]
-    existing = [Service(id="1", spec=labelled(spec), file_spec=spec)]
+    existing = [Service(id="1", spec=with_digest_label(spec), file_spec=spec)]
     assert plan_changes({"once": spec}, existing).write == ()
     (change,) = plan_changes({"once": spec}, existing, ended={"once": ()}).write
     assert (str(change), change.wanted.task_template.force_update) == ("started once", 1)
 
 
 def test_unselected_services_are_not_orphans() -> None:
-    existing = [Service(id=name, spec=labelled(ServiceSpec(name))) for name in ("web", "tools", "old")]
+    existing = [Service(id=name, spec=with_digest_label(ServiceSpec(name))) for name in ("web", "tools", "old")]
     assert plan_changes({"web": ServiceSpec("web")}, existing, others=("tools",)).orphans == ("old",)
 
 
 def test_a_service_without_file_spec_gets_one_and_keeps_its_spec() -> None:
     """The spec stays the same, so nothing is reported and no task is replaced."""
     spec = parse_cluster_file('[services.web]\ncommand = "x"\n', environment={}, name="x").services["web"]
-    old = attrs.evolve(labelled(spec), labels={**labelled(spec).labels, COUNT_LABEL: "1"})
+    old = attrs.evolve(with_digest_label(spec), labels={**with_digest_label(spec).labels, COUNT_LABEL: "1"})
     scaled = Service(id="1", spec=attrs.evolve(old, mode=ReplicatedMode(4)), version=7)
     (change,) = plan_changes({"web": spec}, [scaled]).write
     assert change.keeps_spec
@@ -101,5 +107,5 @@ def test_a_new_service_is_written_after_the_changed_one_that_it_depends_on() -> 
     old, new = (
         parse_cluster_file(one, environment={}, name="x").services for one in (text, text.replace("old", "new"))
     )
-    existing = Service(id="1", spec=labelled(old["migrate"]), file_spec=old["migrate"])
+    existing = Service(id="1", spec=with_digest_label(old["migrate"]), file_spec=old["migrate"])
     assert [str(change) for change in plan_changes(new, [existing]).write] == ["updated migrate", "created web"]

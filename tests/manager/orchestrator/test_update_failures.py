@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.deploy.apply_file import Change, labelled, plan_change
+from swarmtui.commands.deploy.apply_file import Change, plan_change, with_digest_label
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service
@@ -249,11 +249,11 @@ def test_two_quick_changes_still_roll_back_to_the_running_version(cluster: MiniC
 def test_what_was_rolled_back_does_not_count_as_changed_by_hand(cluster: MiniCluster, by_file: bool) -> None:
     """Otherwise the next `up` would keep the old command."""
     old, bad = (make_spec("web", 3, args=(version,), update=ROLL_BACK) for version in ("old", "bad"))
-    cluster.apply(Change(labelled(old), old).operation)
+    cluster.apply(Change(with_digest_label(old), old).operation)
     cluster.run(1.0)
     cluster.programs["web bad"] = Program(ends=0.5, code=1)
     (service,) = cluster.store.all(Service)
-    by_hand = Update(respecified(service, labelled(bad)), version=service.version)
+    by_hand = Update(respecified(service, with_digest_label(bad)), version=service.version)
     cluster.apply(plan_change(service, bad).operation if by_file else by_hand)
     cluster.run(20.0)
     (service,) = cluster.store.all(Service)
