@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import zlib
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
@@ -34,17 +34,11 @@ from swarmtui.objects.specs import (
 from swarmtui.objects.states import MountType, PublishMode, Runtime
 from tests.agent.fakes import NODE, make_task
 from tests.agent.helpers import until
-from tests.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
+from tests.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.container_registry import own_registry
 from tests.objects.project_files import project
 
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
-
-
-@pytest.fixture(scope="module")
-def engine() -> Iterator[OwnEngine]:
-    with own_engine() as engine:
-        yield engine
 
 
 class Told:
