@@ -34,7 +34,7 @@ from swarmtui.host.faults import FaultTable
 from swarmtui.host.feed import Feed
 from swarmtui.host.forking.spawning import ForkServer, Spawn
 from swarmtui.host.journal import HostJournal
-from swarmtui.host.leftovers import kill_leftovers, read_processes, write_processes
+from swarmtui.host.leftovers import end_leftovers, read_processes, write_processes
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
@@ -213,7 +213,7 @@ class Host:
 
     async def _kill_leftovers(self) -> None:
         ran = read_processes(self.layout).values()
-        await kill_leftovers(ran, self.manifest.id, self._emit)
+        await end_leftovers(ran, self.manifest.id, self._emit)
         self._bridge.clear_files()
 
     async def _start_all(self) -> None:

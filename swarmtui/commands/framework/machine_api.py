@@ -77,7 +77,7 @@ class Machine(Protocol):
         """Shut down a host process that does not respond."""
         ...
 
-    async def kill_leftovers(self, directory: Path) -> Sequence[str]:
+    async def end_leftovers(self, directory: Path) -> Sequence[str]:
         """Terminate the processes that outlived their host, and return a description of each."""
         ...
 

@@ -56,9 +56,9 @@ async def run_down(context: Context, arguments: Arguments) -> None:
             await before_shutdown(context, arguments, directory)
         await shut_down(context, directory, name, with_progress=True)
     elif forget_last_run(directory):
-        await machine.kill_leftovers(directory)
+        await machine.end_leftovers(directory)
         context.out.show(Line(f"{name} is down"))
-    elif await machine.kill_leftovers(directory):
+    elif await machine.end_leftovers(directory):
         context.out.show(Line(f"{name} is down; its host had already exited"))
     else:
         context.out.show(Note(f"{name} is not running"))
