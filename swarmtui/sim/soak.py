@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import multiprocessing
 import os
 import queue
@@ -19,7 +18,6 @@ from swarmtui.sim.scenarios import ATTESTED_FROM
 REPORT_EVERY_S = 10.0
 POLL_INTERVAL_S = 0.5
 FRESH_SEEDS = 10**9  # size of the range of new seeds, which starts at `ATTESTED_FROM`
-GARBAGE_OBJECTS = 50_000  # allocations between collections; a run creates few reference cycles
 
 Log = Callable[[str], None]
 
@@ -108,8 +106,6 @@ def _collect_result(results: Queue[SeedResult], report: Report, log: Log) -> Non
 
 
 def _run_worker(seed: int, end: int | None, stride: int, seconds: float, results: Queue[SeedResult]) -> None:
-    gc.freeze()
-    gc.set_threshold(GARBAGE_OBJECTS)
     ends_at = time.monotonic() + seconds
     parent = multiprocessing.parent_process()
     assert parent is not None
