@@ -12,7 +12,7 @@ import pytest
 import trio
 
 from swarmtui.agent.containers import lifecycle as container_workload
-from swarmtui.commands.machine.force_down import kill_leftovers
+from swarmtui.commands.machine.force_down import clean_up_after_host
 from swarmtui.engine.address import NoEngine, find_engine, unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.image_pull import PullProgress
@@ -197,14 +197,14 @@ async def test_down_removes_the_containers_that_a_killed_host_left(tmp_path: Pat
     async with fake_engine(tmp_path) as (fake, address):
         (node / "engine").write_text(address)
         fake.answers["GET /containers/json"] = said([{"Id": "c1"}])
-        assert "containers may be left" in (await kill_leftovers(tmp_path / ".swarmtui", "x"))[0]
+        assert "containers may be left" in (await clean_up_after_host(tmp_path / ".swarmtui", "x"))[0]
         fake.answers |= {"DELETE /containers/c1": Answer(204), "DELETE /networks/w1": Answer(204)}
         fake.answers["GET /networks"] = said([{"Id": "w1"}])
-        found = await kill_leftovers(tmp_path / ".swarmtui", "x")
+        found = await clean_up_after_host(tmp_path / ".swarmtui", "x")
         assert found == ["removed 1 container left by earlier tasks"]
         assert fake.asked[-1] == "DELETE /networks/w1"
         count = len(fake.asked)
-        assert list(await kill_leftovers(tmp_path / ".swarmtui", "x")) == []
+        assert list(await clean_up_after_host(tmp_path / ".swarmtui", "x")) == []
         assert len(fake.asked) == count
 
 

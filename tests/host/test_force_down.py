@@ -9,7 +9,7 @@ import subprocess
 import pytest
 import trio
 
-from swarmtui.commands.machine.force_down import kill_leftovers, signal_shutdown, wake_host
+from swarmtui.commands.machine.force_down import clean_up_after_host, signal_shutdown, wake_host
 from swarmtui.commands.machine.start_host import HostFailed, wait_gone
 from swarmtui.datadir.host_info import is_held, running_host
 from swarmtui.wire.host_calls import PowerNode, ShutDown
@@ -25,7 +25,7 @@ async def test_a_suspended_host_is_resumed_and_shut_down(machine: Machine) -> No
     assert await machine.command(ShutDown()) == "test is down"
     assert await wait_gone(machine.layout.directory, LIMIT_S)
     assert await wake_host(machine.layout.directory) is None
-    assert await kill_leftovers(machine.layout.directory, machine.manifest.id) == []
+    assert await clean_up_after_host(machine.layout.directory, machine.manifest.id) == []
 
 
 async def test_a_host_that_is_starting_or_lost_its_host_json_is_awaited(machine: Machine) -> None:
@@ -49,11 +49,11 @@ async def test_processes_left_by_a_dead_host_are_killed(machine: Machine) -> Non
     pids = [node.pid for node in (await machine.report()).nodes]
     directory = machine.layout.directory
     with pytest.raises(HostFailed, match="is still starting"):
-        await kill_leftovers(directory, machine.manifest.id)
+        await clean_up_after_host(directory, machine.manifest.id)
     os.kill(info.pid, signal.SIGKILL)
     await until(lambda: not is_held(directory), "the host is dead")
     assert await wake_host(directory) is None
     with trio.fail_after(LIMIT_S):
-        assert await kill_leftovers(directory, machine.manifest.id)
+        assert await clean_up_after_host(directory, machine.manifest.id)
     assert not any(alive(pid) for pid in pids)
     assert not marked(machine.manifest.id)

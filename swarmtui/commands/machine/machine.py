@@ -159,12 +159,12 @@ class ThisMachine:
         if info is not None:
             signal_shutdown(info)
 
-    async def end_leftovers(self, directory: Path) -> Sequence[str]:
-        from swarmtui.commands.machine.force_down import kill_leftovers
+    async def kill_leftovers(self, directory: Path) -> Sequence[str]:
+        from swarmtui.commands.machine.force_down import clean_up_after_host
         from swarmtui.commands.machine.start_host import HostFailed
 
         try:
-            return await kill_leftovers(directory, self.manifest(directory).id)
+            return await clean_up_after_host(directory, self.manifest(directory).id)
         except HostFailed as error:
             raise CommandFailed(str(error)) from None
         except PermissionError:
