@@ -19,7 +19,7 @@ from swarmtui.objects.specs import PortConfig
         ("published=8080", PortConfig(8080, 0)),
     ],
 )
-async def test_a_port_in_dockers_long_form(run_command, cluster, words, port):
+async def test_publish_accepts_dockers_long_form(run_command, cluster, words, port):
     await run_command(f"service create -d --name web -p {words} -- sleep 100")
     service = cluster.store.by_name(Service, "web")
     assert service is not None
@@ -36,12 +36,12 @@ async def test_a_port_in_dockers_long_form(run_command, cluster, words, port):
         ("published=99999,target=80", "invalid port"),
     ],
 )
-def test_a_bad_port_in_dockers_long_form(words, sentence):
+def test_an_invalid_long_form_port_is_refused(words, sentence):
     with pytest.raises(UsageProblem, match=re.escape(sentence)):
         parse(split_line(f"service create --name web -p {words} -- sleep 100"))
 
 
 @pytest.mark.parametrize("text", ["0:auto", "0:80", "127.0.0.1::80", "127.0.0.1:0:auto", "target=80,published=0"])
-def test_an_option_cannot_leave_the_published_port_open(text: str) -> None:
+def test_publish_requires_a_published_port_number(text: str) -> None:
     with pytest.raises(UsageProblem, match="a free port is chosen only for a project's file; give a port"):
         parse(split_line(f"service create -p {text} -- sleep 1"))

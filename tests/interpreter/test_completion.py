@@ -83,11 +83,11 @@ def offered(line: str, cluster: str = "") -> list[str]:
         ("nonsense --", []),
     ],
 )
-def test_what_may_follow(line: str, words: list[str]) -> None:
+def test_a_partial_line_gets_the_expected_completions(line: str, words: list[str]) -> None:
     assert offered(line) == words
 
 
-def test_names_are_those_of_the_cluster_that_the_line_chooses() -> None:
+def test_names_come_from_the_cluster_selected_on_the_line() -> None:
     assert offered("--cluster shop kill w", "shop") == ["web", "web.1"]
     assert offered("kill --cluster=shop w") == offered("kill w")
     assert offered("kill --cluster shop w", "shop") == ["web", "web.1"]
@@ -112,7 +112,7 @@ def test_every_command_and_option_is_offered_with_what_it_does() -> None:
         ("swarmtui kv get my\\ ", ["kv", "get", "my "]),
     ],
 )
-def test_a_line_of_bash_is_divided_as_bash_would(line: str, words: list[str]) -> None:
+def test_a_partial_line_is_split_as_bash_would(line: str, words: list[str]) -> None:
     assert split_line(line) == words
 
 
@@ -228,7 +228,7 @@ def test_a_shell_completes(tmp_path: Path, shell: str, line: str, words: list[st
     [("", r"two\ words \$x"), ("'", "two words $x"), ('"', "two words")],
     ids=["no", "single", "double"],
 )
-def test_bash_gets_words_as_the_open_quote_wants_them(tmp_path: Path, begun: str, words: str) -> None:
+def test_bash_completions_are_quoted_to_match_the_open_quote(tmp_path: Path, begun: str, words: str) -> None:
     """Between double quotes a dollar would need a backslash, which readline would double."""
     program = tmp_path / "swarmtui"
     program.write_text("#!/bin/sh\nprintf 'two words\\t\\n$x\\t\\n'\n")

@@ -44,7 +44,7 @@ def test_json_is_one_object_a_line():
     assert len(lines("json")) == 2
 
 
-def test_plain_is_for_cut():
+def test_plain_is_tab_separated_without_headings():
     assert lines("plain") == ["a" * 25 + " *\tn1\tReady\tLeader", "b" * 25 + "\tworker-1\tDown"]
 
 
@@ -82,18 +82,18 @@ def test_a_template_under_table_has_headings():
     "form",
     ["{{range .}}", "{{.Name | upper}}", "{{json}}", "{{ . }}", "{{if .Self}}x{{end}}", "{{}}", "{{.a", "x", "TABLE"],
 )
-def test_more_is_refused(form):
+def test_unsupported_template_syntax_is_refused(form):
     with pytest.raises(InvalidFormat):
         parse_format(form)
 
 
-def test_a_field_that_does_not_exist_names_those_that_do():
+def test_an_unknown_field_lists_the_available_ones():
     with pytest.raises(WrongUsage, match=r"unknown field \.Name; available: ID, Hostname"):
         lines("{{.Name}}")
     assert listing_lines(Listing(LISTING.columns, []), parse_format("{{.Name}}"), quiet=False, width=None) == []
 
 
-def test_nested_fields_and_values_of_every_kind():
+def test_templates_render_nested_fields_and_every_json_type():
     listing = Listing((), [Row({"Spec": {"Name": "web", "Labels": {"a": "ü"}}, "PID": None, "N": 3, "L": [1, 2]})])
     for template, text in (
         ("{{.Spec.Name}}", "web"),
@@ -108,7 +108,7 @@ def test_nested_fields_and_values_of_every_kind():
         listing_lines(listing, parse_format("{{.L.x}}"), quiet=False, width=None)
 
 
-def test_a_narrow_terminal_cuts_only_what_may_be_cut():
+def test_a_narrow_terminal_truncates_only_shrinkable_columns():
     columns = (Column("NAME", "Name"), Column("ERROR", "Error", shrinks=True), Column("PORTS", "Ports"))
     listing = Listing(columns, [Row({"Name": "web.1", "Error": "x" * 60, "Ports": ""})])
     _, line = listing_lines(listing, parse_format(None), quiet=False, width=50)

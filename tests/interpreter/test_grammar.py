@@ -55,7 +55,7 @@ from swarmtui.interpreter.help_text import command_help, group_help
         ("raft log -n 3 n2", "raft log", {"tail": 3, "node": "n2"}),
     ],
 )
-def test_lines_become_orders(line, name, values):
+def test_valid_command_lines_are_parsed(line, name, values):
     parsed = parse(split_line(line))
     assert parsed.command is not None
     assert parsed.command.words == name
@@ -147,7 +147,7 @@ def test_lines_become_orders(line, name, values):
         ("kv put 'a b", "cannot parse the command line"),
     ],
 )
-def test_mistakes_are_one_sentence_with_a_help_to_read(line, sentence):
+def test_a_mistake_gives_a_one_line_usage_error(line, sentence):
     with pytest.raises(UsageProblem) as problem:
         parse(split_line(line))
     text = str(problem.value)
@@ -156,14 +156,14 @@ def test_mistakes_are_one_sentence_with_a_help_to_read(line, sentence):
     assert problem.value.exit_code == 2
 
 
-def test_a_service_s_command_keeps_its_own_options():
+def test_options_after_dashes_belong_to_the_services_command():
     parsed = parse(["service", "create", "--name", "x", "--", "prog", "--help", "-d", "--", "y"])
     assert parsed.help is None
     assert parsed.arguments.texts("command") == ("prog", "--help", "-d", "--", "y")
     assert parsed.arguments.by_name("image") is None
 
 
-def test_global_options_stand_before_or_after():
+def test_global_options_work_before_and_after_the_command():
     for line in (
         "--cluster dev --format json status",
         "status --cluster dev --format=json",
@@ -178,7 +178,7 @@ def test_swarmtui_in_front_is_allowed_in_a_line():
     assert parse(split_line("swarmtui status")).command is REGISTRY[("status",)]
 
 
-def test_bare_words_and_help():
+def test_help_is_returned_for_groups_help_flags_and_the_help_command():
     assert parse([]).command is None
     assert parse([]).help is None
     assert parse(["--help"]).help == group_help()
@@ -216,23 +216,23 @@ def test_the_registry_names_every_command_of_every_module():
         assert not re.search(r"^COMMANDS\b", file.read_text(), re.MULTILINE) or file.stem in dict(registry.MODULES)
 
 
-def test_every_noun_has_a_line_and_every_line_a_noun():
+def test_every_command_group_has_a_summary():
     assert {name[0] for name in REGISTRY if len(name) > 1} == set(GROUPS)
     assert subcommands(("node",)) == ("ls", "inspect", "ps", "update", "promote", "demote", "rm")
 
 
-def test_later_issues_commands_are_not_registered():
+def test_swarm_join_token_is_not_a_command():
     words = {command.words for command in REGISTRY.values()}
     for later in ("swarm join-token",):
         assert later not in words
 
 
-def test_whatever_changes_says_how_to_undo_it_or_that_it_destroys():
+def test_every_fault_command_says_how_to_undo_it():
     for command in REGISTRY.values():
         if command.risk == "fault":
             assert command.undo or command.words == "restart"
 
 
 @pytest.mark.parametrize("line", ["run --help", "run -e A=b --help", "run -h web ls"])
-def test_help_asked_for_before_a_program_is_ours(line):
+def test_help_before_the_program_shows_the_help_of_run(line):
     assert (parse(split_line(line)).help or "").startswith("Usage:  swarmtui run [OPTIONS] SERVICE [COMMAND [ARG...]]")

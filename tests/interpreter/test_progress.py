@@ -70,7 +70,7 @@ def live(screen: Screen, **options) -> Terminal:
     return Terminal(screen, screen, width=80, error_is_terminal=True, redraws=True, **options)
 
 
-def test_notes_and_errors_stand_above_the_live_lines(screen):
+def test_notes_and_errors_are_printed_above_the_progress(screen):
     terminal = live(screen)
     terminal.show(up(STARTING, WAITING))
     for item in (Line("created web"), Note("a note"), Failure("refused")):

@@ -43,7 +43,7 @@ def five(tmp_path: Path) -> FakeCluster:
     return FakeCluster(tmp_path, 5, 2)
 
 
-async def test_killing_one_of_five_leaves_spare(five):
+async def test_killing_one_of_five_managers_needs_no_confirmation(five):
     effect = effect_of("kill n2", await view_of(five))
     assert effect.text == "reachable voters 5 of 5 -> 4 of 5; 3 needed: 1 more may fail"
     assert not effect.needs_confirmation
@@ -59,7 +59,7 @@ async def test_killing_the_leader_with_two_down_stops_writes(five):
     assert effect.needs_confirmation
 
 
-async def test_killing_what_is_dead_or_a_worker_costs_nothing(five):
+async def test_killing_a_dead_manager_or_a_worker_has_no_effect(five):
     five.states = {"n5": "down"}
     view = await view_of(five)
     assert effect_of("kill n5", view) == Effect()
@@ -72,7 +72,7 @@ async def test_several_targets_are_added_up(five):
     assert effect.loses_quorum
 
 
-async def test_a_last_replica_is_named(five):
+async def test_services_that_lose_their_last_replica_are_named(five):
     template = TaskSpec(ContainerSpec(args=("x",)))
     for name, mode in (("ticker", ReplicatedMode(1)), ("web", ReplicatedMode(2)), ("agent", GlobalMode())):
         five.write(Create(Service(id=new_id(), spec=ServiceSpec(name, task_template=template, mode=mode))))
@@ -96,7 +96,7 @@ async def test_a_partition_keeps_the_largest_side(five):
     assert three_ways.text.endswith("writes stop until it is healed")
 
 
-async def test_a_cut_link_costs_the_quorum_only_where_nobody_hears_enough(five):
+async def test_cuts_lose_the_quorum_only_if_no_manager_reaches_a_majority(five):
     view = await view_of(five)
     assert not effect_of("cut n2 n3", view).loses_quorum
     three = FakeCluster(Path(), 3, 0)
@@ -105,14 +105,14 @@ async def test_a_cut_link_costs_the_quorum_only_where_nobody_hears_enough(five):
     assert predict_cut(view, [("n1", "n2"), ("n2", "n3"), ("n1", "n3")]).loses_quorum
 
 
-async def test_draining_the_last_active_node_is_said(five):
+async def test_draining_every_node_warns_that_tasks_cannot_be_replaced(five):
     for node in five.manifest.nodes:
         assert effect_of(f"drain {node.name}", await view_of(five)) == Effect()
     everyone = " ".join(node.name for node in five.manifest.nodes)
     assert "cannot be replaced" in effect_of(f"drain {everyone}", await view_of(five)).text
 
 
-async def test_words_for_where_a_cluster_stands(five):
+async def test_the_quorum_and_fault_tolerance_are_described(five):
     view = await view_of(five)
     assert describe_quorum(view) == "5 of 5 managers reachable, 3 needed: 2 may fail"
     five.states = {"n4": "down", "n5": "down"}

@@ -84,25 +84,25 @@ def followed(followed_items):
 PAST = ["web.1@n1 0", "web.2@n2 0", "web.1@n1 1", "web.2@n2 1", "web.1@n1 2", "web.2@n2 2"]
 
 
-async def test_the_past_of_several_tasks_is_in_order_before_what_is_new(followed, talk, autojump_clock):
+async def test_past_output_is_merged_by_time_before_live_output(followed, talk, autojump_clock):
     shown = await followed(1.0)
     assert shown[:6] == PAST
     assert sorted(shown[6:]) == [f"web.1@n1 {LIVE}", f"web.2@n2 {LIVE}"]
 
 
-async def test_a_task_is_read_no_further_until_the_past_is_shown(followed, talk, autojump_clock):
+async def test_live_output_is_not_read_until_past_output_is_printed(followed, talk, autojump_clock):
     """A slow node must not make the other tasks' output pile up in memory."""
     assert await followed(FOLLOW_FIRST_RESPONSE_TIMEOUT_S / 4) == []
     assert talk.read == []
 
 
-async def test_a_node_that_says_nothing_holds_the_others_up_for_a_moment_only(followed, talk, autojump_clock):
+async def test_an_unresponsive_node_delays_the_others_only_briefly(followed, talk, autojump_clock):
     talk.delay_s[2] = 60.0
     assert await followed(FOLLOW_FIRST_RESPONSE_TIMEOUT_S + 0.1) == [*PAST[::2], f"web.1@n1 {LIVE}"]
     assert await followed(61.0) == [*PAST[::2], f"web.1@n1 {LIVE}", *PAST[1::2], f"web.2@n2 {LIVE}"]
 
 
-async def test_a_task_that_has_ended_holds_nobody_up(followed, talk, autojump_clock, cluster, monkeypatch):
+async def test_a_task_without_output_does_not_delay_the_others(followed, talk, autojump_clock, cluster, monkeypatch):
     async def ended(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
         if talk.slots[call.task_id] == 2:
             yield OutputLines(call.task_id, (), "n2 holds no output of it")
@@ -114,9 +114,7 @@ async def test_a_task_that_has_ended_holds_nobody_up(followed, talk, autojump_cl
     assert await followed(0.1) == [*PAST[::2], f"web.1@n1 {LIVE}"]
 
 
-async def test_what_is_new_is_in_order_too_as_far_as_it_comes_within_a_moment(
-    followed, talk, autojump_clock, monkeypatch
-):
+async def test_live_lines_are_sorted_within_the_reorder_window(followed, talk, autojump_clock, monkeypatch):
     """The later line arrives first."""
     delays_s = {1: (0.9 * REORDER_WINDOW_S, 2.9 * REORDER_WINDOW_S), 2: (0.0, 2 * REORDER_WINDOW_S)}
 
@@ -135,7 +133,7 @@ async def test_what_is_new_is_in_order_too_as_far_as_it_comes_within_a_moment(
     assert await followed(0.5 * REORDER_WINDOW_S) == PAST[1:2]  # buffered lines are printed on exit
 
 
-async def test_following_ends_where_asked(followed, talk, autojump_clock, monkeypatch):
+async def test_following_stops_at_until(followed, talk, autojump_clock, monkeypatch):
     """The buffered lines are printed even though one node has not responded yet."""
     monkeypatch.setattr(task_output, "FOLLOW_FIRST_RESPONSE_TIMEOUT_S", 60.0)
     talk.delay_s[2] = 60.0
@@ -143,7 +141,7 @@ async def test_following_ends_where_asked(followed, talk, autojump_clock, monkey
         assert await followed(60.0, until=lambda now: now + 1.0) == ["web.1@n1 0"]
 
 
-async def test_a_long_past_is_shown_while_it_comes_and_never_held_whole(followed, talk, autojump_clock, monkeypatch):
+async def test_long_past_output_is_streamed_with_bounded_buffers(followed, talk, autojump_clock, monkeypatch):
     told = dict.fromkeys((1, 2), 0)
     ahead = 0
 
@@ -164,7 +162,7 @@ async def test_a_long_past_is_shown_while_it_comes_and_never_held_whole(followed
 
 
 @pytest.mark.parametrize("follow", [True, False])
-async def test_a_line_in_pieces_is_one_for_people_and_marked_for_programs(
+async def test_a_split_line_is_joined_in_text_and_marked_partial_in_json(
     follow, talk, machine, autojump_clock, monkeypatch
 ):
     async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
@@ -208,7 +206,7 @@ async def test_an_unfinished_line_is_previewed_and_then_shown_whole(talk, machin
     assert [item.value["text"] for item in out.items if item.value] == ["Sure? ", "..", "yes"]
 
 
-async def test_a_connection_that_ends_loses_and_doubles_no_line(followed, talk, autojump_clock, monkeypatch):
+async def test_reconnecting_neither_skips_nor_repeats_lines(followed, talk, autojump_clock, monkeypatch):
     """Several lines share a timestamp, so the reader must count how many of them to skip."""
     written = [OutputLine(NOW + number // 3, "stdout", str(number)) for number in range(20)]
     asked: list[float] = []
@@ -253,9 +251,7 @@ async def test_following_a_cluster_that_was_taken_down_ends(followed, talk, auto
         await followed(60.0)
 
 
-async def test_a_task_that_cannot_start_again_and_again_says_why_once(
-    followed_items, talk, autojump_clock, monkeypatch
-):
+async def test_a_repeated_start_failure_is_reported_once(followed_items, talk, autojump_clock, monkeypatch):
     """Each attempt is a new task in the same slot."""
     first = talk.cluster.store.all(Task)[0]
     failed = attrs.evolve(first.status, state=TaskState.REJECTED, error="exec: no such file")
@@ -290,7 +286,7 @@ async def test_logs_does_not_wait_for_a_node_that_the_host_has_paused(run_comman
     assert [item.text for item in out.items] == ["from n1", "web.2@n2: n2 is paused, so its output is not shown"]
 
 
-async def test_a_node_that_says_nothing_is_named_and_not_waited_for(run_command, talk, autojump_clock):
+async def test_an_unresponsive_node_is_reported_after_a_timeout(run_command, talk, autojump_clock):
     talk.delay_s[2] = 60.0
     stream = talk.stream
 

@@ -14,7 +14,7 @@ def test_a_wrong_reference_is_refused(text: str, said: str) -> None:
         parse_reference(text)
 
 
-def test_one_secret_takes_the_place_of_another_as_in_docker() -> None:
+def test_a_secret_can_replace_another_at_the_same_target() -> None:
     before = ContainerSpec(secrets=(FileReference("old", "password", "x1"),))
     add = {"secret_add": (parse_reference("source=new,target=password,uid=7,mode=0400"),)}
     after = with_files(before, Arguments({**add, "secret_rm": ("old",)}))

@@ -90,7 +90,7 @@ async def give(line: str, cluster: FakeCluster, person: Person, **changes: Any) 
         ("kv put a b", False),
     ],
 )
-async def test_a_person_is_asked_only_where_it_costs_something(
+async def test_only_commands_that_lose_the_quorum_or_a_last_replica_ask_for_confirmation(
     three: FakeCluster, monkeypatch: pytest.MonkeyPatch, line: str, asked: bool
 ) -> None:
     monkeypatch.setattr(asking, "is_interactive", lambda: True)
@@ -108,14 +108,14 @@ async def test_a_person_is_asked_only_where_it_costs_something(
     assert (nobody.asked, orders) == ((1, []) if asked else (0, [line]))
 
 
-async def test_who_says_yes_gets_what_was_ordered(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_confirmed_command_runs(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(asking, "is_interactive", lambda: True)
     out = await give("kill n2", three, Person(True))
     assert three.host.orders == ["kill n2"]
     assert "reachable voters 2 of 3 -> 1 of 3; 2 needed: writes stop until a node comes back" in out.items[0].text
 
 
-async def test_what_it_costs_may_change_while_somebody_thinks(
+async def test_the_user_is_asked_again_if_the_effect_changes_during_the_prompt(
     three: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(asking, "is_interactive", lambda: True)
@@ -134,7 +134,7 @@ async def test_what_it_costs_may_change_while_somebody_thinks(
 @pytest.mark.parametrize(
     ("line", "asked"), [("cut n1 n3", True), ("cut n1 n2", False), ("kill n3", True), ("kill n2", False)]
 )
-async def test_links_that_are_cut_already_count(
+async def test_existing_cuts_count_towards_losing_the_quorum(
     three: FakeCluster, monkeypatch: pytest.MonkeyPatch, line: str, asked: bool
 ) -> None:
     """Both of n2's links are already cut."""
@@ -146,7 +146,9 @@ async def test_links_that_are_cut_already_count(
     assert person.asked == asked
 
 
-async def test_the_last_active_node_is_not_drained_unasked(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_draining_the_last_active_node_asks_for_confirmation(
+    three: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(asking, "is_interactive", lambda: True)
     await give("drain n2 n3", three, Person(False))
     assert {node.name for node in three.store.all(Node) if node.spec.availability is Availability.DRAIN} == {"n2", "n3"}
@@ -161,7 +163,7 @@ async def test_a_script_is_never_asked(three: FakeCluster, monkeypatch: pytest.M
     assert three.host.orders == ["kill n2"]
 
 
-def test_whatever_may_ask_can_be_told_not_to() -> None:
+def test_every_command_that_may_prompt_accepts_yes() -> None:
     for command in REGISTRY.values():
         assert (command.effect is not None) <= (YES in command.parameters), command.words
 
@@ -175,9 +177,7 @@ def test_whatever_may_ask_can_be_told_not_to() -> None:
         ("{order} </dev/null", b"typed: False"),
     ],
 )
-def test_what_is_interactive_into_a_shell_is_told_from_what_a_script_does(
-    tmp_path: Path, typed: str, answer: bytes
-) -> None:
+def test_only_a_command_typed_into_a_shell_is_interactive(tmp_path: Path, typed: str, answer: bytes) -> None:
     order = f"{sys.executable} -c 'from swarmtui.commands.query.confirmation import is_interactive; print(\"typed:\", is_interactive())'"
     script = tmp_path / "script"
     script.write_text(f"{order}\ntrue\n")

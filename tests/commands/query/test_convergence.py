@@ -45,13 +45,13 @@ def task(slot: int, state: TaskState, *, node: str = "id1", desired: TaskState =
     )
 
 
-def test_all_slots_running():
+def test_a_service_has_converged_when_all_slots_run():
     standing = convergence_of(WEB, [task(1, TaskState.RUNNING), task(2, TaskState.RUNNING)], NODES)
     assert standing.is_reached
     assert (standing.running, standing.wanted) == (2, 2)
 
 
-def test_a_task_on_a_dead_node_counts_for_nothing():
+def test_a_task_on_a_down_node_is_not_counted():
     down = [attrs.evolve(NODES[0], status=NodeStatus(NodeState.DOWN)), NODES[1]]
     tasks = [
         task(1, TaskState.RUNNING, node="id1", desired=TaskState.SHUTDOWN),
@@ -71,7 +71,7 @@ def test_a_slot_that_waits_for_a_replacement_has_not_ended_with_an_earlier_task(
     assert (standing.running, standing.ended, standing.failures) == (1, 0, ())
 
 
-def test_old_tasks_are_not_there_yet():
+def test_outdated_tasks_do_not_count_as_converged():
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     standing = convergence_of(WEB, [task(1, TaskState.RUNNING, spec=old), task(2, TaskState.RUNNING)], NODES)
     assert standing.running == 1
@@ -84,7 +84,7 @@ def test_a_change_of_constraints_alone_leaves_tasks_current():
     assert convergence_of(WEB, [task(1, TaskState.RUNNING, spec=loose), task(2, TaskState.RUNNING)], NODES).is_reached
 
 
-def test_a_task_whose_node_fits_the_new_constraints_no_more_is_yet_to_be_replaced():
+def test_a_task_that_violates_the_new_constraints_is_outdated():
     """Otherwise `service update` would report convergence before the updater has moved the task."""
     template = attrs.evolve(TEMPLATE, placement=Placement(("node.hostname == n2",)))
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=template))
@@ -96,7 +96,7 @@ def test_a_task_whose_node_fits_the_new_constraints_no_more_is_yet_to_be_replace
     assert [convergence_of(service, [each], NODES).ended for each in ended] == [0, 1]
 
 
-def test_what_no_node_fits_is_settled_and_says_why():
+def test_an_unplaceable_slot_settles_the_service_with_a_reason():
     pending = task(2, TaskState.PENDING, node="", status=TaskStatus(TaskState.PENDING, error="no suitable node (x)"))
     standing = convergence_of(WEB, [task(1, TaskState.RUNNING), pending], NODES)
     assert not standing.is_reached
@@ -105,7 +105,7 @@ def test_what_no_node_fits_is_settled_and_says_why():
     assert standing.slots[1].mark is SlotMark.FAILED
 
 
-def test_what_is_updated_only_after_a_slot_that_no_node_fits_is_settled():
+def test_an_update_blocked_by_an_unplaceable_slot_is_settled():
     """Otherwise `up` would wait until its timeout."""
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     pending = task(1, TaskState.PENDING, node="", status=TaskStatus(TaskState.PENDING, error="no suitable node (x)"))
@@ -116,7 +116,7 @@ def test_what_is_updated_only_after_a_slot_that_no_node_fits_is_settled():
     assert not convergence_of(WEB, [task(1, TaskState.PREPARING), behind], NODES).is_settled
 
 
-def test_slots_on_their_way():
+def test_new_and_restarting_slots_are_marked_waiting_and_moving():
     tasks = [
         task(1, TaskState.NEW, node=""),
         task(2, TaskState.FAILED, status=TaskStatus(TaskState.FAILED, error="task: non-zero exit (1)")),
@@ -126,14 +126,14 @@ def test_slots_on_their_way():
     assert standing.slots[1].text == "failed: task: non-zero exit (1)"
 
 
-def test_a_global_service_has_a_slot_a_node():
+def test_a_global_service_has_one_slot_per_node():
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=GlobalMode()))
     standing = convergence_of(service, [task(0, TaskState.RUNNING), task(0, TaskState.READY, node="id2")], NODES)
     assert [slot.name for slot in standing.slots] == ["n1", "n2"]
     assert (standing.running, standing.wanted) == (1, 2)
 
 
-def test_none_wanted_is_reached_at_once():
+def test_zero_replicas_converge_at_once():
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(0)))
     assert convergence_of(service, [], NODES).is_reached
 
@@ -146,7 +146,7 @@ def over(slot: int, state: TaskState, error: str = "", **changes) -> Task:
     return task(slot, state, desired=TaskState.SHUTDOWN, status=TaskStatus(state, error=error), **changes)
 
 
-def test_what_ended_for_good_is_settled_and_over():
+def test_a_completed_task_that_is_not_restarted_settles_the_service():
     standing = convergence_of(ONCE, [over(1, TaskState.COMPLETE), task(2, TaskState.RUNNING)], NODES)
     assert not standing.is_reached
     assert standing.is_settled
@@ -155,7 +155,7 @@ def test_what_ended_for_good_is_settled_and_over():
     assert standing.slots[0].text == "complete, not restarted"
 
 
-def test_what_failed_for_good_says_why():
+def test_tasks_that_failed_for_good_report_their_error():
     failed = [over(slot, TaskState.FAILED, "task: non-zero exit (3): no such table") for slot in (1, 2)]
     standing = convergence_of(ONCE, failed, NODES)
     assert standing.is_over
@@ -165,12 +165,12 @@ def test_what_failed_for_good_says_why():
     assert [slot.mark for slot in standing.slots] == [SlotMark.FAILED] * 2
 
 
-def test_what_ended_on_a_node_that_is_down_now_has_ended_all_the_same():
+def test_a_completed_task_stays_completed_when_its_node_goes_down():
     down = [attrs.evolve(NODES[0], status=NodeStatus(NodeState.DOWN)), NODES[1]]
     assert convergence_of(ONCE, [over(1, TaskState.COMPLETE), over(2, TaskState.COMPLETE)], down).is_over
 
 
-def test_what_ended_before_an_update_or_in_a_slot_too_many_is_not_over():
+def test_an_outdated_or_removed_task_does_not_count_as_ended():
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     leaving = task(2, TaskState.FAILED, desired=TaskState.REMOVE)
     standing = convergence_of(ONCE, [over(1, TaskState.COMPLETE, spec=old), leaving], NODES)
@@ -178,7 +178,7 @@ def test_what_ended_before_an_update_or_in_a_slot_too_many_is_not_over():
     assert not standing.is_settled
 
 
-def test_the_newest_task_is_the_last_that_was_written_whatever_the_clock_says():
+def test_the_newest_task_is_chosen_by_log_index_not_by_time():
     """After the clock is set back, an old failed task has the later timestamp."""
     old = over(1, TaskState.FAILED, "old", created_at=5_000.0, spec_version=11)
     new = over(1, TaskState.COMPLETE, created_at=1_400.0, spec_version=12)
@@ -190,13 +190,13 @@ def test_the_newest_task_is_the_last_that_was_written_whatever_the_clock_says():
     )
 
 
-def test_a_task_that_is_replaced_is_not_over():
+def test_a_failed_task_with_a_replacement_does_not_count_as_ended():
     waiting = task(1, TaskState.ASSIGNED, desired=TaskState.READY, spec_version=2)
     standing = convergence_of(ONCE, [over(1, TaskState.FAILED), waiting], NODES)
     assert standing.ended == 0
 
 
-def test_an_update_tells_how_many_serve_meanwhile():
+def test_update_progress_shows_how_many_tasks_are_serving():
     """ "0 of 2 ready" would look like an outage."""
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     standing = convergence_of(WEB, [task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2)], NODES)
@@ -224,7 +224,7 @@ def test_a_task_that_is_never_restarted_has_failed_with_its_node():
         assert convergence_of(web, [lost, successor], [node, NODES[1]]).failures == ()
 
 
-def test_up_starts_a_service_anew_of_which_one_task_has_failed_for_good():
+def test_up_restarts_a_service_with_a_task_that_failed_for_good():
     for state, names in ((TaskState.FAILED, ("web",)), (TaskState.COMPLETE, ())):
         tasks = (task(1, TaskState.RUNNING), task(2, state, desired=TaskState.SHUTDOWN))
         assert (
@@ -283,7 +283,7 @@ def test_a_removed_slot_has_not_failed_before_a_scale_up_fills_it():
     assert (standing.is_settled, standing.failures) == (False, ())
 
 
-def test_no_more_slots_are_given_up_than_are_missing():
+def test_failures_are_reported_only_for_as_many_slots_as_are_missing():
     template = attrs.evolve(TEMPLATE, restart_policy=RestartPolicy(max_attempts=1))
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=template))
     ended = [crashed(slot, spec=template, spec_version=created) for slot, created in ((2, 9), (3, 5))]

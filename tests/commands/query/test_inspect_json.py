@@ -40,7 +40,7 @@ from tests.objects.strategies import stored
 
 
 @pytest.mark.parametrize(("ttl_s", "shown"), [(1.5, 1_500_000_000), (1e300, 9_208_512_000_000_000_000), (-1.0, 0)])
-def test_a_duration_is_never_longer_than_the_engine_can_say(ttl_s: float, shown: int) -> None:
+def test_durations_are_clamped_to_the_range_of_the_api(ttl_s: float, shown: int) -> None:
     assert to_engine(Lease(id="l", ttl_s=ttl_s))["Spec"]["TTL"] == shown
 
 
@@ -51,8 +51,8 @@ def test_every_object_is_shown_as_json_with_its_id_and_version(record: AnyRecord
     assert {"CreatedAt", "UpdatedAt", "Spec"} <= set(shown)
 
 
-def test_every_table_has_a_shape() -> None:
-    assert set(engine._REST) == set(TABLES.values())
+def test_every_table_has_a_converter() -> None:
+    assert set(engine._CONVERTERS) == set(TABLES.values())
 
 
 def test_a_service_is_shown_as_docker_shows_it() -> None:
@@ -84,14 +84,14 @@ def test_a_service_is_shown_as_docker_shows_it() -> None:
     assert "UpdateStatus" not in shown
 
 
-def test_an_update_is_shown_by_the_word_that_docker_has_for_its_state() -> None:
+def test_the_update_state_uses_dockers_name() -> None:
     status = UpdateStatus(UpdateState.ROLLBACK_PAUSED, 1.5, message="stuck")
     shown = to_engine(Service(id="s1", spec=ServiceSpec("web"), update_status=status))["UpdateStatus"]
     assert shown == {"State": "rollback_paused", "StartedAt": "1970-01-01T00:00:01.500000Z", "Message": "stuck"}
     assert type(shown["State"]) is str
 
 
-def test_a_running_task_shows_its_state_in_small_letters_and_its_process() -> None:
+def test_a_running_task_shows_its_state_pid_and_port() -> None:
     status = TaskStatus(TaskState.RUNNING, timestamp=2.0, message="started", pid=4711, port=20_001)
     shown = to_engine(Task(id="t1", service_id="s1", service_name="web", slot=2, node_id="n1", status=status))
     assert (shown["Slot"], shown["NodeID"], shown["DesiredState"]) == (2, "n1", "running")
@@ -131,5 +131,5 @@ def test_values_are_base64(record: Config | KeyValue) -> None:
 
 
 @pytest.mark.parametrize("seconds", [0, -1e30, 1e30, float("nan"), float("inf")])
-def test_what_no_calendar_holds_is_never(seconds: float) -> None:
+def test_zero_and_out_of_range_times_become_gos_zero_time(seconds: float) -> None:
     assert engine_time(seconds) == NEVER

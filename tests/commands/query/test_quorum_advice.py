@@ -27,12 +27,14 @@ def broken(cluster: FakeCluster) -> FakeCluster:
         ((Power.RUNNING, ""), (Power.RUNNING, ""), "n2 and n3 are running but not responding: swarmtui restart n2 n3"),
     ],
 )
-async def test_the_way_depends_on_what_became_of_them(broken: FakeCluster, n2, n3, way: str) -> None:
+async def test_the_advice_depends_on_the_state_of_the_managers(broken: FakeCluster, n2, n3, way: str) -> None:
     broken.host.powers = {"n2": n2, "n3": n3}
     assert await quorum_advice(broken) == way
 
 
-async def test_a_lost_majority_begins_anew(broken: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_permanently_lost_majority_suggests_a_new_cluster_or_a_restore(
+    broken: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def lost(directory: object, off: list[str], refused: list[str]) -> list[Survey]:
         return [Survey(name=name, id=name, condition=Condition.LOST, text="it is gone") for name in (*off, *refused)]
 
@@ -45,5 +47,5 @@ async def test_a_lost_majority_begins_anew(broken: FakeCluster, monkeypatch: pyt
     assert (await quorum_advice(broken)).endswith("swarmtui down --volumes && swarmtui up --restore FILE")
 
 
-async def test_with_a_quorum_there_is_nothing_to_say(cluster: FakeCluster) -> None:
+async def test_there_is_no_advice_with_a_quorum(cluster: FakeCluster) -> None:
     assert await quorum_advice(cluster) == ""

@@ -45,7 +45,7 @@ async def view_of(cluster: FakeCluster) -> View:
     return View(await cluster.status(), tuple(store.all(Node)), tuple(store.all(Service)), tuple(store.all(Task)))
 
 
-async def test_names_ids_and_roles(busy):
+async def test_targets_resolve_by_name_id_prefix_and_role(busy):
     view = await view_of(busy)
     assert resolve("n2", view).name == "n2"
     assert resolve(busy.manifest.nodes[1].id, view).name == "n2"
@@ -62,14 +62,14 @@ async def test_names_ids_and_roles(busy):
     assert resolve("agent.n3", view).name == "agent.n3"
 
 
-async def test_a_slot_means_its_living_task(busy):
+async def test_a_slot_resolves_to_its_live_task(busy):
     task = next(task for task in busy.store.all(Task) if task.name == "web.1")
     dead = attrs.evolve(task, id="dead".ljust(25, "0"), status=attrs.evolve(task.status, state=TaskState.FAILED))
     busy.write(Create(dead))
     assert resolve("web.1", await view_of(busy)).id == task.id
 
 
-async def test_what_is_ambiguous_is_refused_with_the_matches(busy):
+async def test_an_ambiguous_target_is_refused_with_its_matches(busy):
     with pytest.raises(AmbiguousTarget, match=r"svc is ambiguous \(2 matches found\): service web .*service api"):
         resolve("svc", await view_of(busy))
     busy.write(Create(Service(id="x" * 25, spec=ServiceSpec("n2"))))
@@ -84,7 +84,7 @@ async def test_what_is_ambiguous_is_refused_with_the_matches(busy):
 
 
 @pytest.mark.parametrize(("role", "node"), [("worker", "n4"), ("leader", "n1"), ("follower", "n2")])
-async def test_a_service_with_the_name_of_a_role_is_what_the_name_means(busy, role: str, node: str):
+async def test_a_service_takes_precedence_over_a_role_of_the_same_name(busy, role: str, node: str):
     busy.write(Create(Service(id="y" * 25, spec=ServiceSpec(role))))
     view = await view_of(busy)
     assert isinstance(resolve(role, view), ServiceTarget)
@@ -92,7 +92,7 @@ async def test_a_service_with_the_name_of_a_role_is_what_the_name_means(busy, ro
     assert resolve(role, view, (Kind.NODE,)).name == node
 
 
-async def test_what_is_unknown_is_refused_with_the_nearest(busy):
+async def test_an_unknown_target_is_refused_with_a_suggestion(busy):
     view = await view_of(busy)
     with pytest.raises(UnknownTarget, match=r"no such node, task or service: wbe; did you mean web\?"):
         resolve("wbe", view)
@@ -104,7 +104,7 @@ async def test_what_is_unknown_is_refused_with_the_nearest(busy):
         resolve("", view)
 
 
-async def test_roles_that_nobody_has(busy):
+async def test_a_role_that_no_running_node_has_is_refused(busy):
     busy.leader = None
     busy.states = {"n4": "down"} | dict.fromkeys(("n1", "n2", "n3"), "paused")
     view = await view_of(busy)
@@ -115,7 +115,7 @@ async def test_roles_that_nobody_has(busy):
             resolve(role, view)
 
 
-async def test_services_and_nodes_alone(busy):
+async def test_find_service_and_find_node_accept_only_unique_prefixes(busy):
     services, nodes = busy.store.all(Service), busy.store.all(Node)
     assert find_service("svcw", services).name == "web"
     assert find_node("node3", nodes).name == "n3"

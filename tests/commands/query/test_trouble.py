@@ -103,7 +103,7 @@ def at_each_look(cluster: FakeCluster, play: Callable[[FakeCluster], None]) -> N
 # ------------------------------------------------------------------------------------------------------------------- up
 
 
-async def test_up_fails_at_once_where_a_service_crashes_again_and_again(run_command, empty, tmp_path, autojump_clock):
+async def test_up_fails_at_once_on_a_crash_loop(run_command, empty, tmp_path, autojump_clock):
     """A crash-looping service has a running task at almost any moment, and must not count as healthy."""
     (tmp_path / "cluster.toml").write_text(FILE)
     empty.after_connect = lambda cluster: crash_after(cluster, 9, times=4)
@@ -116,7 +116,7 @@ async def test_up_fails_at_once_where_a_service_crashes_again_and_again(run_comm
     assert trio.current_time() < 5
 
 
-async def test_a_service_that_crashes_no_more_is_up(run_command, empty, tmp_path, autojump_clock):
+async def test_up_succeeds_once_a_service_has_stopped_crashing(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(FILE)
     await run_command("up -d")
     crash(empty.cluster)
@@ -128,7 +128,7 @@ async def test_a_service_that_crashes_no_more_is_up(run_command, empty, tmp_path
     assert 8 < trio.current_time() < 12
 
 
-async def test_who_creates_a_service_that_crashes_is_told_and_waits_no_longer(run_command, cluster, autojump_clock):
+async def test_service_create_fails_on_a_crash_loop(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
     crash_after(cluster, 8)
     with trio.fail_after(20), pytest.raises(CommandFailed) as failed:
@@ -137,7 +137,7 @@ async def test_who_creates_a_service_that_crashes_is_told_and_waits_no_longer(ru
     await run_command("service scale web=3")  # earlier crashes do not fail a later command
 
 
-async def test_up_fails_as_soon_as_what_is_not_restarted_has_failed(run_command, empty, tmp_path, autojump_clock):
+async def test_up_fails_as_soon_as_a_task_fails_for_good(run_command, empty, tmp_path, autojump_clock):
     """`up` does not wait for the other services."""
     text = FILE + '[services.once]\ncommand = "migrate"\ndeploy.restart_policy.condition = "none"\n'
     (tmp_path / "cluster.toml").write_text(text)
@@ -161,7 +161,7 @@ async def test_up_fails_as_soon_as_what_is_not_restarted_has_failed(run_command,
     assert 3 < trio.current_time() < 4
 
 
-async def test_up_is_patient_while_something_moves(run_command, empty, tmp_path, autojump_clock):
+async def test_up_keeps_waiting_while_tasks_make_progress(run_command, empty, tmp_path, autojump_clock):
     """The timeout counts from the last progress, so that a large service or a slow machine does not fail."""
     (tmp_path / "cluster.toml").write_text(FILE)
     steps = (TaskState.ASSIGNED, TaskState.PREPARING, TaskState.READY, TaskState.STARTING, TaskState.RUNNING)
@@ -181,7 +181,7 @@ async def test_up_is_patient_while_something_moves(run_command, empty, tmp_path,
     assert trio.current_time() > 32
 
 
-async def test_a_service_that_no_node_fits_is_given_up(run_command, cluster, autojump_clock):
+async def test_service_create_fails_if_no_node_fits(run_command, cluster, autojump_clock):
     def play(cluster: FakeCluster) -> None:
         service = cluster.store.by_name(Service, "web")
         if service is not None and not cluster.store.tasks():
@@ -211,14 +211,14 @@ async def test_up_fails_for_a_port_that_another_program_has(run_command, empty, 
     assert trio.current_time() < 5
 
 
-def test_who_listens_on_a_port_is_found():
+def test_the_process_that_listens_on_a_port_is_found():
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
         assert f"process {os.getpid()}, in {os.getcwd()}" in holder_of(port)
     assert holder_of(port) == ""
 
 
-async def test_a_port_that_is_just_being_given_up_is_waited_for(run_command, empty, tmp_path, autojump_clock):
+async def test_up_waits_for_a_port_that_is_about_to_be_released(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(FILE + 'ports = ["8080:auto"]\n')
     taken = PublishedPort(8080, "web", 2, trouble="Address already in use; tried again every second")
 
@@ -237,7 +237,7 @@ async def test_a_port_that_is_just_being_given_up_is_waited_for(run_command, emp
     assert texts(await run_command("up -d"))[-1].startswith("dev is up")
 
 
-async def test_what_has_just_been_started_is_watched_for_a_moment(run_command, empty, tmp_path, autojump_clock):
+async def test_up_watches_newly_started_tasks_for_a_second(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(FILE)
     await run_command("up -d")
     began = trio.current_time()
@@ -290,7 +290,7 @@ async def status_of(run_command) -> tuple[list[str], dict]:
     return document.text.splitlines(), document.value
 
 
-async def test_status_is_healthy_only_where_there_is_nothing_to_mend(run_command, cluster, web):
+async def test_status_reports_a_crashing_service_instead_of_healthy(run_command, cluster, web):
     assert (await status_of(run_command))[0][0] == "dev: HEALTHY, leader n1, term 7"
     crash(cluster)
     lines, value = await status_of(run_command)
@@ -317,7 +317,7 @@ async def test_a_service_that_is_unhealthy_and_not_restarted_is_in_trouble(run_c
     assert "  web is unhealthy: /health answers 500; see: swarmtui logs web" in lines
 
 
-async def test_without_a_quorum_that_comes_first(run_command, cluster, web):
+async def test_status_reports_a_lost_quorum_before_service_problems(run_command, cluster, web):
     crash(cluster)
     cluster.states, cluster.leader = {"n2": "down", "n3": "down"}, None
     assert "NO QUORUM" in (await status_of(run_command))[0][0]
@@ -357,7 +357,7 @@ def update_status(cluster: FakeCluster, state: UpdateState, why: str) -> None:
 FAILED = "due to failure or early termination of task web.1: exit status 1"
 
 
-async def test_an_update_that_paused_is_said_with_both_ways_on(run_command, empty, tmp_path, autojump_clock):
+async def test_a_paused_update_is_reported_by_service_ls_and_fails_up(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(FILE)
     await run_command("up -d")
     update_status(empty.cluster, UpdateState.PAUSED, f"update paused {FAILED}")
@@ -389,9 +389,7 @@ async def test_a_paused_update_whose_tasks_are_not_restarted_names_logs_and_forc
     assert said in texts(await run_command("service ls"))
 
 
-async def test_up_fails_where_the_new_version_did_and_the_one_before_runs_again(
-    run_command, empty, tmp_path, autojump_clock
-):
+async def test_up_fails_if_its_update_was_rolled_back(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "cluster.toml").write_text(FILE)
     run_command.wall = lambda: NOW + trio.current_time()
     rolled_back = partial(update_status, state=UpdateState.ROLLBACK_COMPLETED, why=f"rollback completed: {FAILED}")
@@ -404,7 +402,7 @@ async def test_up_fails_where_the_new_version_did_and_the_one_before_runs_again(
     await run_command("up -d")  # an earlier rollback does not fail it
 
 
-async def test_what_a_health_check_found_well_is_up_at_once(run_command, cluster, autojump_clock):
+async def test_a_task_that_passes_its_health_check_is_ready_at_once(run_command, cluster, autojump_clock):
     """Without a health check, a task must run for a second first."""
     cluster.play = FakeCluster.run_services
     await run_command("service create --name plain -- ./app")
@@ -414,7 +412,7 @@ async def test_what_a_health_check_found_well_is_up_at_once(run_command, cluster
     assert trio.current_time() - began < 0.5
 
 
-async def test_up_after_a_power_cut_starts_what_its_node_reports_lost_later(
+async def test_up_starts_a_service_whose_task_is_reported_lost_after_a_power_cut(
     run_command, empty, tmp_path, autojump_clock
 ):
     (tmp_path / "cluster.toml").write_text(FILE + '[services.db]\ncommand = "db"\nrestart = "no"\n')
@@ -431,7 +429,7 @@ async def test_up_after_a_power_cut_starts_what_its_node_reports_lost_later(
 
 
 @pytest.mark.parametrize("how", [{"state": TaskState.REJECTED}, {"message": "could not be started"}])
-async def test_what_never_ran_is_not_called_crashing(run_command, cluster, how):
+async def test_a_program_that_never_started_is_not_reported_as_crashing(run_command, cluster, how):
     await run_command("service create -d --name web -- app")
     crash(cluster, error="image web:1 cannot be pulled", **how)
     said = str((await run_command("status")).items)

@@ -21,7 +21,7 @@ async def services(run_command, **changes) -> list[str]:
     return [item.text for item in (await run_command("config --services", **changes)).items if isinstance(item, Line)]
 
 
-async def test_the_files_are_those_of_compose_file(run_command, project):
+async def test_compose_file_selects_the_project_files(run_command, project):
     assert await services(run_command) == ["compose", "compose-override"]
     (project / ".env").write_text("COMPOSE_FILE=compose.yaml:dev.yaml\n")
     assert await services(run_command) == ["compose", "dev"]
@@ -35,13 +35,13 @@ async def test_the_files_are_those_of_compose_file(run_command, project):
         await run_command("config")
 
 
-async def test_a_project_may_have_no_file_of_the_usual_name(run_command, project):
+async def test_compose_file_works_without_a_default_file(run_command, project):
     (project / "compose.yaml").unlink()
     (project / ".env").write_text("COMPOSE_FILE=dev.yaml\n")
     assert await services(run_command) == ["dev"]
 
 
-async def test_a_cluster_toml_comes_before_it(run_command, project):
+async def test_a_cluster_toml_takes_precedence_over_compose_file(run_command, project):
     (project / ".env").write_text("COMPOSE_FILE=dev.yaml\n")
     (project / "cluster.toml").write_text('[services.own]\ncommand = "x"\n')
     assert await services(run_command) == ["own"]

@@ -40,7 +40,9 @@ def deep(tmp_path: Path) -> Path:
     return deep
 
 
-def test_a_strangers_file_is_not_found_upward(tmp_path: Path, deep: Path, owners: dict[Path, int]) -> None:
+def test_another_users_file_in_a_parent_directory_is_refused(
+    tmp_path: Path, deep: Path, owners: dict[Path, int]
+) -> None:
     """Otherwise a planted /tmp/cluster.toml would be run by every `up` below /tmp."""
     path = tmp_path / "cluster.toml"
     assert nearest_file(deep) == path
@@ -54,7 +56,9 @@ def test_a_strangers_file_is_not_found_upward(tmp_path: Path, deep: Path, owners
     assert nearest_file(deep) == deep.parent / "cluster.toml"
 
 
-def test_a_shared_project_is_believed_where_one_stands(tmp_path: Path, deep: Path, owners: dict[Path, int]) -> None:
+def test_another_users_file_is_trusted_in_the_current_directory_unless_world_writable(
+    tmp_path: Path, deep: Path, owners: dict[Path, int]
+) -> None:
     """A container may mount another user's project, but a world-writable directory is never trusted."""
     owners[tmp_path / "cluster.toml"] = STRANGER
     assert nearest_file(tmp_path) == tmp_path / "cluster.toml"
@@ -63,7 +67,7 @@ def test_a_shared_project_is_believed_where_one_stands(tmp_path: Path, deep: Pat
         nearest_file(tmp_path)
 
 
-def test_a_strangers_override_stands_above_no_file(tmp_path: Path, owners: dict[Path, int]) -> None:
+def test_an_override_file_with_a_different_owner_is_refused(tmp_path: Path, owners: dict[Path, int]) -> None:
     """In a world-writable directory, anyone could put an override beside the project's file."""
     path, override = tmp_path / "compose.yaml", tmp_path / "compose.override.yaml"
     for one in (path, override):
@@ -76,7 +80,7 @@ def test_a_strangers_override_stands_above_no_file(tmp_path: Path, owners: dict[
     assert with_override(path) == (path, override)
 
 
-def test_roots_files_are_everybodys(tmp_path: Path, deep: Path, owners: dict[Path, int], monkeypatch) -> None:
+def test_roots_files_are_trusted(tmp_path: Path, deep: Path, owners: dict[Path, int], monkeypatch) -> None:
     monkeypatch.setattr(os, "getuid", lambda: 1000)
     owners[tmp_path / "cluster.toml"] = 0
     assert nearest_file(deep) == tmp_path / "cluster.toml"

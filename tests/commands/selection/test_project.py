@@ -184,7 +184,7 @@ def test_down_in_a_nested_project_leaves_a_copied_parent_alone(shell, shop, tmp_
     assert (refused.code, refused.used) == (4, None)
 
 
-def test_a_cluster_of_another_owner_is_named_and_never_replaced_by_the_parent(shell, shop, monkeypatch):
+def test_another_users_cluster_is_refused_without_falling_back_to_the_parent(shell, shop, monkeypatch):
     directory = make_cluster(shop / "bare")
     monkeypatch.setattr(os, "getuid", lambda: directory.stat().st_uid + 1)
     for line in ("ps", "down", "up -d"):

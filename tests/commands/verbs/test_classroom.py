@@ -22,7 +22,7 @@ async def test_a_timing_is_remembered_and_cannot_change(run_command, machine):
 
 
 @pytest.mark.usefixtures("empty", "autojump_clock")
-async def test_the_packaged_cluster_moves_on_from_a_port_that_another_was_quicker_to_take(run_command, machine):
+async def test_the_default_cluster_picks_another_port_if_its_own_is_taken(run_command, machine):
     def publish(cluster):
         report = cluster.host.report
 

@@ -24,7 +24,7 @@ scale = 2
 """
 
 
-async def test_a_terminal_gets_the_console(machine, tmp_path, autojump_clock):
+async def test_up_and_console_open_the_console_on_a_terminal(machine, tmp_path, autojump_clock):
     machine.cluster = None
     (tmp_path / "cluster.toml").write_text(FILE)
     read_only = ("console --read-only", "console --watch")
@@ -81,7 +81,7 @@ async def rest_of_up(machine, tmp_path):
     return context, console.rest_of_up
 
 
-async def test_who_leaves_the_console_at_once_gets_the_services_all_the_same(machine, tmp_path, autojump_clock):
+async def test_up_finishes_even_if_the_console_is_closed_at_once(machine, tmp_path, autojump_clock):
     context, rest = await rest_of_up(machine, tmp_path)
     assert "web" not in str(context.out.items)
     await rest.finish(context, None)

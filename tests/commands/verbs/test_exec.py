@@ -50,7 +50,7 @@ async def test_exec_ends_with_its_task(run_command, machine, web):
     assert failed.value.exit_code == 137
 
 
-async def test_exec_has_what_the_task_has(run_command, cluster, web):
+async def test_exec_uses_the_tasks_environment_and_directory(run_command, cluster, web):
     out = await run_command("exec -it -e HERE -e B=2 -w app web python -c 1 --help")
     assert out.items == []
     environment = {"PORT": "8001", "A": "1=2", "TERM": "xterm", "HERE": "yes", "B": "2"}
@@ -62,14 +62,14 @@ async def test_exec_has_what_the_task_has(run_command, cluster, web):
     assert failed.value.exit_code == 3
 
 
-async def test_exec_in_a_container_is_the_docker_command_s(run_command, cluster, web):
+async def test_exec_in_a_container_runs_docker_exec(run_command, cluster, web):
     cluster.answers[EnterTask] = TaskSurroundings(engine="http://127.0.0.1:2375", container="c1")
     await run_command("exec -e B=2 -w /srv web ls -l")
     docker = ("docker", "--host", "tcp://127.0.0.1:2375", "exec", "--interactive")
     assert web == [((*docker, "--env", "B=2", "--workdir", "/srv", "c1", "ls", "-l"), run_command.environment, "")]
 
 
-async def test_what_does_not_run_is_said(run_command, cluster, web):
+async def test_exec_fails_without_a_running_task_or_a_command(run_command, cluster, web):
     cluster.answers[EnterTask] = TaskSurroundings(refused="web.1 does not run")
     with pytest.raises(CommandFailed, match=r"^web\.1 does not run$"):
         await run_command("exec web ls")
@@ -80,7 +80,7 @@ async def test_what_does_not_run_is_said(run_command, cluster, web):
         await run_command("exec web")
 
 
-async def test_attach_ends_as_the_task_does(run_command, web):
+async def test_attach_returns_the_tasks_exit_code(run_command, web):
     for words, keys in (("", b"\x10\x11"), ("--detach-keys ctrl-x,a", b"\x18a"), ("--no-stdin", None)):
         with pytest.raises(FailedWith) as failed:
             await run_command(f"attach {words} web")
@@ -88,7 +88,7 @@ async def test_attach_ends_as_the_task_does(run_command, web):
         assert web.pop() == ("/run/attach", True, keys)
 
 
-async def test_who_would_write_to_a_task_that_reads_nothing_is_told(run_command, cluster, web):
+async def test_attach_warns_if_the_task_does_not_accept_input(run_command, cluster, web):
     cluster.answers[EnterTask] = TaskSurroundings(socket="/run/attach")
     for words, notes in (("attach web", 1), ("attach --no-stdin web", 0)):
         with pytest.raises(FailedWith):
@@ -96,7 +96,7 @@ async def test_who_would_write_to_a_task_that_reads_nothing_is_told(run_command,
         assert len(run_command.out.items) == notes
 
 
-def test_keys_that_leave_are_those_of_docker() -> None:
+def test_detach_keys_use_dockers_syntax() -> None:
     assert parse_keys("ctrl-p,ctrl-q") == b"\x10\x11"
     assert parse_keys("ctrl-@,ctrl-[,a,Z") == b"\x00\x1baZ"
     for text in ("", "ctrl-", "ab", "ctrl-é"):
@@ -104,7 +104,7 @@ def test_keys_that_leave_are_those_of_docker() -> None:
             parse_keys(text)
 
 
-def test_only_the_whole_sequence_of_keys_leaves() -> None:
+def test_only_the_complete_key_sequence_detaches() -> None:
     typed = DetachFilter(b"\x10\x11")
     assert typed.take(b"a\x10") == b"a"
     assert typed.take(b"b\x10\x10") == b"\x10b\x10"

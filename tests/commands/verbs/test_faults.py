@@ -31,12 +31,12 @@ async def web(run_command, cluster) -> Service:
 
 
 @pytest.mark.parametrize("action", ["kill", "stop", "start", "restart", "pause", "resume"])
-async def test_nodes_are_switched_by_the_host(run_command, cluster, action):
+async def test_power_commands_for_nodes_go_to_the_host(run_command, cluster, action):
     assert (await run_command(f"{action} leader n4")).items == [Line("n1"), Line("n4")]
     assert cluster.host.orders == [f"{action} n1", f"{action} n4"]
 
 
-async def test_a_node_by_name_is_switched_even_if_nothing_else_answers(run_command, cluster, autojump_clock):
+async def test_a_named_node_can_be_killed_when_no_manager_responds(run_command, cluster, autojump_clock):
     async def silent(*_, **__):
         await trio.sleep_forever()
 
@@ -58,12 +58,12 @@ async def test_a_node_is_not_killed_by_a_name_that_a_service_has_too(run_command
     assert cluster.host.orders == ["kill n1"]
 
 
-async def test_for_is_passed_on(run_command, cluster):
+async def test_the_for_duration_is_passed_to_the_host(run_command, cluster):
     await run_command("pause n2 --for 30s")
     assert cluster.host.orders == ["pause n2 for 30"]
 
 
-async def test_several_go_on_after_a_failure(run_command, cluster):
+async def test_start_continues_with_other_targets_after_a_failure(run_command, cluster):
     cluster.host.refuses = {"n2": "n2 is refused"}
     with pytest.raises(SomeFailed) as failed:
         await run_command("start n2 n3")
@@ -74,13 +74,13 @@ async def test_several_go_on_after_a_failure(run_command, cluster):
 
 
 @pytest.mark.parametrize("action", ["start", "restart"])
-async def test_a_node_that_ends_in_its_first_moments_was_not_started(run_command, cluster, action):
+async def test_start_fails_if_the_node_exits_at_once(run_command, cluster, action):
     cluster.host.ends = {"n2": (Power.REFUSED, "its log is damaged; join anew")}
     with pytest.raises(CommandFailed, match=r"^n2 is refused: its log is damaged; join anew$"):
         await run_command(f"{action} n2")
 
 
-async def test_a_node_that_reads_a_long_log_is_not_waited_for_to_its_end(run_command, cluster, autojump_clock):
+async def test_start_does_not_wait_indefinitely_for_a_slow_node(run_command, cluster, autojump_clock):
     cluster.host.ends = {"n2": (Power.PAUSED, "")}  # unresponsive, like a node that replays its log
     assert (await run_command("start n2")).items == [Line("n2")]
 
@@ -118,7 +118,7 @@ async def test_restart_stops_a_task_and_forces_a_service(run_command, cluster, w
     assert service.spec.task_template.force_update == 1
 
 
-async def test_start_of_tasks_is_the_managers_business(run_command, cluster, web):
+async def test_start_never_signals_a_task_and_finished_tasks_cannot_be_paused(run_command, cluster, web):
     await run_command("start web.1")
     assert cluster.asked == []
     task = cluster.store.all(Task)[0]
@@ -157,24 +157,24 @@ async def test_a_stopped_service_stays_so_until_it_is_started(run_command, clust
     assert cluster.store.index == before
 
 
-async def test_restart_ends_a_stop(run_command, cluster, web):
+async def test_restart_starts_a_stopped_service(run_command, cluster, web):
     await run_command("stop web")
     await run_command("restart web")
     assert not cluster.store.by_name(Service, "web").stopped
 
 
-async def test_a_refusing_node_is_heard(run_command, cluster, web):
+async def test_a_nodes_refusal_to_signal_a_task_is_reported(run_command, cluster, web):
     cluster.answers[SignalTask] = Done(refused="no such task here")
     with pytest.raises(CommandFailed, match="no such task here"):
         await run_command("stop web.1")
 
 
-async def test_for_is_for_nodes(run_command, web):
+async def test_the_for_option_is_refused_for_services(run_command, web):
     with pytest.raises(CommandFailed, match="--for applies only to nodes; web is a service"):
         await run_command("kill web --for 3s")
 
 
-async def test_partitions(run_command, cluster):
+async def test_partition_resolves_and_validates_its_groups(run_command, cluster):
     await run_command("partition leader n2 / n3 --for 10s")
     assert cluster.host.orders == ["partition n1 n2 / n3 for 10"]
     for words, sentence in (
@@ -186,7 +186,7 @@ async def test_partitions(run_command, cluster):
             await run_command(f"partition {words}")
 
 
-async def test_links(run_command, cluster):
+async def test_cut_and_link_send_their_settings_to_the_host(run_command, cluster):
     out = await run_command("cut n1 n2 --one-way")
     assert out.items == [Line("n1 -> n2", "Text")]
     await run_command("link n1 n2 delay=200ms loss=10% --for 1m")
@@ -195,7 +195,7 @@ async def test_links(run_command, cluster):
         await run_command("cut n1 leader")
 
 
-async def test_services_and_tasks_are_ends_of_faults(run_command, cluster, web):
+async def test_faults_can_target_services_and_tasks(run_command, cluster, web):
     assert (await run_command("cut web.1 web")).items == [Line("web.1 <-> web", "Text")]
     await run_command("partition web.1 / web.2")
     await run_command("heal n1 web")
@@ -210,7 +210,7 @@ async def test_services_and_tasks_are_ends_of_faults(run_command, cluster, web):
         await run_command("cut web service/web")
 
 
-async def test_a_word_that_meant_a_node_still_does(run_command, cluster, web):
+async def test_a_fault_target_means_the_node_if_a_service_has_the_same_name(run_command, cluster, web):
     node = cluster.manifest.nodes[1]
     for name in ("worker", node.name, node.id[:-1]):
         await run_command(f"service create -d --name {name} -- sleep 1")
@@ -234,7 +234,7 @@ async def test_faults_between_nodes_need_no_manager(run_command, cluster, monkey
     assert cluster.host.orders == ["partition n1 / n4"]
 
 
-async def test_a_fault_says_what_it_holds_and_misses(run_command, cluster):
+async def test_a_fault_reports_held_connections_and_unaffected_traffic(run_command, cluster):
     bypass = Bypass("web.1", "db.1", 5433, 5432)
     found = FaultReport(
         1, "cut", "", NOW, None, (), traffic=TrafficRule(()), held=2, bypasses=(bypass,), gaps=("a gap",)
@@ -247,14 +247,14 @@ async def test_a_fault_says_what_it_holds_and_misses(run_command, cluster):
     assert "whose faults do not affect tasks" in (await run_command("cut n1 n2")).items[-1].text
 
 
-async def test_heal_and_undo(run_command, cluster):
+async def test_heal_and_undo_are_sent_to_the_host(run_command, cluster):
     assert (await run_command("heal")).items == [Line("healed", "Text")]
     await run_command("heal n2 leader")
     await run_command("undo")
     assert cluster.host.orders == ["heal", "heal n2 n1", "undo"]
 
 
-async def test_transfer_of_leadership(run_command, cluster):
+async def test_raft_transfer_asks_the_leader_and_reports_refusals(run_command, cluster):
     assert (await run_command("raft transfer n1")).items == [Line("n1")]  # already the leader
     await run_command("raft transfer n3")
     assert cluster.asked == [("n1", TransferLeadership(cluster.manifest.nodes[2].id))]
@@ -266,7 +266,7 @@ async def test_transfer_of_leadership(run_command, cluster):
         await run_command("raft transfer n2")
 
 
-async def test_a_transfer_to_whoever_is_best_says_who_leads_now(run_command, cluster, autojump_clock, monkeypatch):
+async def test_raft_transfer_without_a_node_prints_the_new_leader(run_command, cluster, autojump_clock, monkeypatch):
     ask = cluster.ask
 
     async def hand_over(node, call):

@@ -14,7 +14,7 @@ from swarmtui.objects.states import TaskState
 from tests.commands.fakes import FakeCluster
 
 
-async def test_a_service_that_ended_well_is_complete(run_command, cluster):
+async def test_a_service_whose_tasks_succeeded_is_listed_as_completed(run_command, cluster):
     cluster.play = partial(FakeCluster.run_services_once, state=TaskState.COMPLETE)
     await run_command("service create -d --name migrate --replicas 2 --restart-condition none -- true")
     (row,) = (await run_command("service ls")).items[0].rows
@@ -44,12 +44,12 @@ async def test_a_jobs_settings_outlast_a_scale_and_are_shown_as_docker_does(run_
         ("--schedule @daily --update-delay 1s", "cannot have an update or rollback config"),
     ],
 )
-async def test_options_that_do_not_go_together(run_command, cluster, words, sentence):
+async def test_conflicting_job_options_are_refused(run_command, cluster, words, sentence):
     with pytest.raises(WrongUsage, match=sentence):
         await run_command(f"service create -d {words} -- work")
 
 
-async def test_to_resume_a_schedule_is_no_failure_whatever_its_last_run_was(run_command, cluster):
+async def test_starting_a_scheduled_job_succeeds_even_if_its_last_run_failed(run_command, cluster):
     await run_command("service create -d --name backup --schedule @daily -- work")
     job = cluster.store.by_name(Service, "backup")
     version = job.spec_version

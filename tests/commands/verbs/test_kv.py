@@ -45,7 +45,7 @@ async def test_a_missing_key_is_refused(run_command):
         await run_command("kv delete nope")
 
 
-async def test_delete_several(run_command):
+async def test_delete_continues_after_a_missing_key(run_command):
     await run_command("kv put a 1")
     assert (await run_command("kv delete a")).items == [Line("a", "key")]
     await run_command("kv put b 1")
@@ -54,7 +54,7 @@ async def test_delete_several(run_command):
     assert (await run_command("kv ls")).items[0].rows == []
 
 
-async def test_ls_by_prefix_with_short_values(run_command):
+async def test_ls_filters_by_prefix_and_summarises_binary_values(run_command):
     await run_command("kv put cart:1 one")
     await run_command("kv put cart:2 -", read_input=b"\xff" * 3)
     await run_command("kv put cart:3 -", read_input=b"\0" * 100)
@@ -66,7 +66,7 @@ async def test_ls_by_prefix_with_short_values(run_command):
     assert listing.quiet == "key"
 
 
-async def test_limits_are_refused_before_anything_is_sent(run_command, cluster):
+async def test_an_oversized_value_is_refused_before_it_is_sent(run_command, cluster):
     with pytest.raises(WrongUsage, match="too large: at most 1048576 bytes"):
         await run_command("kv put k -", read_input=b"x" * (1024 * 1024 + 9))
     assert cluster.transactions == []
@@ -103,7 +103,7 @@ async def test_the_clients_errors_pass_through_with_their_codes(run_command, clu
         await run_command("kv put a b")
 
 
-async def test_stale_reads_are_asked_for(run_command, cluster):
+async def test_get_stale_works_without_a_quorum(run_command, cluster):
     await run_command("kv put a b")
     cluster.fails = FakeNoQuorum("no quorum")
     with pytest.raises(FakeNoQuorum):

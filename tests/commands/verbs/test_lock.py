@@ -47,12 +47,12 @@ async def test_the_command_runs_while_the_lock_is_held(run_command, locks):
     ("options", "timeout_s"),
     [("--wait", None), ("--no-wait", 0.0), ("--timeout 1m", 60.0), ("--wait --timeout 5s", 5.0)],
 )
-async def test_how_long_it_is_waited_for(run_command, locks, options: str, timeout_s: float | None):
+async def test_the_wait_options_set_the_lock_timeout(run_command, locks, options: str, timeout_s: float | None):
     await run_command(f"lock {options} deploy -- true")
     assert locks.order[0] == ("take", "deploy", timeout_s)
 
 
-async def test_how_long_it_outlives_a_holder_that_was_killed(run_command, locks):
+async def test_the_ttl_is_passed_on_and_has_a_minimum(run_command, locks):
     await run_command("lock --ttl 30s deploy -- true")
     assert locks.ttl_s == 30.0
     await run_command("lock deploy -- true")
@@ -61,7 +61,7 @@ async def test_how_long_it_outlives_a_holder_that_was_killed(run_command, locks)
         await run_command("lock --ttl 4s deploy -- true")
 
 
-async def test_the_exit_code_is_the_commands(run_command, locks):
+async def test_lock_returns_the_commands_exit_code(run_command, locks):
     locks.code = 7
     with pytest.raises(FailedWith) as caught:
         await run_command("lock deploy -- false")
@@ -69,7 +69,7 @@ async def test_the_exit_code_is_the_commands(run_command, locks):
     assert locks.order[-1] == ("release", "deploy")
 
 
-async def test_not_waiting_for_a_while_is_no_order(run_command, locks):
+async def test_no_wait_cannot_be_combined_with_timeout(run_command, locks):
     with pytest.raises(WrongUsage):
         await run_command("lock --no-wait --timeout 5s deploy -- true")
 
@@ -81,10 +81,10 @@ async def test_a_lock_without_a_command_takes_no_lock(run_command, locks, line: 
     assert locks.order == []
 
 
-async def test_what_cannot_be_a_locks_name_is_wrong_usage(run_command, locks):
+async def test_an_invalid_lock_name_is_refused(run_command, locks):
     with pytest.raises(UsageProblem, match="invalid lock name"):
         await run_command("lock a/b -- true")
 
 
-def test_it_takes_over_the_terminal_and_is_not_offered_in_the_console():
+def test_lock_is_not_offered_in_the_console():
     assert not REGISTRY[("lock",)].in_console

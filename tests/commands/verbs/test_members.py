@@ -30,7 +30,7 @@ def lines(out) -> list[str]:
     return [item.text for item in out.items if isinstance(item, Line | Failure)]
 
 
-async def test_promote_and_demote_say_what_docker_says(run_command, kept):
+async def test_promote_and_demote_print_dockers_messages(run_command, kept):
     assert lines(await run_command("node promote n4")) == ["Node n4 promoted to a manager in the swarm."]
     assert node(kept, "n4").role is NodeRole.MANAGER
     assert lines(await run_command("node promote n4")) == ["Node n4 is already a manager."]
@@ -41,7 +41,7 @@ async def test_promote_and_demote_say_what_docker_says(run_command, kept):
     assert lines(await run_command("node demote n4")) == ["Node n4 is already a worker."]
 
 
-async def test_update_role_is_promote_and_demote(run_command, kept):
+async def test_node_update_role_promotes_and_demotes(run_command, kept):
     await run_command("node update --role manager --label-add disk=ssd n4")
     found = node(kept, "n4")
     assert (found.role, found.spec.labels["disk"]) == (NodeRole.MANAGER, "ssd")
@@ -49,9 +49,7 @@ async def test_update_role_is_promote_and_demote(run_command, kept):
     assert node(kept, "n4").role is NodeRole.WORKER
 
 
-async def test_a_demotion_that_would_cost_the_quorum_is_refused_with_the_arithmetic_and_changes_nothing(
-    run_command, kept
-):
+async def test_a_demotion_that_would_lose_the_quorum_is_refused(run_command, kept):
     kept.may_not_leave = ARITHMETIC
     with pytest.raises(
         FailedWith, match="n2 cannot be demoted: after this change 2 voters decide, 2 of them"
@@ -62,14 +60,14 @@ async def test_a_demotion_that_would_cost_the_quorum_is_refused_with_the_arithme
     assert not kept.transactions
 
 
-async def test_without_a_leader_nobody_judges_a_demotion(run_command, kept, autojump_clock):
+async def test_a_demotion_fails_without_a_leader(run_command, kept, autojump_clock):
     kept.leader = None
     with pytest.raises(FailedWith, match="no leader is available") as refused:
         await run_command("node demote n2")
     assert refused.value.exit_code == NoLeader.exit_code
 
 
-async def test_what_takes_too_long_is_unknown_and_said_how_to_look(run_command, cluster, autojump_clock):
+async def test_a_demotion_that_times_out_has_an_unknown_outcome(run_command, cluster, autojump_clock):
     with pytest.raises(
         FailedWith,
         match="timed out after 5 s waiting for n2 to become a worker; the change continues in the background",
@@ -79,7 +77,7 @@ async def test_what_takes_too_long_is_unknown_and_said_how_to_look(run_command, 
     assert lines(await run_command("node demote -d n3")) == ["Manager n3 demoted in the swarm."]
 
 
-async def test_what_is_waited_for_is_said_soon(run_command, cluster, autojump_clock):
+async def test_a_slow_role_change_reports_what_it_is_waiting_for(run_command, cluster, autojump_clock):
     cluster.states["n4"] = "unknown"
     with pytest.raises(
         FailedWith,
@@ -104,7 +102,7 @@ async def test_what_is_waited_for_is_said_soon(run_command, cluster, autojump_cl
 
 
 @pytest.mark.parametrize(("state", "verb"), [("stopped", "start"), ("down", "start"), ("paused", "resume")])
-async def test_a_node_that_does_not_run_is_not_waited_for(run_command, cluster, state, verb):
+async def test_promoting_a_node_that_is_not_running_fails_at_once(run_command, cluster, state, verb):
     cluster.states["n4"] = state
     with pytest.raises(
         FailedWith,
@@ -119,7 +117,7 @@ async def test_a_node_that_does_not_run_is_not_waited_for(run_command, cluster, 
         await run_command("node promote n4")
 
 
-async def test_too_few_managers_are_said_sooner_than_that_there_is_no_leader(run_command, kept, autojump_clock):
+async def test_a_demotion_without_a_quorum_fails_quickly(run_command, kept, autojump_clock):
     kept.leader, kept.states = None, {"n1": "down", "n3": "down"}
     with pytest.raises(FailedWith, match="no quorum: 1 of 3 managers reachable, 2 needed") as refused:
         await run_command("node demote n3")
@@ -127,13 +125,13 @@ async def test_too_few_managers_are_said_sooner_than_that_there_is_no_leader(run
     assert autojump_clock.current_time() < 1.5
 
 
-async def test_a_node_that_is_being_demoted_is_promoted_when_that_is_over(run_command, cluster):
+async def test_promoting_a_node_is_refused_while_it_is_being_demoted(run_command, cluster):
     await run_command("node demote -d n2")
     with pytest.raises(FailedWith, match="n2 is being demoted; try again"):
         await run_command("node promote n2")
 
 
-async def test_rm_of_a_manager_names_the_demotion_and_of_a_ready_node_the_stop(run_command, kept):
+async def test_rm_of_a_manager_or_a_ready_node_is_refused_with_advice(run_command, kept):
     with pytest.raises(FailedWith, match="must be demoted to worker before removal: swarmtui node demote n2"):
         await run_command("node rm n2")
     with pytest.raises(FailedWith, match="must be demoted to worker before removal: swarmtui node demote n2"):
@@ -144,7 +142,7 @@ async def test_rm_of_a_manager_names_the_demotion_and_of_a_ready_node_the_stop(r
     assert node(kept, "n4") is not None
 
 
-async def test_rm_takes_a_worker_that_is_down_or_by_force(run_command, kept):
+async def test_rm_force_removes_a_ready_worker(run_command, kept):
     assert lines(await run_command("node rm --force n4")) == ["n4"]
     assert node(kept, "n4") is None
     assert kept.host.orders == ["forget n4"]
@@ -164,13 +162,13 @@ async def test_rm_force_of_a_manager_that_is_down_demotes_it_first_if_the_quorum
     assert kept.manifest.node("n3") is None
 
 
-async def test_a_removal_that_was_broken_off_is_ended_by_the_same_command(run_command, kept):
+async def test_rm_completes_an_interrupted_removal(run_command, kept):
     kept.write(*(_remove(kept, "n4"),))
     assert lines(await run_command("node rm n4")) == ["n4"]
     assert kept.manifest.node("n4") is None
 
 
-async def test_several_go_on_after_one_that_is_refused(run_command, kept):
+async def test_rm_continues_with_other_nodes_after_a_refusal(run_command, kept):
     kept.turn_off("n4")
     with pytest.raises(SomeFailed):
         await run_command("node rm n1 n4")
@@ -179,7 +177,7 @@ async def test_several_go_on_after_one_that_is_refused(run_command, kept):
     assert "node n1 is a cluster manager" in said[1]
 
 
-async def test_join_makes_the_next_name_and_a_replacement_takes_the_old_one(run_command, kept):
+async def test_join_picks_the_next_name_and_can_reuse_a_removed_one(run_command, kept):
     assert lines(await run_command("swarm join")) == ["n5 joined the swarm as a worker."]
     command = "swarm join --role manager --name n8 --availability drain --label zone=b --label disk=ssd"
     assert lines(await run_command(command)) == ["n8 joined the swarm as a manager."]
@@ -202,7 +200,7 @@ async def test_join_refuses_a_name_that_is_taken_and_leaves_nothing_behind_when_
     assert node(kept, "n9") is None
 
 
-async def test_leave_stops_in_good_order_and_wants_force_for_a_manager(run_command, kept):
+async def test_leave_stops_the_node_first_and_needs_force_for_a_manager(run_command, kept):
     assert lines(await run_command("swarm leave n4")) == ["n4 left the swarm."]
     assert kept.host.orders == ["stop n4", "forget n4"]
     with pytest.raises(
@@ -234,7 +232,7 @@ async def test_an_address_changes_though_no_manager_answers(run_command, kept, m
 
 @pytest.mark.parametrize("word", ["7555", "host:", "127.0.0.1:99999", "0.0.0.0:7555", "10.0.0.1:7555"])
 @pytest.mark.parametrize("line", ["node update --address {} n2", "swarm join --address {}"])
-async def test_what_is_no_loopback_address_is_wrong_usage(run_command, cluster, line, word):
+async def test_a_non_loopback_address_is_refused(run_command, cluster, line, word):
     with pytest.raises(Exception, match="expected a loopback address") as wrong:
         await run_command(line.format(word))
     assert not isinstance(wrong.value, CommandFailed | FakeRefused) or wrong.value.exit_code == 2
@@ -246,7 +244,7 @@ def _remove(cluster: FakeCluster, name: str):
     return Remove("node", node(cluster, name).id)
 
 
-async def test_two_that_join_at_the_same_moment_get_a_name_each(run_command, kept):
+async def test_concurrent_joins_get_different_names(run_command, kept):
     write = kept.transact
 
     async def late(transaction):

@@ -70,7 +70,7 @@ async def test_a_filter_that_can_match_nothing_is_refused(run_command, words, se
     assert str(wrong.value).startswith(sentence)
 
 
-async def test_ls_filters(run_command):
+async def test_ls_filters_by_role_label_name_and_membership(run_command):
     for words, count in (("role=worker", 1), ("node.label=zone=b", 1), ("name=n2", 1), ("membership=accepted", 4)):
         (listing,) = (await run_command(f"node ls --filter {words}")).items
         assert len(listing.rows) == count, words
@@ -113,7 +113,7 @@ async def test_drain_and_activate_are_idempotent(run_command, cluster):
     assert node(cluster, "n3").spec.availability is Availability.DRAIN
 
 
-async def test_ps_of_nodes_and_of_everything(run_command, cluster):
+async def test_ps_selects_tasks_by_node_service_and_slot(run_command, cluster):
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web --replicas 4 -- sleep 1")
     (listing,) = (await run_command("node ps n2 n3")).items
@@ -125,7 +125,7 @@ async def test_ps_of_nodes_and_of_everything(run_command, cluster):
         assert len(listing.rows) == names, words
 
 
-async def test_ps_hides_what_was_replaced_unless_asked(run_command, cluster):
+async def test_ps_hides_replaced_tasks_without_all(run_command, cluster):
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web -- sleep 1")
     task = cluster.store.tasks()[0]
@@ -160,7 +160,7 @@ async def test_status_and_raft_state_say_whose_disk_refuses_writes(run_command, 
     assert [row.values["disk"] for row in listing.rows] == [None, full, None]
 
 
-async def test_status_answers_the_three_questions_first(run_command, cluster):
+async def test_status_starts_with_health_leader_and_fault_tolerance(run_command, cluster):
     (document,) = (await run_command("status")).items
     assert isinstance(document, Document)
     assert document.text.splitlines()[:2] == [
@@ -191,13 +191,13 @@ async def test_status_answers_the_three_questions_first(run_command, cluster):
         ({"n2": "down", "n3": "down"}, None, "NO QUORUM, no leader"),
     ],
 )
-async def test_status_in_trouble(run_command, cluster, states, leader, words):
+async def test_status_reports_a_quorum_at_risk_or_lost(run_command, cluster, states, leader, words):
     cluster.states, cluster.leader = states, leader
     (document,) = (await run_command("status")).items
     assert words in document.text
 
 
-async def test_what_nobody_knows_is_not_said_as_if_sure(run_command, cluster):
+async def test_status_reports_an_unknown_quorum_as_unknown(run_command, cluster):
     """On a busy machine, slow responses must not be reported as a lost quorum."""
     plain = cluster.status
 
@@ -218,7 +218,7 @@ async def test_what_nobody_knows_is_not_said_as_if_sure(run_command, cluster):
     assert listing.rows[1].values["ManagerStatus"] == "Unknown"
 
 
-async def test_status_says_why_a_node_does_not_run_and_a_port_is_silent(run_command, cluster):
+async def test_status_shows_notes_on_nodes_and_ports(run_command, cluster):
     plain = cluster.status
 
     async def status():

@@ -27,7 +27,7 @@ def _three_tasks_on_n1(cluster) -> None:
         )
 
 
-async def test_a_dry_run_writes_nothing_and_a_second_order_is_refused(run_command, cluster):
+async def test_a_dry_run_writes_nothing_and_a_second_rebalance_is_refused(run_command, cluster):
     index = cluster.store.index
     (listing,) = (await run_command("service rebalance --dry-run web")).items
     assert ([row.values["Name"] for row in listing.rows], cluster.store.index) == (["web.3", "web.2"], index)
@@ -44,9 +44,7 @@ async def test_a_global_service_is_not_rebalanced(run_command, cluster):
 
 
 @pytest.mark.parametrize("plain", ["drain n1", "node update --availability drain n1"])
-async def test_a_drain_that_stands_still_says_where_and_a_plain_one_overrides_it(
-    run_command, cluster, autojump_clock, plain
-):
+async def test_a_stalled_drain_times_out_and_a_plain_drain_overrides_it(run_command, cluster, autojump_clock, plain):
     with pytest.raises(CommandFailed, match=r"no progress for 2 s: web\.1 still on n1") as raised:
         await run_command("drain --order start-first --timeout 2s n1")
     assert raised.value.exit_code == 3

@@ -60,7 +60,7 @@ async def test_a_service_that_does_not_come_back_fails_the_command(run_command, 
         await run_command(last)
 
 
-async def test_restart_fails_as_soon_as_a_task_that_stays_is_unhealthy(run_command, cluster, autojump_clock):
+async def test_restart_fails_as_soon_as_a_task_is_unhealthy(run_command, cluster, autojump_clock):
     await run_command("service create -d --name web -- x")
 
     def fall_ill(cluster: FakeCluster) -> None:
@@ -76,9 +76,7 @@ async def test_restart_fails_as_soon_as_a_task_that_stays_is_unhealthy(run_comma
         await run_command("restart web")
 
 
-async def test_restart_does_not_give_a_paused_version_to_the_tasks_that_still_work(
-    run_command, cluster, autojump_clock
-):
+async def test_restart_is_refused_while_an_update_is_paused(run_command, cluster, autojump_clock):
     await run_command("service create -d --name web -- v1")
     managers_rest(cluster)
     await run_command("service update -d --args v2 web")
@@ -91,7 +89,7 @@ async def test_restart_does_not_give_a_paused_version_to_the_tasks_that_still_wo
 
 @pytest.mark.parametrize("idle", ["stop web", "service scale web=0"])
 @pytest.mark.parametrize("state", [UpdateState.UPDATING, UpdateState.PAUSED])
-async def test_nobody_waits_for_the_verdict_on_a_service_without_tasks(
+async def test_commands_do_not_wait_for_the_update_of_a_service_without_tasks(
     run_command, cluster, autojump_clock, idle, state
 ):
     await run_command("service create -d --name web -- x")
@@ -129,7 +127,7 @@ async def test_a_rollback_that_is_over_before_the_first_poll_fails_the_command(
         await run_command(last)
 
 
-async def test_a_rollback_by_hand_is_no_failure(run_command, cluster, autojump_clock):
+async def test_a_manual_rollback_succeeds(run_command, cluster, autojump_clock):
     await run_command("service create -d --name web -- v1")
     await run_command("service update -d --args v2 web")
 

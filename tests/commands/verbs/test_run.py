@@ -43,7 +43,7 @@ def describe(base: Path, port: int, color: str = "green") -> None:
     (base / "cluster.toml").write_text(FILE.format(port=port, color=color))
 
 
-async def test_the_project_alone_is_enough(run_command, said, tmp_path):
+async def test_run_works_without_a_cluster(run_command, said, tmp_path):
     port = free_port()
     describe(tmp_path, port)
     (tmp_path / ".env").write_text("BESIDE=file\n")
@@ -55,7 +55,7 @@ async def test_the_project_alone_is_enough(run_command, said, tmp_path):
     assert not (tmp_path / ".swarmtui").exists()
 
 
-async def test_the_exit_code_is_the_commands_and_nothing_is_left(run_command, said, tmp_path):
+async def test_run_returns_the_commands_exit_code_and_cleans_up(run_command, said, tmp_path):
     describe(tmp_path, free_port())
     with pytest.raises(FailedWith) as failed:
         await run_command("run web -- sh -c 'test -d $SWARMTUI_TASK_DIR && echo $SWARMTUI_TASK_DIR > said; exit 7'")
@@ -68,16 +68,14 @@ async def test_the_exit_code_is_the_commands_and_nothing_is_left(run_command, sa
     assert failed.value.exit_code == 127
 
 
-async def test_a_service_of_a_profile_is_there_when_it_is_named(run_command, said, tmp_path):
+async def test_run_enables_the_profile_of_the_named_service(run_command, said, tmp_path):
     describe(tmp_path, free_port())
     await run_command("run debug")
     with pytest.raises(CommandFailed, match="no such service: wep; did you mean web"):
         await run_command("run wep")
 
 
-async def test_a_running_service_is_taken_as_it_was_changed_by_hand_unless_the_file_is_newer(
-    run_command, said, tmp_path, autojump_clock
-):
+async def test_run_keeps_manual_changes_unless_the_file_overrides_them(run_command, said, tmp_path, autojump_clock):
     port = free_port()
     describe(tmp_path, port)
     await run_command("up -d")

@@ -64,7 +64,7 @@ async def test_a_command_whose_first_word_is_empty_is_refused(run_command, clust
     assert the_service(cluster).spec.task_template.container_spec.args == ("sleep", "100")
 
 
-async def test_create_waits_with_progress_until_the_service_has_held(run_command, cluster, autojump_clock):
+async def test_create_shows_progress_until_the_service_converges(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
     out = await run_command("service create --name web --replicas 2 -- sleep 100")
     progress = [item for item in out.items if isinstance(item, Progress)]
@@ -89,7 +89,7 @@ async def test_create_says_that_its_published_port_is_taken(run_command, cluster
     ]
 
 
-async def test_create_of_what_fails_for_good_waits_no_longer_and_says_why(run_command, cluster, autojump_clock):
+async def test_create_fails_with_the_reason_if_a_task_fails_for_good(run_command, cluster, autojump_clock):
     cluster.play = lambda cluster: cluster.run_services_once(TaskState.FAILED, "task: non-zero exit (3): no such table")
     with trio.fail_after(20), pytest.raises(CommandFailed) as failed:
         await run_command("service create --name once --restart-condition none -- migrate")
@@ -99,7 +99,7 @@ async def test_create_of_what_fails_for_good_waits_no_longer_and_says_why(run_co
     )
 
 
-async def test_create_of_what_has_done_its_work_is_done(run_command, cluster, autojump_clock):
+async def test_create_succeeds_when_its_task_completes(run_command, cluster, autojump_clock):
     cluster.play = lambda cluster: cluster.run_services_once(TaskState.COMPLETE)
     with trio.fail_after(20):
         out = await run_command("service create --name once --restart-condition on-failure -- migrate")
@@ -108,7 +108,7 @@ async def test_create_of_what_has_done_its_work_is_done(run_command, cluster, au
     assert (progress[-1].running, progress[-1].wanted, progress[-1].word, progress[-1].text) == (1, 1, "completed", "")
 
 
-async def test_variables_come_from_files_and_from_whoever_orders_as_in_docker(run_command, cluster, tmp_path):
+async def test_variables_come_from_env_files_and_the_callers_environment(run_command, cluster, tmp_path):
     (tmp_path / "some.env").write_text("# theirs\nCOLOR=green\nexport SIZE='2 m'\n")
     run_command.environment["FOO"] = "from the shell"
     await run_command("service create -d --name web --env-file some.env -e FOO -e ABSENT -e COLOR=blue -- sleep 100")
@@ -154,7 +154,7 @@ async def test_create_of_a_name_that_exists_is_refused(run_command):
         await run_command("service create -d --name WEB -- sleep 1")
 
 
-async def test_create_of_a_global_service(run_command, cluster):
+async def test_create_makes_a_global_service_and_refuses_replicas_for_it(run_command, cluster):
     await run_command("service create -d --name agent --mode global -- sleep 1")
     assert the_service(cluster, "agent").spec.mode == GlobalMode()
     with pytest.raises(WrongUsage, match="--replicas requires replicated mode"):
@@ -201,7 +201,7 @@ async def test_ls_filters_and_refuses_unknown_ones(run_command):
         await run_command("service ls --filter nme=x")
 
 
-async def test_views_without_a_quorum_say_so_once_and_mark_each_object(run_command, cluster):
+async def test_listings_without_a_quorum_are_marked_stale(run_command, cluster):
     await run_command("service create -d --name web -- sleep 1")
     cluster.stale, cluster.leader = True, None
     cluster.states = {"n1": "down", "n2": "down"}
@@ -276,7 +276,7 @@ async def test_inspect_shows_the_clusters_restart_delay_where_a_service_sets_non
     assert " Delay: 5s" in " ".join(pretty.pretty.split())
 
 
-async def test_update_changes_only_what_was_written(run_command, cluster):
+async def test_update_changes_only_the_given_options(run_command, cluster):
     await run_command("service create -d --name web -e A=1 -e B=2 -l x=1 --constraint node.role==worker -- sleep 1")
     before = the_service(cluster)
     out = await run_command("service update -d --env-add C=3 --env-rm A --replicas 4 web")
@@ -290,7 +290,7 @@ async def test_update_changes_only_what_was_written(run_command, cluster):
     assert after.spec.task_template.container_spec.image != before.spec.task_template.container_spec.image
 
 
-async def test_update_of_the_command_in_both_ways(run_command, cluster):
+async def test_update_sets_the_command_with_args_or_after_dashes(run_command, cluster):
     await run_command("service create -d --name web -- sleep 1")
     await run_command("service update -d --args 'sleep 2' web")
     assert the_service(cluster).spec.task_template.container_spec.args == ("sleep", "2")
@@ -311,7 +311,7 @@ async def test_update_that_changes_nothing_writes_nothing(run_command, cluster):
     assert len(cluster.transactions) == written
 
 
-async def test_force_raises_the_counter(run_command, cluster):
+async def test_force_increments_force_update_and_keeps_the_image(run_command, cluster):
     await run_command("service create -d --name web -- sleep 1")
     image = the_service(cluster).spec.task_template.container_spec.image
     await run_command("service update -d --force web")
@@ -319,7 +319,7 @@ async def test_force_raises_the_counter(run_command, cluster):
     assert the_service(cluster).spec.task_template.container_spec.image == image
 
 
-async def test_removing_what_is_not_there_is_refused(run_command):
+async def test_removing_a_missing_constraint_label_or_preference_is_refused(run_command):
     await run_command("service create -d --name web -- sleep 1")
     for words in ("--constraint-rm node.role==worker", "--label-rm x", "--placement-pref-rm spread=node.labels.z"):
         with pytest.raises(CommandFailed, match="to remove"):
@@ -352,7 +352,7 @@ def meanwhile(cluster, run_command, line: str) -> None:
     cluster.records = late
 
 
-async def test_the_same_thing_set_to_something_else_meanwhile_is_a_conflict(run_command, cluster):
+async def test_a_concurrent_change_to_the_same_field_is_a_conflict(run_command, cluster):
     await run_command("service create -d --name web -- sleep 1")
     meanwhile(cluster, run_command, "service scale -d web=9")
     with pytest.raises(CommandFailed, match="out of sequence"):
@@ -360,7 +360,7 @@ async def test_the_same_thing_set_to_something_else_meanwhile_is_a_conflict(run_
     assert the_service(cluster).spec.mode == ReplicatedMode(9)
 
 
-async def test_what_somebody_else_changed_meanwhile_is_kept(run_command, cluster):
+async def test_concurrent_changes_to_other_fields_are_kept(run_command, cluster):
     await run_command("service create -d --name web -e A=1 -- sleep 1")
     meanwhile(cluster, run_command, "service update -d --env-add B=2 --label-add x=1 web")
     await run_command("service update -d --env-add C=3 --env-rm A --replicas 2 web")
@@ -373,7 +373,7 @@ async def test_what_somebody_else_changed_meanwhile_is_kept(run_command, cluster
     assert spec.task_template.container_spec.image == image_label(spec.task_template)
 
 
-async def test_scale_several_goes_on_after_a_failure(run_command, cluster):
+async def test_scale_continues_with_other_services_after_a_failure(run_command, cluster):
     await run_command("service create -d --name web -- sleep 1")
     await run_command("service create -d --name agent --mode global -- sleep 1")
     with pytest.raises(SomeFailed) as failed:
@@ -390,7 +390,7 @@ async def test_scale_without_a_quorum_has_the_clients_exit_code(run_command, clu
     assert failed.value.exit_code == 4
 
 
-async def test_scale_waits_for_tasks_that_are_too_many(run_command, cluster, autojump_clock):
+async def test_scaling_down_waits_for_the_surplus_tasks(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web --replicas 3 -- sleep 1")
     out = await run_command("service scale web=1")
@@ -406,7 +406,7 @@ async def test_rm_removes_and_names_what_is_missing(run_command, cluster):
         await run_command("service rm web")
 
 
-async def test_one_failure_of_several_is_shown_and_counted(run_command):
+async def test_rm_of_several_services_fails_if_one_is_missing(run_command):
     await run_command("service create -d --name web -- sleep 1")
     recorder = None
     try:
@@ -417,7 +417,7 @@ async def test_one_failure_of_several_is_shown_and_counted(run_command):
     assert recorder.exit_code == 1
 
 
-def test_failures_are_items_of_their_own():
+def test_a_failure_does_not_equal_a_note_with_the_same_text():
     assert Failure("x") != Note("x")
 
 
@@ -431,7 +431,7 @@ async def test_a_change_that_changes_nothing_is_refused_without_a_quorum_too(run
         assert refused.value.exit_code == 4
 
 
-async def test_who_waits_is_told_that_the_quorum_is_lost(run_command, cluster):
+async def test_progress_reports_a_lost_quorum(run_command, cluster):
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web --replicas 2 -- sleep 1")
     cluster.stale = True
@@ -440,7 +440,7 @@ async def test_who_waits_is_told_that_the_quorum_is_lost(run_command, cluster):
     assert any("no quorum" in item.text for item in run_command.out.items if isinstance(item, Progress))
 
 
-async def test_dockers_options_of_health_checks(run_command, cluster):
+async def test_health_options_set_update_and_remove_the_health_check(run_command, cluster):
     def health():
         return the_service(cluster).spec.task_template.container_spec.healthcheck
 

@@ -34,7 +34,7 @@ async def column(run_command, line: str, field: str = "Name") -> list[str]:
     return [row.cell(field) for row in (await run_command(line)).items[0].rows]
 
 
-async def test_all_of_a_stack_has_its_name_and_its_files_directory(deploy, run_command, cluster, tmp_path):
+async def test_deploy_prefixes_names_and_resolves_paths_against_the_file(deploy, run_command, cluster, tmp_path):
     assert await deploy(BOTH) == [Line("created shop_db"), Line("created shop_web")]
     assert await deploy(BOTH) == []
     await deploy(DB, "blog")
@@ -50,7 +50,7 @@ async def test_all_of_a_stack_has_its_name_and_its_files_directory(deploy, run_c
     assert await column(run_command, "stack ps blog") == ["blog_db.1"]
 
 
-async def test_the_file_wins_and_only_what_was_done_by_hand_is_named(deploy, run_command):
+async def test_deploy_overrides_manual_changes_and_reports_them(deploy, run_command):
     await deploy(DB)
     await run_command("service scale -d shop_db=3")
     assert await deploy(DB.replace("postgres", "postgres:17")) == [
@@ -98,18 +98,18 @@ async def test_a_refused_file_prunes_nothing(deploy, run_command, text, words, s
 
 
 @pytest.mark.parametrize("verb", ["ps", "services", "rm"])
-async def test_a_stack_that_is_not_there(deploy, run_command, verb):
+async def test_a_missing_stack_is_an_error(deploy, run_command, verb):
     with pytest.raises(CommandFailed, match="nothing found in stack: shop"):
         await run_command(f"stack {verb} shop")
 
 
-async def test_it_reads_standard_input_and_waits_when_told_to(deploy, run_command, autojump_clock):
+async def test_deploy_reads_standard_input_and_waits_with_detach_false(deploy, run_command, autojump_clock):
     last = (await run_command("stack deploy -c - --detach=false shop", read_input=DB.encode())).items[-1]
     assert isinstance(last, Progress)
     assert last.text == "Service shop_db converged"
 
 
-def test_what_only_looks_like_a_switched_flag_stays_a_value():
+def test_an_option_value_that_looks_like_a_boolean_flag_stays_a_value():
     arguments = parse(["service", "create", "-d=true", "-e", "-q=true", "--", "run", "-d=false"]).arguments
     assert (arguments.flag("detach"), arguments.flag("quiet")) == (True, False)
     assert (arguments.texts("env"), arguments.texts("command")) == (("-q=true",), ("run", "-d=false"))

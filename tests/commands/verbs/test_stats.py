@@ -29,7 +29,7 @@ async def used(run_command, cluster, machine, monkeypatch):
     monkeypatch.setattr(machine, "memory_bytes", lambda: 1024 * MIB, raising=False)
 
 
-async def test_the_figures_are_docker_s(run_command, used, autojump_clock):
+async def test_stats_uses_dockers_fields_and_formats(run_command, used, autojump_clock):
     (listing,) = (await run_command("stats --no-stream")).items
     assert [row.values["Name"] for row in listing.rows] == ["api.1", "web.1", "web.2"]
     api, web, _ = (row.values for row in listing.rows)
@@ -39,7 +39,7 @@ async def test_the_figures_are_docker_s(run_command, used, autojump_clock):
     assert (web["BlockIO"], web["PIDs"], web["Restarts"]) == ("2.5MB / 0B", "3", 0)
 
 
-async def test_of_some_targets_again_and_again(run_command, used, autojump_clock):
+async def test_stats_refreshes_the_named_targets_every_second(run_command, used, autojump_clock):
     with trio.move_on_after(3.5):
         await run_command("stats web.2 api")
     listings = [item for item in run_command.out.items if isinstance(item, Listing)]
@@ -61,5 +61,5 @@ async def test_of_some_targets_again_and_again(run_command, used, autojump_clock
         (8192, 1000, "8.19kB"),
     ],
 )
-def test_sizes_are_said_as_docker_does(count: int, step: int, text: str) -> None:
+def test_sizes_are_formatted_as_in_docker(count: int, step: int, text: str) -> None:
     assert human_bytes(count, step) == text

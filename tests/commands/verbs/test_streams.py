@@ -64,14 +64,14 @@ async def test_each_service_has_a_colour(run_command, talking):
     assert shades == {("web.1", 0), ("web.2", 0), ("api.1", 1)}
 
 
-async def test_service_logs_are_of_services_and_tasks_alone(run_command, talking):
+async def test_service_logs_accepts_only_services_and_tasks(run_command, talking):
     await run_command("service logs web")
     await run_command("service logs web.1")
     with pytest.raises(CommandFailed, match=r"^no such task or service: n1"):
         await run_command("service logs n1")
 
 
-async def test_logs_of_a_task_a_node_and_everything(run_command, talking):
+async def test_logs_selects_a_task_a_node_or_everything(run_command, talking):
     assert len((await run_command("logs web.2")).items) == 3
     assert len((await run_command("logs n1")).items) == 3
     assert len((await run_command("logs")).items) == 6
@@ -90,14 +90,14 @@ async def test_logs_of_a_stack_are_those_of_its_services(run_command, talking):
         await run_command("logs stack/shops")
 
 
-async def test_tail_since_raw_and_timestamps(run_command, talking):
+async def test_logs_honours_tail_since_raw_and_timestamps(run_command, talking):
     assert [item.text for item in (await run_command("logs -n 1 --raw web.1")).items] == ["line 2 of 1"]
     assert len((await run_command("logs --since 45s web.1")).items) == 1
     (line,) = (await run_command("logs -n 1 -t web.1")).items
     assert line.text.startswith("2023-11-14T22:12:")
 
 
-async def test_a_line_is_given_as_it_was_written_where_that_is_no_text(run_command, talking):
+async def test_a_line_with_invalid_utf8_keeps_its_raw_bytes(run_command, talking):
     task = next(task for task in talking.store.all(Task) if task.slot == 1)
     begun = OutputLine(NOW, "stderr", "é", partial=True)
     talking.outputs[task.id] = (begun, OutputLine(NOW, "stderr", "\ufffd", raw=b"\xff"))
@@ -106,7 +106,7 @@ async def test_a_line_is_given_as_it_was_written_where_that_is_no_text(run_comma
     assert (await run_command("logs web.1")).items[1].data == "web.1@n1    | é".encode() + b"\xff\n"
 
 
-async def test_lines_end_where_asked(run_command, talking):
+async def test_logs_stops_at_until(run_command, talking):
     """As in Docker, --tail counts back from --until."""
     for words, told in (
         ("--until 55s", ["line 0 of 1"]),
@@ -121,7 +121,7 @@ async def test_lines_end_where_asked(run_command, talking):
         await run_command("logs --since 30s --until 1m web")
 
 
-async def test_what_is_in_front_of_a_line_is_as_long_as_asked(run_command, talking):
+async def test_the_prefix_options_control_task_and_node_ids(run_command, talking):
     task = next(task for task in talking.store.all(Task) if task.slot == 1)
     for words, prefix in (
         ("", "web.1@n1"),
@@ -169,7 +169,7 @@ def ended(task: Task, at: float) -> TaskStatus:
     return attrs.evolve(task.status, state=TaskState.FAILED, timestamp=at)
 
 
-async def test_a_task_that_wrote_nothing_is_no_word_worth_beside_others_of_its_service(run_command, talking):
+async def test_a_silent_task_gets_a_note_only_if_its_whole_service_is_silent(run_command, talking):
     task = talking.store.all(Task)[0]
     del talking.outputs[task.id]
     assert len((await run_command("logs web")).items) == 3
@@ -177,7 +177,7 @@ async def test_a_task_that_wrote_nothing_is_no_word_worth_beside_others_of_its_s
     assert (await run_command("logs")).items[-1] == Note("mute.1@n1: nothing was written")
 
 
-async def test_what_has_no_output_is_a_note(run_command, talking):
+async def test_a_task_without_output_gets_a_note(run_command, talking):
     talking.outputs.clear()
     out = await run_command("logs web.1")
     assert out.items == [Note("web.1@n1: nothing was written")]
@@ -200,7 +200,7 @@ async def test_following_picks_up_tasks_that_appear(talking, machine, autojump_c
     assert "web.7@n1    | hello" in [item.text for item in out.items]
 
 
-async def test_events_are_filtered_and_begin_where_asked(run_command, cluster):
+async def test_events_honours_filters_and_since(run_command, cluster):
     cluster.recent = [
         Event(NOW - 100, "n1", 1, "election", "won term 7", term=7),
         Event(NOW - 10, "n2", 1, "task", "web.1 running", object="web.1"),
@@ -218,14 +218,14 @@ async def test_events_are_filtered_and_begin_where_asked(run_command, cluster):
         await run_command("events --filter knd=x")
 
 
-async def test_an_event_is_one_line_whatever_the_task_of_which_it_tells_wrote(run_command, cluster):
+async def test_control_characters_are_removed_from_an_event_line(run_command, cluster):
     cluster.recent = [Event(NOW - 1, "n1", 1, "task", "web.1 failed: \x1b[31ma\rb\nc")]
     (event,) = (await run_command("events --no-follow")).items
     assert event.text.endswith("web.1 failed: a b c")
     assert event.value["text"] == "web.1 failed: \x1b[31ma\rb\nc"
 
 
-async def test_events_end_where_asked(run_command, cluster):
+async def test_events_stops_at_until(run_command, cluster):
     """As in Docker, --until alone starts at the oldest retained event."""
     cluster.recent = [Event(NOW - age, "n1", age, "raft", f"{age} s ago") for age in (100, 50, 10)]
     for words, told in (
@@ -237,7 +237,7 @@ async def test_events_end_where_asked(run_command, cluster):
         assert [item.value["text"] for item in (await run_command(f"events {words}")).items] == told, words
 
 
-async def test_events_that_end_before_they_begin_are_refused(run_command, cluster):
+async def test_events_refuses_until_before_since(run_command, cluster):
     with pytest.raises(WrongUsage, match=r"^--until is 30 s before --since; .*later"):
         await run_command("events --since 30s --until 1m")
 
@@ -263,7 +263,7 @@ async def test_raft_log_pages_through_a_nodes_own_log(run_command, cluster):
         await run_command("raft log")
 
 
-async def test_raft_state_has_a_row_for_who_does_not_answer(run_command, cluster):
+async def test_raft_state_has_a_row_for_an_unresponsive_manager(run_command, cluster):
     cluster.states = {"n3": "down"}
     (listing,) = (await run_command("raft state")).items
     assert [row.values["role"] for row in listing.rows] == ["leader", "follower", "unknown"]
@@ -280,7 +280,7 @@ async def test_raft_state_shows_how_far_a_learner_is(run_command, cluster):
     assert row.cell("role").endswith("(round 2 to 412, last 730 ms)")
 
 
-async def test_raft_snapshot(run_command, cluster):
+async def test_raft_snapshot_is_sent_to_the_named_node(run_command, cluster):
     cluster.answers[TakeSnapshot] = Done(text="snapshot at 412")
     (line,) = (await run_command("raft snapshot n2")).items
     assert line.text == "snapshot at 412"
@@ -300,7 +300,7 @@ def saved(cluster, monkeypatch) -> list[dict]:
     return asked
 
 
-async def test_a_saved_state_says_its_index(run_command, saved):
+async def test_a_backup_reports_its_index(run_command, saved):
     (document,) = (await run_command("raft snapshot save b.swarm")).items
     assert "at index 412 to " in document.text
     assert "stale" not in document.value
@@ -315,7 +315,7 @@ async def test_a_backup_warns_that_it_lacks_container_volumes(run_command, clust
     assert note == Note("container volumes are not included; back up the data of db separately")
 
 
-async def test_a_stale_state_says_what_it_is_not(run_command, saved):
+async def test_a_stale_backup_warns_of_missing_writes(run_command, saved):
     document, note = (await run_command("raft snapshot save --stale --node n2 b.swarm")).items
     assert document.value["stale"] is True
     assert note == Note(
@@ -326,7 +326,7 @@ async def test_a_stale_state_says_what_it_is_not(run_command, saved):
 
 
 @pytest.mark.parametrize(("last", "says"), [(412, False), (415, True)])
-async def test_a_stale_state_says_what_force_new_cluster_would_keep_of_the_same_log(
+async def test_a_stale_backup_mentions_log_entries_that_recovery_would_keep(
     run_command, cluster, saved, monkeypatch, last, says
 ):
     """A lost leader may have acknowledged entries that this manager holds but has not applied."""
@@ -341,7 +341,7 @@ async def test_a_stale_state_says_what_force_new_cluster_would_keep_of_the_same_
     assert "up to index 412" in note.text
 
 
-async def test_a_stale_state_is_told_of_even_if_its_manager_is_gone_by_then(run_command, cluster, saved):
+async def test_a_stale_backup_warns_even_if_its_manager_has_since_gone_down(run_command, cluster, saved):
     cluster.host.powers["n2"] = (Power.KILLED, "")
     _, note = (await run_command("raft snapshot save --stale b.swarm")).items
     assert note.text.endswith("later are missing")

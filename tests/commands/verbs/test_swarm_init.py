@@ -32,7 +32,7 @@ def lost(*numbers: int) -> list[Survey]:
     return [one(number, Condition.LOST) for number in numbers]
 
 
-def test_the_most_advanced_that_is_left_begins_anew() -> None:
+def test_the_most_up_to_date_manager_is_chosen() -> None:
     surveys = [one(1, last=12, term=3), one(2, last=11, term=4), *lost(3, 4, 5)]
     plan = plan_recovery(surveys, "", give_up=False)
     assert plan.survivor.name == "n2"  # a later term counts more than a longer log
@@ -40,11 +40,11 @@ def test_the_most_advanced_that_is_left_begins_anew() -> None:
     assert [other.name for other in plan.others] == ["n1", "n3", "n4", "n5"]
 
 
-def test_of_two_that_are_equal_the_one_that_runs_begins_anew() -> None:
+def test_a_running_manager_wins_a_tie() -> None:
     assert plan_recovery([one(1), one(2, Condition.RUNNING), *lost(3, 4, 5)], "", give_up=False).survivor.name == "n2"
 
 
-def test_another_can_be_named_and_what_that_costs_is_said() -> None:
+def test_naming_another_manager_previews_the_lost_entries() -> None:
     plan = plan_recovery([one(1, last=9, commit=7), one(2, last=11), *lost(3, 4, 5)], "n1", give_up=False)
     assert plan == RecoveryPlan(plan.survivor, plan.others, plan.better)
     lines = preview(plan, "dev", "3 services")
@@ -55,7 +55,7 @@ def test_another_can_be_named_and_what_that_costs_is_said() -> None:
     assert "  excluded: n3, lost: its directory is gone" in lines
 
 
-def test_it_is_refused_while_a_quorum_can_come_back() -> None:
+def test_recovery_is_refused_while_a_quorum_can_be_restored() -> None:
     surveys = [one(1, Condition.RUNNING), one(2), one(3), *lost(4, 5)]
     with pytest.raises(CommandFailed) as refused:
         plan_recovery(surveys, "", give_up=False)
@@ -66,7 +66,7 @@ def test_it_is_refused_while_a_quorum_can_come_back() -> None:
     assert plan_recovery(surveys, "", give_up=True).survivor.name == "n1"
 
 
-def test_in_the_middle_of_a_change_both_halves_count() -> None:
+def test_a_joint_configuration_needs_a_quorum_in_both_halves() -> None:
     halves = {"voters": FIVE[:3], "outgoing": FIVE}
     with pytest.raises(CommandFailed, match="quorum"):
         plan_recovery([one(1, **halves), one(2, **halves), one(3, **halves), *lost(4, 5)], "", give_up=False)
@@ -83,7 +83,7 @@ def test_in_the_middle_of_a_change_both_halves_count() -> None:
         ([one(1, voters=("id1",)), *lost(2)], "", "n1 is the only voter of its cluster; start it with"),
     ],
 )
-def test_who_cannot_begin_is_named(surveys: list[Survey], wish: str, reason: str) -> None:
+def test_an_impossible_recovery_is_refused_with_the_reason(surveys: list[Survey], wish: str, reason: str) -> None:
     with pytest.raises(CommandFailed, match=reason):
         plan_recovery(surveys, wish, give_up=False)
 
@@ -92,11 +92,11 @@ def older(number: int, last: int = 10) -> Survey:
     return attrs.evolve(one(number, last=last), condition=Condition.OLDER, text="a copy was put back")
 
 
-def test_who_was_put_back_to_an_older_copy_makes_no_quorum() -> None:
+def test_a_manager_restored_from_a_copy_does_not_count_towards_a_quorum() -> None:
     assert plan_recovery([one(1, Condition.RUNNING), older(2, 99), *lost(3)], "", give_up=False).survivor.name == "n1"
 
 
-def test_an_older_copy_is_better_than_nothing() -> None:
+def test_a_manager_restored_from_a_copy_can_be_the_survivor() -> None:
     plan = plan_recovery([*lost(1), older(2), older(3, 11)], "", give_up=False)
     assert plan.survivor.name == "n3"
     assert any("its directory was restored from a copy" in line for line in preview(plan, "dev", ""))
@@ -145,7 +145,7 @@ def machine(tmp_path) -> Recovering:
     return machine
 
 
-async def test_without_a_word_nothing_is_changed(run_command: RunCommand, machine: Recovering) -> None:
+async def test_nothing_is_changed_without_confirmation(run_command: RunCommand, machine: Recovering) -> None:
     with pytest.raises(CommandFailed, match="nothing was changed; to proceed, run the command again with --yes"):
         await run_command("swarm init --force-new-cluster")
     assert machine.begun == ()
@@ -154,7 +154,9 @@ async def test_without_a_word_nothing_is_changed(run_command: RunCommand, machin
     assert "up to index 412, term 7" in shown[1]
 
 
-async def test_confirmed_it_stops_writes_starts_and_waits(run_command: RunCommand, machine: Recovering) -> None:
+async def test_recovery_stops_the_survivor_writes_the_epoch_and_restarts_it(
+    run_command: RunCommand, machine: Recovering
+) -> None:
     out = await run_command("swarm init --force-new-cluster --yes")
     assert machine.begun == ("n1",)
     assert machine.cluster is not None
@@ -164,7 +166,7 @@ async def test_confirmed_it_stops_writes_starts_and_waits(run_command: RunComman
     assert document.text == "n1 is now the only manager, starting at index 1000 and term 70; n1 is the leader"
 
 
-async def test_a_quorum_is_never_overruled(run_command: RunCommand, machine: Recovering) -> None:
+async def test_recovery_is_refused_with_a_quorum_even_with_force(run_command: RunCommand, machine: Recovering) -> None:
     assert machine.cluster is not None
     machine.cluster.leader = "n1"
     machine.cluster.states = {"n3": "down"}
@@ -187,7 +189,7 @@ async def test_managers_that_were_promoted_again_can_come_back_too(
     assert machine.begun == ()
 
 
-async def test_a_cluster_that_does_not_run_is_begun_anew_on_its_disks(
+async def test_a_stopped_cluster_is_recovered_without_being_started(
     run_command: RunCommand, machine: Recovering
 ) -> None:
     assert machine.cluster is not None
@@ -200,6 +202,6 @@ async def test_a_cluster_that_does_not_run_is_begun_anew_on_its_disks(
     assert machine.cluster.host.orders == []
 
 
-async def test_alone_it_says_what_creates_a_cluster(run_command: RunCommand, machine: Recovering) -> None:
+async def test_swarm_init_without_force_new_cluster_suggests_up(run_command: RunCommand, machine: Recovering) -> None:
     with pytest.raises(WrongUsage, match="create a cluster with: swarmtui up"):
         await run_command("swarm init")

@@ -32,7 +32,7 @@ def set_state(cluster: FakeCluster, state: UpdateState, message: str) -> None:
     cluster.write(Update(attrs.evolve(service, update_status=status), version=service.version))
 
 
-async def test_policies_are_set_one_by_one(run_command, cluster):
+async def test_policy_options_keep_the_settings_that_are_not_given(run_command, cluster):
     await run_command(
         "service create -d --name web --update-parallelism 2 --update-delay 1s --rollback-order start-first -- x"
     )
@@ -50,7 +50,7 @@ async def test_policies_are_set_one_by_one(run_command, cluster):
 
 
 @pytest.mark.parametrize("words", ["service rollback -d web", "service update -d --rollback web"])
-async def test_rollback_changes_places_with_the_spec_before(run_command, cluster, words):
+async def test_rollback_swaps_the_current_and_previous_specs(run_command, cluster, words):
     await run_command("service create -d --name web --replicas 2 -- x")
     with pytest.raises(CommandFailed, match="service web has no previous spec to roll back to"):
         await run_command(words)
@@ -68,7 +68,7 @@ async def test_rollback_changes_places_with_the_spec_before(run_command, cluster
     assert web(cluster).spec == changed
 
 
-async def test_a_restart_is_no_change_to_go_back_from(run_command, cluster):
+async def test_rollback_skips_a_forced_restart(run_command, cluster):
     await run_command("service create -d --name web -- v1")
     await run_command("service update -d --args v2 web")
     await run_command("service update -d --force web")
@@ -76,13 +76,13 @@ async def test_a_restart_is_no_change_to_go_back_from(run_command, cluster):
     assert web(cluster).spec.task_template.container_spec.args == ("v1",)
 
 
-async def test_rollback_goes_with_nothing_that_changes_the_spec(run_command):
+async def test_rollback_cannot_be_combined_with_other_changes(run_command):
     await run_command("service create -d --name web -- x")
     with pytest.raises(WrongUsage, match="leave out --env-add"):
         await run_command("service update --rollback --env-add A=1 web")
 
 
-async def test_a_rollback_is_of_the_spec_that_was_seen(run_command, cluster):
+async def test_rollback_fails_if_the_spec_changed_concurrently(run_command, cluster):
     """After a concurrent change, the rollback would restore a spec that the user did not mean."""
     await run_command("service create -d --name web -- x")
     await run_command("service update -d --env-add A=1 web")
@@ -116,7 +116,7 @@ async def test_a_rollback_is_not_disturbed_by_the_progress_of_the_update(run_com
     assert web(cluster).spec.task_template.container_spec.env == ()
 
 
-async def test_any_update_lets_a_paused_one_go_on_and_a_scale_does_not(run_command, cluster):
+async def test_update_resumes_a_paused_update_but_scale_does_not(run_command, cluster):
     await run_command("service create -d --name web -- x")
     for words, goes_on in (
         ("service scale -d web=3", False),
@@ -128,7 +128,7 @@ async def test_any_update_lets_a_paused_one_go_on_and_a_scale_does_not(run_comma
         assert web(cluster).update_status.state is (UpdateState.UPDATING if goes_on else UpdateState.PAUSED)
 
 
-async def test_update_waits_until_the_managers_call_it_over(run_command, cluster, autojump_clock):
+async def test_update_waits_until_the_update_has_completed(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web -- x")
     set_state(cluster, UpdateState.UPDATING, "update in progress")
@@ -159,7 +159,7 @@ async def test_update_waits_until_the_managers_call_it_over(run_command, cluster
         ),
     ],
 )
-async def test_who_waits_for_an_update_that_fails_is_told(run_command, cluster, autojump_clock, change, said):
+async def test_update_fails_if_the_update_is_paused_or_rolled_back(run_command, cluster, autojump_clock, change, said):
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web -- x")
 
