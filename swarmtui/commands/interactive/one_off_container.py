@@ -81,7 +81,7 @@ async def one_off_container(
                     as_service=bool(ports),
                     cluster_runs=running_host(env.state_directory) is not None,
                 )
-                config = networking.added_to(config)
+                config = networking.add_to(config)
                 async with _removed_afterwards(engine.address, labels, private):
                     container = await create_container(engine, name, config, task.spec, env)
                     await networking.connect(engine, container)
