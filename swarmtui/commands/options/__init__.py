@@ -1,7 +1,8 @@
 """Defines groups of command options and applies them.
 
 service                        the options of `service create` and `service update`
-health, mode, secrets, update  parts of those options; `unsupported` lists the ones that Docker has in addition
+health, mode, secrets, update  parts of those options
+scale, node                    the options that scale a service or change a node
 project, compose               the options that select a project, and others that Compose's commands share
 up                             the options of `up` as one typed object
 one_off                        the options of `run` and `exec`

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 
 import attrs
 
@@ -24,7 +24,7 @@ from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.options.node import ADDRESS, AVAILABILITY, DRAIN_ORDER, LABEL_ADD, LABEL_RM, ROLE
 from swarmtui.commands.query.drain_losses import drain_warnings
 from swarmtui.commands.query.filters import NODE_FILTERS, filtered
-from swarmtui.commands.query.inspect_json import to_engine
+from swarmtui.commands.query.inspect_json import manager_fields, to_engine
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
     FILTER,
@@ -72,14 +72,7 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
     objects, pretties = [], []
     for node in found:
         reachability = manager_status(node, status)
-        managing: Mapping[str, object] = {
-            "ManagerStatus": {
-                **({"Leader": True} if reachability == "Leader" else {}),
-                "Reachability": "unreachable" if reachability == "Unreachable" else "reachable",
-                "Addr": node.status.address,
-            }
-        }
-        objects.append({**to_engine(node), **(managing if reachability else {}), **(STALE if tables.stale else {})})
+        objects.append({**to_engine(node), **manager_fields(node, reachability), **(STALE if tables.stale else {})})
         pretties.append(pretty_node(node, reachability))
     context.out.show(Inspection(objects, "\n\n".join(pretties) if arguments.flag("pretty") else ""))
     report_missing(context, missing)

@@ -22,8 +22,7 @@ from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 from swarmtui.commands.options.scale import SCALES
 from swarmtui.commands.options.secrets import make_binder
-from swarmtui.commands.options.service import CREATE, UPDATE, build_spec, scaled_spec, updated_spec
-from swarmtui.commands.options.unsupported import FOREIGN
+from swarmtui.commands.options.service import CREATE, FOREIGN, UPDATE, build_spec, scaled_spec, updated_spec
 from swarmtui.commands.options.update import refuse_besides_rollback
 from swarmtui.commands.query.filters import SERVICE_FILTERS, filtered
 from swarmtui.commands.query.inspect_json import to_engine, with_defaults
