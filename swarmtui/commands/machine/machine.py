@@ -159,7 +159,7 @@ class ThisMachine:
         if info is not None:
             signal_shutdown(info)
 
-    async def kill_leftovers(self, directory: Path) -> Sequence[str]:
+    async def end_leftovers(self, directory: Path) -> Sequence[str]:
         from swarmtui.commands.machine.force_down import clean_up_after_host
         from swarmtui.commands.machine.start_host import HostFailed
 
