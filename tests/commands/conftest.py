@@ -56,3 +56,10 @@ def run_command(machine: FakeMachine, tmp_path: Path) -> Callable[..., Awaitable
     run.environment = {}  # type: ignore[attr-defined] # the shell's
     run.wall = lambda: NOW  # type: ignore[attr-defined]
     return run
+
+
+@pytest.fixture
+def empty(machine: FakeMachine) -> FakeMachine:
+    """A machine without a cluster."""
+    machine.cluster = None
+    return machine

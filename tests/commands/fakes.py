@@ -11,6 +11,7 @@ import attrs
 
 from swarmtui.client.errors import ClientError
 from swarmtui.client.nodes import Nodes
+from swarmtui.commands.framework.effects import View
 from swarmtui.objects.codec import encode
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
@@ -128,6 +129,18 @@ class FakeCluster:
     def write(self, *operations: Operation) -> Result:
         data = encode_transactions([encode(Transaction(operations))], NOW)
         return self.store.apply(self.store.index + 1, 7, data)[0]
+
+    def service(self, name: str) -> Service:
+        service = self.store.by_name(Service, name)
+        assert service is not None
+        return service
+
+    def find_node(self, name: str) -> Node | None:
+        return next((node for node in self.store.all(Node) if node.name == name), None)
+
+    async def view(self) -> View:
+        store = self.store
+        return View(await self.status(), tuple(store.all(Node)), tuple(store.all(Service)), tuple(store.all(Task)))
 
     def add_service(self, service: Service) -> Service:
         self.write(Create(service))

@@ -21,14 +21,9 @@ from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.membership import majority
 from swarmtui.objects.operations import Create
-from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, GlobalMode, ReplicatedMode, ServiceSpec, TaskSpec
 from tests.commands.fakes import FakeCluster
-
-
-async def view_of(cluster: FakeCluster) -> View:
-    store = cluster.store
-    return View(await cluster.status(), tuple(store.all(Node)), tuple(store.all(Service)), tuple(store.all(Task)))
 
 
 def effect_of(line: str, view: View) -> Effect:
@@ -44,14 +39,14 @@ def five(tmp_path: Path) -> FakeCluster:
 
 
 async def test_killing_one_of_five_managers_needs_no_confirmation(five):
-    effect = effect_of("kill n2", await view_of(five))
+    effect = effect_of("kill n2", await five.view())
     assert effect.text == "reachable voters 5 of 5 -> 4 of 5; 3 needed: 1 more may fail"
     assert not effect.needs_confirmation
 
 
 async def test_killing_the_leader_with_two_down_stops_writes(five):
     five.states = {"n4": "down", "n5": "paused"}
-    effect = effect_of("kill leader", await view_of(five))
+    effect = effect_of("kill leader", await five.view())
     assert effect.text == (
         "n1 is the leader; reachable voters 3 of 5 -> 2 of 5; 3 needed: writes stop until a node comes back"
     )
@@ -61,13 +56,13 @@ async def test_killing_the_leader_with_two_down_stops_writes(five):
 
 async def test_killing_a_dead_manager_or_a_worker_has_no_effect(five):
     five.states = {"n5": "down"}
-    view = await view_of(five)
+    view = await five.view()
     assert effect_of("kill n5", view) == Effect()
     assert effect_of("kill n6 n7", view) == Effect()
 
 
 async def test_several_targets_are_added_up(five):
-    effect = effect_of("pause n2 n3 n4", await view_of(five))
+    effect = effect_of("pause n2 n3 n4", await five.view())
     assert "5 of 5 -> 2 of 5" in effect.text
     assert effect.loses_quorum
 
@@ -77,15 +72,15 @@ async def test_services_that_lose_their_last_replica_are_named(five):
     for name, mode in (("ticker", ReplicatedMode(1)), ("web", ReplicatedMode(2)), ("agent", GlobalMode())):
         five.write(Create(Service(id=new_id(), spec=ServiceSpec(name, task_template=template, mode=mode))))
     five.run_services()
-    effect = effect_of("kill n1", await view_of(five))
+    effect = effect_of("kill n1", await five.view())
     assert effect.last_replicas == ("ticker",)
     assert effect.text.endswith("ticker loses its last running task until it is replaced")
     assert effect.needs_confirmation
-    assert set(effect_of("kill n1 n2", await view_of(five)).last_replicas) == {"ticker", "web"}
+    assert set(effect_of("kill n1 n2", await five.view()).last_replicas) == {"ticker", "web"}
 
 
 async def test_a_partition_keeps_the_largest_side(five):
-    view = await view_of(five)
+    view = await five.view()
     effect = effect_of("partition n1 n2 / n3 n4 n5", view)
     assert effect.text == "n1 is the leader; reachable voters 5 of 5 -> 3 of 5; 3 needed: one more failure stops writes"
     assert not effect.loses_quorum
@@ -97,23 +92,23 @@ async def test_a_partition_keeps_the_largest_side(five):
 
 
 async def test_cuts_lose_the_quorum_only_if_no_manager_reaches_a_majority(five):
-    view = await view_of(five)
+    view = await five.view()
     assert not effect_of("cut n2 n3", view).loses_quorum
     three = FakeCluster(Path(), 3, 0)
-    view = await view_of(three)
+    view = await three.view()
     assert not effect_of("cut n1 n2", view).loses_quorum  # n3 still reaches both
     assert predict_cut(view, [("n1", "n2"), ("n2", "n3"), ("n1", "n3")]).loses_quorum
 
 
 async def test_draining_every_node_warns_that_tasks_cannot_be_replaced(five):
     for node in five.manifest.nodes:
-        assert effect_of(f"drain {node.name}", await view_of(five)) == Effect()
+        assert effect_of(f"drain {node.name}", await five.view()) == Effect()
     everyone = " ".join(node.name for node in five.manifest.nodes)
-    assert "cannot be replaced" in effect_of(f"drain {everyone}", await view_of(five)).text
+    assert "cannot be replaced" in effect_of(f"drain {everyone}", await five.view()).text
 
 
 async def test_the_quorum_and_fault_tolerance_are_described(five):
-    view = await view_of(five)
+    view = await five.view()
     assert describe_quorum(view) == "5 of 5 managers reachable, 3 needed: 2 may fail"
     five.states = {"n4": "down", "n5": "down"}
     assert describe_tolerance(await five.status()) == "at risk"
@@ -125,7 +120,7 @@ async def test_the_quorum_and_fault_tolerance_are_described(five):
 async def test_quorum_is_lost_exactly_when_too_few_are_left(managers, down, killed):
     cluster = FakeCluster(Path(), managers, 0)
     cluster.states = {f"n{number}": "down" for number in down}
-    view = await view_of(cluster)
+    view = await cluster.view()
     names = {node.name for node in cluster.manifest.nodes}
     victims = [f"n{number}" for number in killed if f"n{number}" in names]
     left = names - {f"n{number}" for number in down} - set(victims)
@@ -139,13 +134,13 @@ async def test_quorum_is_lost_exactly_when_too_few_are_left(managers, down, kill
 
 
 async def test_a_demotion_says_how_many_may_fail_afterwards(five):
-    view = await view_of(five)
+    view = await five.view()
     effect = effect_of("node demote n2", view)
     assert effect.text == "managers 5 -> 4; 3 needed: 1 more may fail"
     assert not effect.needs_confirmation
     assert "n1 is the leader and transfers leadership" in effect_of("node demote n1", view).text
     assert effect_of("node rm n6", view).text == ""
     five.states = {"n3": "down", "n4": "down"}
-    refused = effect_of("node demote n2", await view_of(five))
+    refused = effect_of("node demote n2", await five.view())
     assert refused.loses_quorum
     assert refused.text == "4 managers would be left, 3 needed, 2 reachable: no quorum"

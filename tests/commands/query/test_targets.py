@@ -5,7 +5,6 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.framework.effects import View
 from swarmtui.commands.query.targets import (
     AmbiguousTarget,
     Kind,
@@ -40,13 +39,8 @@ def busy(cluster: FakeCluster) -> FakeCluster:
     return cluster
 
 
-async def view_of(cluster: FakeCluster) -> View:
-    store = cluster.store
-    return View(await cluster.status(), tuple(store.all(Node)), tuple(store.all(Service)), tuple(store.all(Task)))
-
-
 async def test_targets_resolve_by_name_id_prefix_and_role(busy):
-    view = await view_of(busy)
+    view = await busy.view()
     assert resolve("n2", view).name == "n2"
     assert resolve(busy.manifest.nodes[1].id, view).name == "n2"
     assert resolve("node2", view).name == "n2"
@@ -66,14 +60,14 @@ async def test_a_slot_resolves_to_its_live_task(busy):
     task = next(task for task in busy.store.all(Task) if task.name == "web.1")
     dead = attrs.evolve(task, id="dead".ljust(25, "0"), status=attrs.evolve(task.status, state=TaskState.FAILED))
     busy.write(Create(dead))
-    assert resolve("web.1", await view_of(busy)).id == task.id
+    assert resolve("web.1", await busy.view()).id == task.id
 
 
 async def test_an_ambiguous_target_is_refused_with_its_matches(busy):
     with pytest.raises(AmbiguousTarget, match=r"svc is ambiguous \(2 matches found\): service web .*service api"):
-        resolve("svc", await view_of(busy))
+        resolve("svc", await busy.view())
     busy.write(Create(Service(id="x" * 25, spec=ServiceSpec("n2"))))
-    view = await view_of(busy)
+    view = await busy.view()
     with pytest.raises(AmbiguousTarget, match=r"node n2 .*service n2 .*; use node/n2 or service/n2$"):
         resolve("n2", view)
     assert isinstance(resolve("n2", view, (Kind.NODE,)), NodeTarget)
@@ -86,14 +80,14 @@ async def test_an_ambiguous_target_is_refused_with_its_matches(busy):
 @pytest.mark.parametrize(("role", "node"), [("worker", "n4"), ("leader", "n1"), ("follower", "n2")])
 async def test_a_service_takes_precedence_over_a_role_of_the_same_name(busy, role: str, node: str):
     busy.write(Create(Service(id="y" * 25, spec=ServiceSpec(role))))
-    view = await view_of(busy)
+    view = await busy.view()
     assert isinstance(resolve(role, view), ServiceTarget)
     assert resolve(f"node/{role}", view).name == node
     assert resolve(role, view, (Kind.NODE,)).name == node
 
 
 async def test_an_unknown_target_is_refused_with_a_suggestion(busy):
-    view = await view_of(busy)
+    view = await busy.view()
     with pytest.raises(UnknownTarget, match=r"no such node, task or service: wbe; did you mean web\?"):
         resolve("wbe", view)
     with pytest.raises(UnknownTarget, match=r"no such node: zzz; available: n1, n2, n3, n4"):
@@ -107,7 +101,7 @@ async def test_an_unknown_target_is_refused_with_a_suggestion(busy):
 async def test_a_role_that_no_running_node_has_is_refused(busy):
     busy.leader = None
     busy.states = {"n4": "down"} | dict.fromkeys(("n1", "n2", "n3"), "paused")
-    view = await view_of(busy)
+    view = await busy.view()
     with pytest.raises(UnknownTarget, match="there is no leader"):
         resolve("leader", view)
     for role in ("follower", "worker"):

@@ -13,15 +13,15 @@ import pytest
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
-from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.framework.output import Note
 from swarmtui.commands.machine.port_holders import holder_of
 from swarmtui.objects.operations import Advance, Create, Remove, Update
 from swarmtui.objects.records import Service, Task, TaskStatus, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.wire.host_calls import PublishedPort
 from tests.commands.fake_answers import NOW
-from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
+from tests.commands.up.test_up import texts
 
 FILE = """
 [cluster]
@@ -34,18 +34,6 @@ scale = 2
 """
 KEY_ERROR = "task: non-zero exit (1): KeyError: 'DATABASE'"
 CRASHING = "web is crashing: 3 restarts in 3 s: KeyError: 'DATABASE'"
-
-
-@pytest.fixture
-def empty(machine: FakeMachine) -> FakeMachine:
-    machine.cluster = None
-    return machine
-
-
-def texts(out) -> list[str]:
-    """Return the printed lines, without a leading "using cluster.toml"."""
-    said = [item.text for item in out.items if isinstance(item, (Line, Note, Failure))]
-    return said[1:] if said[:1] == ["using cluster.toml"] else said
 
 
 def crash(

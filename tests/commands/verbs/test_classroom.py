@@ -6,7 +6,6 @@ import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.wire.host_calls import PublishedPort
-from tests.commands.up.conftest import empty  # noqa: F401
 from tests.commands.up.test_up import texts
 
 WEB = "[services.web]\ncommand = ['serve']\nports = ['8080:auto']\n"

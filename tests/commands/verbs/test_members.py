@@ -22,17 +22,13 @@ def kept(cluster: FakeCluster) -> FakeCluster:
     return cluster
 
 
-def node(cluster: FakeCluster, name: str) -> Node | None:
-    return next((node for node in cluster.store.all(Node) if node.name == name), None)
-
-
 def lines(out) -> list[str]:
     return [item.text for item in out.items if isinstance(item, Line | Failure)]
 
 
 async def test_promote_and_demote_print_dockers_messages(run_command, kept):
     assert lines(await run_command("node promote n4")) == ["Node n4 promoted to a manager in the swarm."]
-    assert node(kept, "n4").role is NodeRole.MANAGER
+    assert kept.find_node("n4").role is NodeRole.MANAGER
     assert lines(await run_command("node promote n4")) == ["Node n4 is already a manager."]
     assert lines(await run_command("node demote n4 n3")) == [
         "Manager n4 demoted in the swarm.",
@@ -43,10 +39,10 @@ async def test_promote_and_demote_print_dockers_messages(run_command, kept):
 
 async def test_node_update_role_promotes_and_demotes(run_command, kept):
     await run_command("node update --role manager --label-add disk=ssd n4")
-    found = node(kept, "n4")
+    found = kept.find_node("n4")
     assert (found.role, found.spec.labels["disk"]) == (NodeRole.MANAGER, "ssd")
     await run_command("node update --role worker n4")
-    assert node(kept, "n4").role is NodeRole.WORKER
+    assert kept.find_node("n4").role is NodeRole.WORKER
 
 
 async def test_a_demotion_that_would_lose_the_quorum_is_refused(run_command, kept):
@@ -56,7 +52,7 @@ async def test_a_demotion_that_would_lose_the_quorum_is_refused(run_command, kep
     ) as refused:
         await run_command("node demote n2")
     assert refused.value.exit_code == 1
-    assert node(kept, "n2").spec.role is NodeRole.MANAGER
+    assert kept.find_node("n2").spec.role is NodeRole.MANAGER
     assert not kept.transactions
 
 
@@ -138,13 +134,13 @@ async def test_rm_of_a_manager_or_a_ready_node_is_refused_with_advice(run_comman
         await run_command("node rm --force n2")
     with pytest.raises(FailedWith, match="node n4 is not down and can't be removed; stop it first: swarmtui stop n4"):
         await run_command("node rm n4")
-    assert node(kept, "n2") is not None
-    assert node(kept, "n4") is not None
+    assert kept.find_node("n2") is not None
+    assert kept.find_node("n4") is not None
 
 
 async def test_rm_force_removes_a_ready_worker(run_command, kept):
     assert lines(await run_command("node rm --force n4")) == ["n4"]
-    assert node(kept, "n4") is None
+    assert kept.find_node("n4") is None
     assert kept.host.orders == ["forget n4"]
 
 
@@ -155,10 +151,10 @@ async def test_rm_force_of_a_manager_that_is_down_demotes_it_first_if_the_quorum
     kept.may_not_leave = ARITHMETIC
     with pytest.raises(FailedWith, match="n3 cannot be demoted"):
         await run_command("node rm --force n3")
-    assert node(kept, "n3").spec.role is NodeRole.MANAGER
+    assert kept.find_node("n3").spec.role is NodeRole.MANAGER
     kept.may_not_leave = ""
     assert lines(await run_command("node rm --force n3")) == ["n3"]
-    assert node(kept, "n3") is None
+    assert kept.find_node("n3") is None
     assert kept.manifest.node("n3") is None
 
 
@@ -181,14 +177,14 @@ async def test_join_picks_the_next_name_and_can_reuse_a_removed_one(run_command,
     assert lines(await run_command("swarm join")) == ["n5 joined the swarm as a worker."]
     command = "swarm join --role manager --name n8 --availability drain --label zone=b --label disk=ssd"
     assert lines(await run_command(command)) == ["n8 joined the swarm as a manager."]
-    found = node(kept, "n8")
+    found = kept.find_node("n8")
     assert (found.role, found.spec.availability) == (NodeRole.MANAGER, Availability.DRAIN)
     assert dict(found.spec.labels) == {"zone": "b", "disk": "ssd"}
     kept.turn_off("n2")
-    before = node(kept, "n2").id
+    before = kept.find_node("n2").id
     await run_command("node rm --force n2")
     await run_command("swarm join --role manager --name n2")
-    assert node(kept, "n2").id != before
+    assert kept.find_node("n2").id != before
 
 
 async def test_join_refuses_a_name_that_is_taken_and_leaves_nothing_behind_when_the_host_refuses(run_command, kept):
@@ -197,7 +193,7 @@ async def test_join_refuses_a_name_that_is_taken_and_leaves_nothing_behind_when_
     kept.host.refuses["n9"] = "no free port"
     with pytest.raises(Refused, match="no free port"):
         await run_command("swarm join --name n9")
-    assert node(kept, "n9") is None
+    assert kept.find_node("n9") is None
 
 
 async def test_leave_stops_the_node_first_and_needs_force_for_a_manager(run_command, kept):
@@ -208,7 +204,7 @@ async def test_leave_stops_the_node_first_and_needs_force_for_a_manager(run_comm
     ):
         await run_command("swarm leave n2")
     assert lines(await run_command("swarm leave --force n2")) == ["n2 left the swarm."]
-    assert node(kept, "n2") is None
+    assert kept.find_node("n2") is None
 
 
 async def test_an_address_changes_while_the_node_is_stopped(run_command, kept):
@@ -241,7 +237,7 @@ async def test_a_non_loopback_address_is_refused(run_command, cluster, line, wor
 def _remove(cluster: FakeCluster, name: str):
     from swarmtui.objects.operations import Remove
 
-    return Remove("node", node(cluster, name).id)
+    return Remove("node", cluster.find_node(name).id)
 
 
 async def test_concurrent_joins_get_different_names(run_command, kept):

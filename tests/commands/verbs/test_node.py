@@ -7,14 +7,9 @@ import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Inspection, Line, Listing
-from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability
 from tests.commands.fake_answers import Quorum
 from tests.commands.fakes import FakeCluster
-
-
-def node(cluster: FakeCluster, name: str) -> Node:
-    return next(node for node in cluster.store.all(Node) if node.name == name)
 
 
 async def test_ls_shows_dockers_columns(run_command, cluster):
@@ -92,7 +87,7 @@ async def test_inspect_has_the_engines_shape(run_command):
 async def test_update_changes_labels_and_availability(run_command, cluster):
     out = await run_command("node update --label-add disk=ssd --label-rm zone --availability pause n2")
     assert out.items == [Line("n2")]
-    spec = node(cluster, "n2").spec
+    spec = cluster.find_node("n2").spec
     assert (spec.labels, spec.availability) == ({"disk": "ssd"}, Availability.PAUSE)
     with pytest.raises(CommandFailed, match="key 'zone' doesn't exist in node's labels"):
         await run_command("node update --label-rm zone n2")
@@ -100,17 +95,17 @@ async def test_update_changes_labels_and_availability(run_command, cluster):
 
 async def test_drain_and_activate_are_idempotent(run_command, cluster):
     assert (await run_command("drain n2 leader")).items == [Line("n2"), Line("n1")]
-    assert node(cluster, "n2").spec.availability is Availability.DRAIN
+    assert cluster.find_node("n2").spec.availability is Availability.DRAIN
     written = len(cluster.transactions)
     await run_command("drain n2")
     assert len(cluster.transactions) == written
     await run_command("activate n2")
-    assert node(cluster, "n2").spec.availability is Availability.ACTIVE
+    assert cluster.find_node("n2").spec.availability is Availability.ACTIVE
     with pytest.raises(CommandFailed, match="no such node: n9"):
         await run_command("drain n9")
     with pytest.raises(SomeFailed):
         await run_command("drain n9 n3")
-    assert node(cluster, "n3").spec.availability is Availability.DRAIN
+    assert cluster.find_node("n3").spec.availability is Availability.DRAIN
 
 
 async def test_ps_selects_tasks_by_node_service_and_slot(run_command, cluster):

@@ -15,7 +15,7 @@ from swarmtui.objects.records import Task, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.objects.updates import rolled_back
 from tests.commands.fakes import FakeCluster
-from tests.commands.verbs.test_update import FAILED, set_state, web
+from tests.commands.verbs.test_update import FAILED, set_state
 
 
 @pytest.fixture(autouse=True)
@@ -44,7 +44,7 @@ async def test_restart_waits_for_the_new_task_even_through_a_long_grace_period(
         nursery.start_soon(replace)
         await run_command(words)
         assert 100 < trio.current_time() < 102
-    assert web(cluster).update_status is None
+    assert cluster.service("web").update_status is None
 
 
 @pytest.mark.parametrize(
@@ -81,10 +81,10 @@ async def test_restart_is_refused_while_an_update_is_paused(run_command, cluster
     managers_rest(cluster)
     await run_command("service update -d --args v2 web")
     set_state(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
-    before = web(cluster)
+    before = cluster.service("web")
     with pytest.raises(CommandFailed, match=r"cannot restart web: its update is paused.*service rollback web"):
         await run_command("restart web")
-    assert web(cluster) == before
+    assert cluster.service("web") == before
 
 
 @pytest.mark.parametrize("idle", ["stop web", "service scale web=0"])
@@ -95,9 +95,9 @@ async def test_commands_do_not_wait_for_the_update_of_a_service_without_tasks(
     await run_command("service create -d --name web -- x")
     set_state(cluster, state, "")
     await run_command(idle)
-    assert web(cluster).update_status.state is state
+    assert cluster.service("web").update_status.state is state
     await run_command("service update --env-add A=1 web")
-    assert web(cluster).update_status.state is UpdateState.UPDATING
+    assert cluster.service("web").update_status.state is UpdateState.UPDATING
 
 
 @pytest.mark.parametrize(
@@ -117,7 +117,7 @@ async def test_a_rollback_that_is_over_before_the_first_poll_fails_the_command(
         await run_command(words)
 
     def go_back(cluster: FakeCluster) -> None:
-        back = rolled_back(web(cluster), 1.0, f"update rolled back {FAILED}")
+        back = rolled_back(cluster.service("web"), 1.0, f"update rolled back {FAILED}")
         over = attrs.evolve(back.update_status, state=UpdateState.ROLLBACK_COMPLETED)
         cluster.write(Update(attrs.evolve(back, update_status=over), version=back.version))
         cluster.run_services()
@@ -132,11 +132,11 @@ async def test_a_manual_rollback_succeeds(run_command, cluster, autojump_clock):
     await run_command("service update -d --args v2 web")
 
     def complete(cluster: FakeCluster) -> None:
-        service = web(cluster)
+        service = cluster.service("web")
         status = UpdateStatus(UpdateState.ROLLBACK_COMPLETED, message="rollback completed", since=service.version)
         cluster.write(Update(attrs.evolve(service, update_status=status), version=service.version))
         cluster.run_services()
 
     cluster.play = complete
     await run_command("service rollback web")
-    assert web(cluster).spec.task_template.container_spec.args == ("v1",)
+    assert cluster.service("web").spec.task_template.container_spec.args == ("v1",)

@@ -18,12 +18,6 @@ from tests.commands.fake_answers import FakeNoQuorum, FakeRefused
 from tests.commands.fakes import FakeCluster
 
 
-def the_service(cluster: FakeCluster, name: str = "web") -> Service:
-    service = cluster.store.by_name(Service, name)
-    assert service is not None
-    return service
-
-
 async def test_create_builds_the_spec_that_its_options_name(run_command, cluster):
     out = await run_command(
         "service create -d --name web --replicas 3 -e A=1 -e A=2 -l tier=front --container-label x=y "
@@ -32,7 +26,7 @@ async def test_create_builds_the_spec_that_its_options_name(run_command, cluster
         "--reserve-memory 64MB --limit-cpu 0.5 --replicas-max-per-node 2 --stop-signal INT --stop-grace-period 3s "
         "-w /tmp -- python app.py --port {{.Task.Port}}"
     )
-    service = the_service(cluster)
+    service = cluster.service("web")
     spec = service.spec
     template = spec.task_template
     assert out.items == [Line(service.id, "ID")]
@@ -61,7 +55,7 @@ async def test_a_command_whose_first_word_is_empty_is_refused(run_command, clust
     for words in ("create -d --name other -- ''", "create -d --name other -- '' x", "update -d web -- ''"):
         with pytest.raises(WrongUsage, match=r"^the command must name a program; its first argument is empty$"):
             await run_command(f"service {words}")
-    assert the_service(cluster).spec.task_template.container_spec.args == ("sleep", "100")
+    assert cluster.service("web").spec.task_template.container_spec.args == ("sleep", "100")
 
 
 async def test_create_shows_progress_until_the_service_converges(run_command, cluster, autojump_clock):
@@ -112,11 +106,11 @@ async def test_variables_come_from_env_files_and_the_callers_environment(run_com
     (tmp_path / "some.env").write_text("# theirs\nCOLOR=green\nexport SIZE='2 m'\n")
     run_command.environment["FOO"] = "from the shell"
     await run_command("service create -d --name web --env-file some.env -e FOO -e ABSENT -e COLOR=blue -- sleep 100")
-    env = the_service(cluster).spec.task_template.container_spec.env
+    env = cluster.service("web").spec.task_template.container_spec.env
     assert env == ("COLOR=blue", "SIZE=2 m", "FOO=from the shell")
     run_command.environment["FOO"] = "later"
     await run_command("service update -d --env-add FOO --env-add ABSENT web")
-    assert the_service(cluster).spec.task_template.container_spec.env[-1] == "FOO=later"
+    assert cluster.service("web").spec.task_template.container_spec.env[-1] == "FOO=later"
     (tmp_path / "half.env").write_text("PASS=pa$word\n")
     out = await run_command("service create -d --name half --env-file half.env -- sleep 100")
     assert "--env-file half.env: line 1: PASS refers to a variable that is not set" in out.items[0].text
@@ -124,7 +118,7 @@ async def test_variables_come_from_env_files_and_the_callers_environment(run_com
         await run_command("service create -d --name b --env-file none.env -- sleep 100")
     (tmp_path / "some.env").write_text("A={{name}}")  # the program's own template syntax
     await run_command("service create -d --name b --env-file some.env -- sleep 100")
-    assert the_service(cluster, "b").spec.task_template.container_spec.env == ('A={{"{{"}}name}}',)
+    assert cluster.service("b").spec.task_template.container_spec.env == ('A={{"{{"}}name}}',)
 
 
 async def test_a_program_that_listens_on_its_published_port_itself_is_not_scaled(run_command):
@@ -156,7 +150,7 @@ async def test_create_of_a_name_that_exists_is_refused(run_command):
 
 async def test_create_makes_a_global_service_and_refuses_replicas_for_it(run_command, cluster):
     await run_command("service create -d --name agent --mode global -- sleep 1")
-    assert the_service(cluster, "agent").spec.mode == GlobalMode()
+    assert cluster.service("agent").spec.mode == GlobalMode()
     with pytest.raises(WrongUsage, match="--replicas requires replicated mode"):
         await run_command("service create -d --name b --mode global --replicas 2 -- sleep 1")
 
@@ -173,7 +167,7 @@ async def test_ls_shows_dockers_columns(run_command, cluster):
     )
     (listing,) = (await run_command("service ls")).items
     assert isinstance(listing, Listing)
-    service = the_service(cluster)
+    service = cluster.service("web")
     assert [column.heading for column in listing.columns] == ["ID", "NAME", "MODE", "REPLICAS", "IMAGE", "PORTS"]
     assert listing.rows[0].values == {
         "ID": service.id[:12],
@@ -218,7 +212,7 @@ async def test_listings_without_a_quorum_are_marked_stale(run_command, cluster):
 async def test_ps_indents_older_tasks_of_a_slot(run_command, cluster):
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web --replicas 2 -- sleep 1")
-    first = cluster.store.tasks(slot=1, service_id=the_service(cluster).id)[0]
+    first = cluster.store.tasks(slot=1, service_id=cluster.service("web").id)[0]
     failed = attrs.evolve(first.status, state=first.status.state.FAILED, pid=0, error="task: non-zero exit (1): boom")
     cluster.add_task(
         attrs.evolve(first, id="old".ljust(25, "z"), status=failed, desired_state=first.desired_state.SHUTDOWN)
@@ -255,7 +249,7 @@ async def test_inspect_prints_the_engines_shape(run_command, cluster):
     (inspection,) = (await run_command("service inspect web")).items
     assert isinstance(inspection, Inspection)
     assert inspection.objects[0]["Spec"]["Name"] == "web"
-    assert inspection.objects[0]["Version"]["Index"] == the_service(cluster).version
+    assert inspection.objects[0]["Version"]["Index"] == cluster.service("web").version
     (pretty,) = (await run_command("service inspect --pretty web")).items
     assert "Service Mode:" in pretty.pretty
 
@@ -271,16 +265,16 @@ async def test_inspect_shows_the_clusters_restart_delay_where_a_service_sets_non
     delays = [shown["Spec"]["TaskTemplate"]["RestartPolicy"]["Delay"] for shown in inspection.objects]
     assert delays == [5_000_000_000, 2_000_000_000]
     assert inspection.objects[0]["PreviousSpec"]["TaskTemplate"]["RestartPolicy"]["Delay"] == 5_000_000_000
-    assert the_service(cluster).spec.task_template.restart_policy.delay_ns is None
+    assert cluster.service("web").spec.task_template.restart_policy.delay_ns is None
     (pretty,) = (await run_command("service inspect --pretty web")).items
     assert " Delay: 5s" in " ".join(pretty.pretty.split())
 
 
 async def test_update_changes_only_the_given_options(run_command, cluster):
     await run_command("service create -d --name web -e A=1 -e B=2 -l x=1 --constraint node.role==worker -- sleep 1")
-    before = the_service(cluster)
+    before = cluster.service("web")
     out = await run_command("service update -d --env-add C=3 --env-rm A --replicas 4 web")
-    after = the_service(cluster)
+    after = cluster.service("web")
     assert out.items == [Line("web")]
     assert after.spec.task_template.container_spec.env == ("B=2", "C=3")
     assert after.spec.mode == ReplicatedMode(4)
@@ -293,15 +287,15 @@ async def test_update_changes_only_the_given_options(run_command, cluster):
 async def test_update_sets_the_command_with_args_or_after_dashes(run_command, cluster):
     await run_command("service create -d --name web -- sleep 1")
     await run_command("service update -d --args 'sleep 2' web")
-    assert the_service(cluster).spec.task_template.container_spec.args == ("sleep", "2")
+    assert cluster.service("web").spec.task_template.container_spec.args == ("sleep", "2")
     await run_command("service update -d web -- sleep 3")
-    assert the_service(cluster).spec.task_template.container_spec.args == ("sleep", "3")
+    assert cluster.service("web").spec.task_template.container_spec.args == ("sleep", "3")
 
 
 async def test_an_image_that_was_named_stays_when_the_command_changes(run_command, cluster):
     await run_command("service create -d --name web app:2 -- sleep 1")
     await run_command("service update -d --args 'sleep 2' web")
-    assert the_service(cluster).spec.task_template.container_spec.image == "app:2"
+    assert cluster.service("web").spec.task_template.container_spec.image == "app:2"
 
 
 async def test_update_that_changes_nothing_writes_nothing(run_command, cluster):
@@ -313,10 +307,10 @@ async def test_update_that_changes_nothing_writes_nothing(run_command, cluster):
 
 async def test_force_increments_force_update_and_keeps_the_image(run_command, cluster):
     await run_command("service create -d --name web -- sleep 1")
-    image = the_service(cluster).spec.task_template.container_spec.image
+    image = cluster.service("web").spec.task_template.container_spec.image
     await run_command("service update -d --force web")
-    assert the_service(cluster).spec.task_template.force_update == 1
-    assert the_service(cluster).spec.task_template.container_spec.image == image
+    assert cluster.service("web").spec.task_template.force_update == 1
+    assert cluster.service("web").spec.task_template.container_spec.image == image
 
 
 async def test_removing_a_missing_constraint_label_or_preference_is_refused(run_command):
@@ -329,9 +323,9 @@ async def test_removing_a_missing_constraint_label_or_preference_is_refused(run_
 async def test_ports_are_added_replaced_and_removed(run_command, cluster):
     await run_command("service create -d --name web -p 8080:auto -- sleep 1")
     await run_command("service update -d --publish-add 8081:80 web")
-    assert the_service(cluster).spec.endpoint_spec.ports == (PortConfig(8080, 0), PortConfig(8081, 80))
+    assert cluster.service("web").spec.endpoint_spec.ports == (PortConfig(8080, 0), PortConfig(8081, 80))
     await run_command("service update -d --publish-rm 80 --publish-rm 8080 web")
-    assert the_service(cluster).spec.endpoint_spec.ports == ()
+    assert cluster.service("web").spec.endpoint_spec.ports == ()
     with pytest.raises(Exception, match="invalid port 'web': expected a number from 1 to 65535"):
         await run_command("service update -d --publish-rm web web")
 
@@ -357,14 +351,14 @@ async def test_a_concurrent_change_to_the_same_field_is_a_conflict(run_command, 
     meanwhile(cluster, run_command, "service scale -d web=9")
     with pytest.raises(CommandFailed, match="out of sequence"):
         await run_command("service scale -d web=3")
-    assert the_service(cluster).spec.mode == ReplicatedMode(9)
+    assert cluster.service("web").spec.mode == ReplicatedMode(9)
 
 
 async def test_concurrent_changes_to_other_fields_are_kept(run_command, cluster):
     await run_command("service create -d --name web -e A=1 -- sleep 1")
     meanwhile(cluster, run_command, "service update -d --env-add B=2 --label-add x=1 web")
     await run_command("service update -d --env-add C=3 --env-rm A --replicas 2 web")
-    spec = the_service(cluster).spec
+    spec = cluster.service("web").spec
     assert (spec.task_template.container_spec.env, spec.labels, spec.mode) == (
         ("B=2", "C=3"),
         {"x": "1"},
@@ -379,7 +373,7 @@ async def test_scale_continues_with_other_services_after_a_failure(run_command, 
     with pytest.raises(SomeFailed) as failed:
         await run_command("service scale -d agent=2 web=5 nope=1")
     assert failed.value.exit_code == 1
-    assert the_service(cluster).spec.mode == ReplicatedMode(5)
+    assert cluster.service("web").spec.mode == ReplicatedMode(5)
 
 
 async def test_scale_without_a_quorum_has_the_clients_exit_code(run_command, cluster):
@@ -442,7 +436,7 @@ async def test_progress_reports_a_lost_quorum(run_command, cluster):
 
 async def test_health_options_set_update_and_remove_the_health_check(run_command, cluster):
     def health():
-        return the_service(cluster).spec.task_template.container_spec.healthcheck
+        return cluster.service("web").spec.task_template.container_spec.healthcheck
 
     await run_command("service create -d --name web --health-cmd 'curl -f localhost' --health-retries 5 -- ./app")
     assert health() == HealthConfig(("CMD-SHELL", "curl -f localhost"), retries=5)
@@ -459,4 +453,4 @@ async def test_health_options_set_update_and_remove_the_health_check(run_command
 async def test_a_variable_that_is_removed_and_added_has_the_new_value(run_command, cluster):
     await run_command("service create -d --name web -e A=1 -- sleep 1")
     await run_command("service update -d --env-rm A --env-add A=2 web")
-    assert the_service(cluster).spec.task_template.container_spec.env == ("A=2",)
+    assert cluster.service("web").spec.task_template.container_spec.env == ("A=2",)

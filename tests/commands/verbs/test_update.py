@@ -11,7 +11,7 @@ import trio
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line
 from swarmtui.objects.operations import Update
-from swarmtui.objects.records import Service, UpdateStatus
+from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode, UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateOrder, UpdateState
 from swarmtui.objects.updates import MANUAL_ROLLBACK, respecified, rolled_back, tasks_digest
@@ -20,14 +20,8 @@ from tests.commands.fakes import FakeCluster
 FAILED = "due to failure or early termination of task web.1: exit status 1"
 
 
-def web(cluster: FakeCluster) -> Service:
-    service = cluster.store.by_name(Service, "web")
-    assert service is not None
-    return service
-
-
 def set_state(cluster: FakeCluster, state: UpdateState, message: str) -> None:
-    service = web(cluster)
+    service = cluster.service("web")
     status = UpdateStatus(state, message=message, tasks=tasks_digest(service.spec))
     cluster.write(Update(attrs.evolve(service, update_status=status), version=service.version))
 
@@ -41,10 +35,10 @@ async def test_policy_options_keep_the_settings_that_are_not_given(run_command, 
         "--update-order start-first --rollback-failure-action continue web"
     )
     second = 1_000_000_000
-    assert web(cluster).spec.update_config == UpdateConfig(
+    assert cluster.service("web").spec.update_config == UpdateConfig(
         2, second, FailureAction.ROLLBACK, 9 * second, 0.25, UpdateOrder.START_FIRST
     )
-    assert web(cluster).spec.rollback_config == UpdateConfig(
+    assert cluster.service("web").spec.rollback_config == UpdateConfig(
         failure_action=FailureAction.CONTINUE, order=UpdateOrder.START_FIRST
     )
 
@@ -55,9 +49,9 @@ async def test_rollback_swaps_the_current_and_previous_specs(run_command, cluste
     with pytest.raises(CommandFailed, match="service web has no previous spec to roll back to"):
         await run_command(words)
     await run_command("service update -d --replicas 4 --env-add A=1 web")
-    changed = web(cluster).spec
+    changed = cluster.service("web").spec
     assert (await run_command(words)).items == [Line("web")]
-    service = web(cluster)
+    service = cluster.service("web")
     assert (service.spec.mode, service.spec.task_template.container_spec.env) == (ReplicatedMode(2), ())
     assert service.previous_spec == changed
     assert (service.update_status.state, service.update_status.message) == (
@@ -65,7 +59,7 @@ async def test_rollback_swaps_the_current_and_previous_specs(run_command, cluste
         MANUAL_ROLLBACK,
     )
     await run_command(words)
-    assert web(cluster).spec == changed
+    assert cluster.service("web").spec == changed
 
 
 async def test_rollback_skips_a_forced_restart(run_command, cluster):
@@ -73,7 +67,7 @@ async def test_rollback_skips_a_forced_restart(run_command, cluster):
     await run_command("service update -d --args v2 web")
     await run_command("service update -d --force web")
     await run_command("service rollback -d web")
-    assert web(cluster).spec.task_template.container_spec.args == ("v1",)
+    assert cluster.service("web").spec.task_template.container_spec.args == ("v1",)
 
 
 async def test_rollback_cannot_be_combined_with_other_changes(run_command):
@@ -86,7 +80,7 @@ async def test_rollback_fails_if_the_spec_changed_concurrently(run_command, clus
     """After a concurrent change, the rollback would restore a spec that the user did not mean."""
     await run_command("service create -d --name web -- x")
     await run_command("service update -d --env-add A=1 web")
-    found = web(cluster)
+    found = cluster.service("web")
     transact = cluster.transact
 
     async def late(transaction):
@@ -98,7 +92,7 @@ async def test_rollback_fails_if_the_spec_changed_concurrently(run_command, clus
     cluster.transact = late
     with pytest.raises(Exception, match="update out of sequence"):
         await run_command("service rollback -d web")
-    assert web(cluster).spec.labels == {"new": "1"}
+    assert cluster.service("web").spec.labels == {"new": "1"}
 
 
 async def test_a_rollback_is_not_disturbed_by_the_progress_of_the_update(run_command, cluster):
@@ -113,7 +107,7 @@ async def test_a_rollback_is_not_disturbed_by_the_progress_of_the_update(run_com
 
     cluster.transact = late
     await run_command("service rollback -d web")
-    assert web(cluster).spec.task_template.container_spec.env == ()
+    assert cluster.service("web").spec.task_template.container_spec.env == ()
 
 
 async def test_update_resumes_a_paused_update_but_scale_does_not(run_command, cluster):
@@ -125,7 +119,7 @@ async def test_update_resumes_a_paused_update_but_scale_does_not(run_command, cl
     ):
         set_state(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
         await run_command(words)
-        assert web(cluster).update_status.state is (UpdateState.UPDATING if goes_on else UpdateState.PAUSED)
+        assert cluster.service("web").update_status.state is (UpdateState.UPDATING if goes_on else UpdateState.PAUSED)
 
 
 async def test_update_waits_until_the_update_has_completed(run_command, cluster, autojump_clock):
@@ -153,7 +147,10 @@ async def test_update_waits_until_the_update_has_completed(run_command, cluster,
         ),
         (
             lambda cluster: cluster.write(
-                Update(rolled_back(web(cluster), 0.0, f"update rolled back {FAILED}"), version=web(cluster).version)
+                Update(
+                    rolled_back(cluster.service("web"), 0.0, f"update rolled back {FAILED}"),
+                    version=cluster.service("web").version,
+                )
             ),
             f"web: update rolled back {FAILED}; see: swarmtui service ps web",
         ),
@@ -168,7 +165,7 @@ async def test_update_fails_if_the_update_is_paused_or_rolled_back(run_command, 
         change(cluster)
         cluster.run_services()
         await trio.sleep(3)
-        status = web(cluster).update_status
+        status = cluster.service("web").update_status
         if status.state is UpdateState.ROLLBACK_STARTED:
             set_state(cluster, UpdateState.ROLLBACK_COMPLETED, status.message)
 
