@@ -21,7 +21,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, ReplicatedMode, ServiceSpec, TaskSpec
 from tests.commands.fakes import FakeCluster
 
-THERE = {
+NAMES = {
     "node": ("n1", "n2"),
     "service": ("web", "worker"),
     "target": ("n1", "n2", "web", "web.1"),
@@ -34,7 +34,7 @@ THERE = {
 def offered(line: str, cluster: str = "") -> list[str]:
     def names(where: str, kind: str, begun: str) -> list[Completion]:
         assert where == cluster
-        return [Completion(name) for name in THERE[kind]]
+        return [Completion(name) for name in NAMES[kind]]
 
     return [found.word for found in completions(split_line(f"swarmtui {line}"), names)]
 

@@ -26,7 +26,7 @@ from tests.commands.fakes import FakeCluster
 LIVE = "live"
 
 
-class Talk:
+class FakeStreams:
     """Streams for two tasks of `web`, each with three interleaved past lines followed by one live line."""
 
     def __init__(self, cluster: FakeCluster) -> None:
@@ -39,23 +39,23 @@ class Talk:
         slot = self.slots[call.task_id]
         await trio.sleep(self.delay_s[slot])
         for number in range(3):
-            yield _said(call, NOW + 10 * number + slot, f"{number}", caught_up=number == 2)
+            yield _response(call, NOW + 10 * number + slot, f"{number}", caught_up=number == 2)
         self.read.append(slot)
-        yield _said(call, NOW - 99, LIVE)  # an old timestamp must not hold back a live line
+        yield _response(call, NOW - 99, LIVE)  # an old timestamp must not hold back a live line
         await trio.sleep_forever()
 
 
-def _said(call: TaskOutput, time: float, text: str, *, caught_up: bool = False) -> OutputLines:
+def _response(call: TaskOutput, time: float, text: str, *, caught_up: bool = False) -> OutputLines:
     return OutputLines(call.task_id, (OutputLine(time, "stdout", text),), caught_up=caught_up)
 
 
 @pytest.fixture
-async def talk(run_command, cluster, monkeypatch) -> Talk:
+async def streams(run_command, cluster, monkeypatch) -> FakeStreams:
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web --replicas 2 -- sleep 1")
-    talk = Talk(cluster)
-    monkeypatch.setattr(cluster, "stream", talk.stream)
-    return talk
+    streams = FakeStreams(cluster)
+    monkeypatch.setattr(cluster, "stream", streams.stream)
+    return streams
 
 
 @pytest.fixture
@@ -84,70 +84,70 @@ def followed(followed_items):
 PAST = ["web.1@n1 0", "web.2@n2 0", "web.1@n1 1", "web.2@n2 1", "web.1@n1 2", "web.2@n2 2"]
 
 
-async def test_past_output_is_merged_by_time_before_live_output(followed, talk, autojump_clock):
+async def test_past_output_is_merged_by_time_before_live_output(followed, streams, autojump_clock):
     shown = await followed(1.0)
     assert shown[:6] == PAST
     assert sorted(shown[6:]) == [f"web.1@n1 {LIVE}", f"web.2@n2 {LIVE}"]
 
 
-async def test_live_output_is_not_read_until_past_output_is_printed(followed, talk, autojump_clock):
+async def test_live_output_is_not_read_until_past_output_is_printed(followed, streams, autojump_clock):
     """A slow node must not make the other tasks' output pile up in memory."""
     assert await followed(FOLLOW_FIRST_RESPONSE_TIMEOUT_S / 4) == []
-    assert talk.read == []
+    assert streams.read == []
 
 
-async def test_an_unresponsive_node_delays_the_others_only_briefly(followed, talk, autojump_clock):
-    talk.delay_s[2] = 60.0
+async def test_an_unresponsive_node_delays_the_others_only_briefly(followed, streams, autojump_clock):
+    streams.delay_s[2] = 60.0
     assert await followed(FOLLOW_FIRST_RESPONSE_TIMEOUT_S + 0.1) == [*PAST[::2], f"web.1@n1 {LIVE}"]
     assert await followed(61.0) == [*PAST[::2], f"web.1@n1 {LIVE}", *PAST[1::2], f"web.2@n2 {LIVE}"]
 
 
-async def test_a_task_without_output_does_not_delay_the_others(followed, talk, autojump_clock, cluster, monkeypatch):
+async def test_a_task_without_output_does_not_delay_the_others(followed, streams, autojump_clock, cluster, monkeypatch):
     async def ended(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
-        if talk.slots[call.task_id] == 2:
+        if streams.slots[call.task_id] == 2:
             yield OutputLines(call.task_id, (), "n2 holds no output of it")
             return
-        async for said in talk.stream(node, call):
-            yield said
+        async for response in streams.stream(node, call):
+            yield response
 
     monkeypatch.setattr(cluster, "stream", ended)
     assert await followed(0.1) == [*PAST[::2], f"web.1@n1 {LIVE}"]
 
 
-async def test_live_lines_are_sorted_within_the_reorder_window(followed, talk, autojump_clock, monkeypatch):
+async def test_live_lines_are_sorted_within_the_reorder_window(followed, streams, autojump_clock, monkeypatch):
     """The later line arrives first."""
     delays_s = {1: (0.9 * REORDER_WINDOW_S, 2.9 * REORDER_WINDOW_S), 2: (0.0, 2 * REORDER_WINDOW_S)}
 
     async def live(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
-        slot = talk.slots[call.task_id]
+        slot = streams.slots[call.task_id]
         yield OutputLines(call.task_id, (), caught_up=True)
         began = trio.current_time()
         for number, delay_s in enumerate(delays_s[slot]):
             await trio.sleep_until(began + delay_s)
-            yield _said(call, NOW + 10 * number + slot, f"{number}")
+            yield _response(call, NOW + 10 * number + slot, f"{number}")
         await trio.sleep_forever()
 
-    monkeypatch.setattr(talk.cluster, "stream", live)
+    monkeypatch.setattr(streams.cluster, "stream", live)
     assert await followed(4.1 * REORDER_WINDOW_S) == PAST[:4]
     assert await followed(1.1 * REORDER_WINDOW_S) == PAST[:2]
     assert await followed(0.5 * REORDER_WINDOW_S) == PAST[1:2]  # buffered lines are printed on exit
 
 
-async def test_following_stops_at_until(followed, talk, autojump_clock, monkeypatch):
+async def test_following_stops_at_until(followed, streams, autojump_clock, monkeypatch):
     """The buffered lines are printed even though one node has not responded yet."""
     monkeypatch.setattr(task_output, "FOLLOW_FIRST_RESPONSE_TIMEOUT_S", 60.0)
-    talk.delay_s[2] = 60.0
+    streams.delay_s[2] = 60.0
     with trio.fail_after(5):
         assert await followed(60.0, until=lambda now: now + 1.0) == ["web.1@n1 0"]
 
 
-async def test_long_past_output_is_streamed_with_bounded_buffers(followed, talk, autojump_clock, monkeypatch):
+async def test_long_past_output_is_streamed_with_bounded_buffers(followed, streams, autojump_clock, monkeypatch):
     told = dict.fromkeys((1, 2), 0)
     ahead = 0
 
     async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
         nonlocal ahead
-        slot = talk.slots[call.task_id]
+        slot = streams.slots[call.task_id]
         for number in range(40):
             lines = tuple(OutputLine(NOW + 500 * number + n, "stdout", f"{500 * number + n}") for n in range(500))
             yield OutputLines(call.task_id, lines, caught_up=number == 39)
@@ -155,7 +155,7 @@ async def test_long_past_output_is_streamed_with_bounded_buffers(followed, talk,
             ahead = max(ahead, told[slot] - min(told.values()))
         await trio.sleep_forever()
 
-    monkeypatch.setattr(talk.cluster, "stream", stream)
+    monkeypatch.setattr(streams.cluster, "stream", stream)
     shown = await followed(1.0)
     assert [int(line.split()[1]) for line in shown] == [number // 2 for number in range(40_000)]
     assert ahead <= HELD_LINES_MAX + 500
@@ -163,19 +163,19 @@ async def test_long_past_output_is_streamed_with_bounded_buffers(followed, talk,
 
 @pytest.mark.parametrize("follow", [True, False])
 async def test_a_split_line_is_joined_in_text_and_marked_partial_in_json(
-    follow, talk, machine, autojump_clock, monkeypatch
+    follow, streams, machine, autojump_clock, monkeypatch
 ):
     async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
-        name = "a" if talk.slots[call.task_id] == 1 else "b"
+        name = "a" if streams.slots[call.task_id] == 1 else "b"
         for number in range(3):
             line = OutputLine(NOW + number, "stdout", f"{name}{number}", partial=number < 2)
             yield OutputLines(call.task_id, (line,), caught_up=number == 2)
         if name == "b":
             yield OutputLines(call.task_id, (OutputLine(NOW + 9, "stdout", "begun", partial=True),))
 
-    monkeypatch.setattr(talk.cluster, "stream", stream)
+    monkeypatch.setattr(streams.cluster, "stream", stream)
     out = Recorder()
-    context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=talk.cluster, wall=lambda: NOW)
+    context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=streams.cluster, wall=lambda: NOW)
     with trio.move_on_after(1):
         await show_logs(context, Arguments({"follow": follow, "raw": True}), ("web",))
     documents = [item for item in out.items if isinstance(item, Document)]
@@ -187,15 +187,15 @@ async def test_a_split_line_is_joined_in_text_and_marked_partial_in_json(
     ]
 
 
-async def test_an_unfinished_line_is_previewed_and_then_shown_whole(talk, machine, autojump_clock, monkeypatch):
+async def test_an_unfinished_line_is_previewed_and_then_shown_whole(streams, machine, autojump_clock, monkeypatch):
     async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
         for text in ("Sure? ", "..", "yes"):
             yield OutputLines(call.task_id, (OutputLine(NOW, "stdout", text, partial=text != "yes"),), caught_up=True)
             await trio.sleep(2)
 
-    monkeypatch.setattr(talk.cluster, "stream", stream)
+    monkeypatch.setattr(streams.cluster, "stream", stream)
     out = Recorder()
-    context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=talk.cluster, wall=lambda: NOW)
+    context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=streams.cluster, wall=lambda: NOW)
     with trio.move_on_after(6):
         await show_logs(context, Arguments({"follow": True}), ("web.1",))
     assert [item.text[item.prefix_length :] for item in out.items if not item.is_partial] == [
@@ -206,13 +206,13 @@ async def test_an_unfinished_line_is_previewed_and_then_shown_whole(talk, machin
     assert [item.value["text"] for item in out.items if item.value] == ["Sure? ", "..", "yes"]
 
 
-async def test_reconnecting_neither_skips_nor_repeats_lines(followed, talk, autojump_clock, monkeypatch):
+async def test_reconnecting_neither_skips_nor_repeats_lines(followed, streams, autojump_clock, monkeypatch):
     """Several lines share a timestamp, so the reader must count how many of them to skip."""
     written = [OutputLine(NOW + number // 3, "stdout", str(number)) for number in range(20)]
     asked: list[float] = []
 
     async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
-        if talk.slots[call.task_id] == 2:
+        if streams.slots[call.task_id] == 2:
             return
         asked.append(call.since)
         lines = [line for line in written if line.time >= call.since]
@@ -221,19 +221,19 @@ async def test_reconnecting_neither_skips_nor_repeats_lines(followed, talk, auto
         if len(lines) > 7:
             raise FakeNoQuorum("n1 does not answer: the connection ended")
 
-    monkeypatch.setattr(talk.cluster, "stream", stream)
+    monkeypatch.setattr(streams.cluster, "stream", stream)
     shown = await followed(10.0)
     assert [line.split()[1] for line in shown] == [str(number) for number in range(20)]
     assert asked == [0.0, NOW + 2, NOW + 4, NOW + 6]
 
 
-async def test_following_a_cluster_that_was_deleted_ends(followed, talk, autojump_clock, monkeypatch):
+async def test_following_a_cluster_that_was_deleted_ends(followed, streams, autojump_clock, monkeypatch):
     async def gone(*_: object, **__: object) -> None:
         raise NoCluster("the cluster dev was deleted: .swarmtui is gone")
 
     async def delete() -> None:
         await trio.sleep(2)
-        monkeypatch.setattr(talk.cluster, "records", gone)
+        monkeypatch.setattr(streams.cluster, "records", gone)
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(delete)
@@ -242,18 +242,18 @@ async def test_following_a_cluster_that_was_deleted_ends(followed, talk, autojum
     assert isinstance(leading_error(ended.value), NoCluster)
 
 
-async def test_following_a_cluster_that_was_taken_down_ends(followed, talk, autojump_clock, monkeypatch):
+async def test_following_a_cluster_that_was_taken_down_ends(followed, streams, autojump_clock, monkeypatch):
     async def nobody(*_: object, **__: object) -> None:
         raise NoHost("the cluster dev does not run; start it with swarmtui up")
 
-    monkeypatch.setattr(talk.cluster, "records", nobody, raising=True)
+    monkeypatch.setattr(streams.cluster, "records", nobody, raising=True)
     with trio.fail_after(5), pytest.raises(NoHost):
         await followed(60.0)
 
 
-async def test_a_repeated_start_failure_is_reported_once(followed_items, talk, autojump_clock, monkeypatch):
+async def test_a_repeated_start_failure_is_reported_once(followed_items, streams, autojump_clock, monkeypatch):
     """Each attempt is a new task in the same slot."""
-    first = talk.cluster.store.all(Task)[0]
+    first = streams.cluster.store.all(Task)[0]
     failed = attrs.evolve(first.status, state=TaskState.REJECTED, error="exec: no such file")
 
     async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
@@ -262,9 +262,9 @@ async def test_a_repeated_start_failure_is_reported_once(followed_items, talk, a
     async def fail_again() -> None:
         for number in range(5):
             await trio.sleep(0.5)
-            talk.cluster.add_task(attrs.evolve(first, id=f"{number}".ljust(25, "n"), status=failed))
+            streams.cluster.add_task(attrs.evolve(first, id=f"{number}".ljust(25, "n"), status=failed))
 
-    monkeypatch.setattr(talk.cluster, "stream", stream)
+    monkeypatch.setattr(streams.cluster, "stream", stream)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(fail_again)
         items = await followed_items(5.0)
@@ -273,30 +273,30 @@ async def test_a_repeated_start_failure_is_reported_once(followed_items, talk, a
     assert len(notes) == 3  # one more for each of the two original tasks
 
 
-async def test_logs_does_not_wait_for_a_node_that_the_host_has_paused(run_command, talk, autojump_clock):
+async def test_logs_does_not_wait_for_a_node_that_the_host_has_paused(run_command, streams, autojump_clock):
     async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
         if node == "n2":
             await trio.sleep_forever()
         yield OutputLines(call.task_id, (OutputLine(NOW, "stdout", f"from {node}"),))
 
-    talk.cluster.stream = stream
-    talk.cluster.host.powers["n2"] = (Power.PAUSED, "")
+    streams.cluster.stream = stream
+    streams.cluster.host.powers["n2"] = (Power.PAUSED, "")
     with trio.fail_after(0.1):
         out = await run_command("logs --raw web")
     assert [item.text for item in out.items] == ["from n1", "web.2@n2: n2 is paused, so its output is not shown"]
 
 
-async def test_an_unresponsive_node_is_reported_after_a_timeout(run_command, talk, autojump_clock):
-    talk.delay_s[2] = 60.0
-    stream = talk.stream
+async def test_an_unresponsive_node_is_reported_after_a_timeout(run_command, streams, autojump_clock):
+    streams.delay_s[2] = 60.0
+    stream = streams.stream
 
     async def ended(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
-        async for said in stream(node, call):
-            yield said
-            if said.caught_up:
+        async for response in stream(node, call):
+            yield response
+            if response.caught_up:
                 return
 
-    talk.cluster.stream = ended
+    streams.cluster.stream = ended
     began = trio.current_time()
     out = await run_command("logs web")
     assert trio.current_time() - began < FIRST_RESPONSE_TIMEOUT_S + 0.1

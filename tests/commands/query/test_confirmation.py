@@ -40,7 +40,7 @@ def three(tmp_path: Path) -> FakeCluster:
     return cluster
 
 
-class Person:
+class User:
     """A user who always gives the same answer and counts the prompts."""
 
     def __init__(self, answer: bool) -> None:
@@ -51,11 +51,11 @@ class Person:
         return self.answer
 
 
-async def give(line: str, cluster: FakeCluster, person: Person, **changes: Any) -> Recorder:
+async def run_confirmed(line: str, cluster: FakeCluster, user: User, **changes: Any) -> Recorder:
     parsed = parse(split_line(line))
     assert parsed.command is not None
     out = Recorder()
-    context = Context(out=out, place=Place(None, cluster.directory, {}), machine=None, found=cluster, confirm=person)  # type: ignore[arg-type] # no order here needs the machine
+    context = Context(out=out, place=Place(None, cluster.directory, {}), machine=None, found=cluster, confirm=user)  # type: ignore[arg-type] # no order here needs the machine
     await confirm_and_run(context, attrs.evolve(parsed.command, **changes), parsed.arguments)
     return out
 
@@ -99,18 +99,18 @@ async def test_only_commands_that_lose_the_quorum_or_a_last_replica_ask_for_conf
     async def note(*_: object) -> None:
         orders.append(line)
 
-    nobody = Person(False)
+    declining = User(False)
     if asked:
         with pytest.raises(CommandFailed, match="nothing was changed"):
-            await give(line, three, nobody, run=note)
+            await run_confirmed(line, three, declining, run=note)
     else:
-        await give(line, three, nobody, run=note)
-    assert (nobody.asked, orders) == ((1, []) if asked else (0, [line]))
+        await run_confirmed(line, three, declining, run=note)
+    assert (declining.asked, orders) == ((1, []) if asked else (0, [line]))
 
 
 async def test_a_confirmed_command_runs(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(asking, "is_interactive", lambda: True)
-    out = await give("kill n2", three, Person(True))
+    out = await run_confirmed("kill n2", three, User(True))
     assert three.host.orders == ["kill n2"]
     assert "reachable voters 2 of 3 -> 1 of 3; 2 needed: writes stop until a node comes back" in out.items[0].text
 
@@ -121,14 +121,14 @@ async def test_the_user_is_asked_again_if_the_effect_changes_during_the_prompt(
     monkeypatch.setattr(asking, "is_interactive", lambda: True)
     three.states = {}
 
-    class Slow(Person):
+    class Slow(User):
         def __call__(self, question: str) -> bool:
             three.states = {"n3": "down"}
             return super().__call__(question)
 
-    person = Slow(True)
-    await give("kill n1 n2", three, person)
-    assert person.asked == 2
+    user = Slow(True)
+    await run_confirmed("kill n1 n2", three, user)
+    assert user.asked == 2
 
 
 @pytest.mark.parametrize(
@@ -141,25 +141,25 @@ async def test_existing_cuts_count_towards_losing_the_quorum(
     monkeypatch.setattr(asking, "is_interactive", lambda: True)
     three.states, (n1, n2, n3) = {}, three.manifest.nodes
     three.host.links = {n1.id: (LinkFault(n2.id, cut_out=True),), n2.id: (LinkFault(n3.id, cut_in=True),)}
-    person = Person(True)
-    await give(line, three, person)
-    assert person.asked == asked
+    user = User(True)
+    await run_confirmed(line, three, user)
+    assert user.asked == asked
 
 
 async def test_draining_the_last_active_node_asks_for_confirmation(
     three: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(asking, "is_interactive", lambda: True)
-    await give("drain n2 n3", three, Person(False))
+    await run_confirmed("drain n2 n3", three, User(False))
     assert {node.name for node in three.store.all(Node) if node.spec.availability is Availability.DRAIN} == {"n2", "n3"}
     for line in ("drain n1", "node update --availability drain n1"):
         with pytest.raises(CommandFailed, match="nothing was changed"):
-            await give(line, three, Person(False))
+            await run_confirmed(line, three, User(False))
 
 
 async def test_a_script_is_never_asked(three: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(asking, "is_interactive", lambda: False)
-    await give("kill n2", three, Person(False))
+    await run_confirmed("kill n2", three, User(False))
     assert three.host.orders == ["kill n2"]
 
 
@@ -197,7 +197,7 @@ def test_only_a_command_typed_into_a_shell_is_interactive(tmp_path: Path, typed:
         os.close(terminal)
 
 
-ORDER = """
+PROGRAM = """
 import sys
 from pathlib import Path
 from swarmtui.interpreter.grammar import parse
@@ -223,7 +223,7 @@ def test_the_command_line_asks_at_a_terminal(tmp_path: Path, answer: bytes, code
     if order == 0:
         os.environ["PYTHONPATH"] = str(Path(__file__).parents[3])
         os.chdir(tmp_path)
-        os.execv(sys.executable, [sys.executable, "-c", ORDER, "kill", "n1"])
+        os.execv(sys.executable, [sys.executable, "-c", PROGRAM, "kill", "n1"])
     said = b""
     try:
         while b"orders: " + orders not in said:

@@ -92,7 +92,7 @@ def test_a_task_that_violates_the_new_constraints_is_outdated():
     standing = convergence_of(service, before, NODES)
     assert (standing.running, standing.outdated, standing.is_reached) == (1, 1, False)
     assert [slot.mark for slot in standing.slots] == [SlotMark.MOVING, SlotMark.RUNNING]
-    ended = [over(1, TaskState.COMPLETE, node="id1"), over(2, TaskState.COMPLETE, node="id2")]
+    ended = [ended_task(1, TaskState.COMPLETE, node="id1"), ended_task(2, TaskState.COMPLETE, node="id2")]
     assert [convergence_of(service, [each], NODES).ended for each in ended] == [0, 1]
 
 
@@ -141,13 +141,13 @@ def test_zero_replicas_converge_at_once():
 ONCE = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(2)))
 
 
-def over(slot: int, state: TaskState, error: str = "", **changes) -> Task:
+def ended_task(slot: int, state: TaskState, error: str = "", **changes) -> Task:
     """Return a task that has ended and will not be restarted."""
     return task(slot, state, desired=TaskState.SHUTDOWN, status=TaskStatus(state, error=error), **changes)
 
 
 def test_a_completed_task_that_is_not_restarted_settles_the_service():
-    standing = convergence_of(ONCE, [over(1, TaskState.COMPLETE), task(2, TaskState.RUNNING)], NODES)
+    standing = convergence_of(ONCE, [ended_task(1, TaskState.COMPLETE), task(2, TaskState.RUNNING)], NODES)
     assert not standing.is_reached
     assert standing.is_settled
     assert standing.is_over
@@ -156,7 +156,7 @@ def test_a_completed_task_that_is_not_restarted_settles_the_service():
 
 
 def test_tasks_that_failed_for_good_report_their_error():
-    failed = [over(slot, TaskState.FAILED, "task: non-zero exit (3): no such table") for slot in (1, 2)]
+    failed = [ended_task(slot, TaskState.FAILED, "task: non-zero exit (3): no such table") for slot in (1, 2)]
     standing = convergence_of(ONCE, failed, NODES)
     assert standing.is_over
     assert standing.what_failed == (
@@ -167,21 +167,21 @@ def test_tasks_that_failed_for_good_report_their_error():
 
 def test_a_completed_task_stays_completed_when_its_node_goes_down():
     down = [attrs.evolve(NODES[0], status=NodeStatus(NodeState.DOWN)), NODES[1]]
-    assert convergence_of(ONCE, [over(1, TaskState.COMPLETE), over(2, TaskState.COMPLETE)], down).is_over
+    assert convergence_of(ONCE, [ended_task(1, TaskState.COMPLETE), ended_task(2, TaskState.COMPLETE)], down).is_over
 
 
 def test_an_outdated_or_removed_task_does_not_count_as_ended():
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     leaving = task(2, TaskState.FAILED, desired=TaskState.REMOVE)
-    standing = convergence_of(ONCE, [over(1, TaskState.COMPLETE, spec=old), leaving], NODES)
+    standing = convergence_of(ONCE, [ended_task(1, TaskState.COMPLETE, spec=old), leaving], NODES)
     assert standing.ended == 0
     assert not standing.is_settled
 
 
 def test_the_newest_task_is_chosen_by_log_index_not_by_time():
     """After the clock is set back, an old failed task has the later timestamp."""
-    old = over(1, TaskState.FAILED, "old", created_at=5_000.0, spec_version=11)
-    new = over(1, TaskState.COMPLETE, created_at=1_400.0, spec_version=12)
+    old = ended_task(1, TaskState.FAILED, "old", created_at=5_000.0, spec_version=11)
+    new = ended_task(1, TaskState.COMPLETE, created_at=1_400.0, spec_version=12)
     assert (
         convergence_of(
             attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(1))), [old, new], NODES
@@ -192,7 +192,7 @@ def test_the_newest_task_is_chosen_by_log_index_not_by_time():
 
 def test_a_failed_task_with_a_replacement_does_not_count_as_ended():
     waiting = task(1, TaskState.ASSIGNED, desired=TaskState.READY, spec_version=2)
-    standing = convergence_of(ONCE, [over(1, TaskState.FAILED), waiting], NODES)
+    standing = convergence_of(ONCE, [ended_task(1, TaskState.FAILED), waiting], NODES)
     assert standing.ended == 0
 
 
@@ -236,7 +236,7 @@ def test_up_restarts_a_service_with_a_task_that_failed_for_good():
 def test_a_global_service_has_not_failed_on_a_node_where_it_is_not_to_run():
     template = attrs.evolve(TEMPLATE, placement=Placement(constraints=("node.labels.zone != c",)))
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=GlobalMode(), task_template=template))
-    tasks = [task(0, TaskState.RUNNING, spec=template), over(0, TaskState.SHUTDOWN, node="id2", spec=template)]
+    tasks = [task(0, TaskState.RUNNING, spec=template), ended_task(0, TaskState.SHUTDOWN, node="id2", spec=template)]
     others = {
         "drained": [attrs.evolve(NODES[1], spec=NodeSpec("n2", availability=Availability.DRAIN))],
         "paused": [attrs.evolve(NODES[1], spec=NodeSpec("n2", availability=Availability.PAUSE))],

@@ -65,19 +65,19 @@ def crash(
             cluster.write(Advance(task.id, ended, TaskState.SHUTDOWN))
 
 
-def crash_after(cluster: FakeCluster, looks: int, *, times: int = 3) -> None:
+def crash_after(cluster: FakeCluster, polls: int, *, times: int = 3) -> None:
     """Make `web` crash `times` times, with the last crash only after this many polls."""
     seen = itertools.count(1)
 
     def play(cluster: FakeCluster) -> None:
-        look = next(seen)
+        poll = next(seen)
         if cluster.store.by_name(Service, "web") is not None:
-            crash(cluster, times=times - (look < looks))
+            crash(cluster, times=times - (poll < polls))
 
-    at_each_look(cluster, play)
+    before_each_poll(cluster, play)
 
 
-def at_each_look(cluster: FakeCluster, play: Callable[[FakeCluster], None]) -> None:
+def before_each_poll(cluster: FakeCluster, play: Callable[[FakeCluster], None]) -> None:
     """Call `play` before each read of the cluster's records."""
     records = cluster.records
 
@@ -138,7 +138,7 @@ async def test_up_fails_as_soon_as_a_task_fails_for_good(run_command, empty, tmp
 
     def begin(cluster: FakeCluster) -> None:
         cluster.play = lambda cluster: None  # web never has a task
-        at_each_look(cluster, play)
+        before_each_poll(cluster, play)
 
     empty.after_connect = begin
     run_command.wall = lambda: NOW + trio.current_time()
@@ -163,7 +163,7 @@ async def test_up_keeps_waiting_while_tasks_make_progress(run_command, empty, tm
                 status = attrs.evolve(task.status, state=state, timestamp=NOW + trio.current_time())
                 cluster.write(Remove("task", task.id), Create(attrs.evolve(task, status=status)))
 
-    empty.after_connect = lambda cluster: at_each_look(cluster, play)
+    empty.after_connect = lambda cluster: before_each_poll(cluster, play)
     run_command.wall = lambda: NOW + trio.current_time()
     await run_command("up -d --wait-timeout 10s")
     assert trio.current_time() > 32
@@ -381,7 +381,7 @@ async def test_up_fails_if_its_update_was_rolled_back(run_command, empty, tmp_pa
     (tmp_path / "cluster.toml").write_text(FILE)
     run_command.wall = lambda: NOW + trio.current_time()
     rolled_back = partial(update_status, state=UpdateState.ROLLBACK_COMPLETED, why=f"rollback completed: {FAILED}")
-    empty.after_connect = lambda cluster: at_each_look(cluster, rolled_back)
+    empty.after_connect = lambda cluster: before_each_poll(cluster, rolled_back)
     with pytest.raises(SomeFailed):
         await run_command("up -d")
     assert f"web: rollback completed: {FAILED}; see: swarmtui logs web" in texts(run_command.out)

@@ -14,7 +14,7 @@ from tests.commands.selection.conftest import make_cluster, project, write
 
 
 @pytest.fixture
-def means(shell):
+def selected(shell):
     """Return the services that `up` would start, and the directory whose cluster `down -v` would delete."""
 
     def ask(directory, options="", **variables):
@@ -25,14 +25,14 @@ def means(shell):
 
 
 @pytest.mark.parametrize("name", ["compose.yaml", "docker-compose.yml", "Procfile", "cluster.toml"])
-def test_a_subdirectory_with_a_project_file_is_a_project_of_its_own(means, shell, shop, name):
+def test_a_subdirectory_with_a_project_file_is_a_project_of_its_own(selected, shell, shop, name):
     nested = project(shop / "tests/e2e", "mock", name)
     (nested / "src").mkdir()
-    assert means(nested) == means(nested / "src") == (["mock"], None)
+    assert selected(nested) == selected(nested / "src") == (["mock"], None)
     assert shell(nested, "up -d").used == nested
-    assert means(shop / "tests") == (["db"], shop)
+    assert selected(shop / "tests") == (["db"], shop)
     make_cluster(nested, name)
-    assert means(nested / "src") == (["mock"], nested)
+    assert selected(nested / "src") == (["mock"], nested)
     assert shell(nested, "ps").used == nested
 
 
@@ -54,44 +54,44 @@ def test_a_script_can_take_down_a_nested_project_that_was_never_started(shell, s
         ("services: {web: {extends: {file: api/compose.yaml, service: api}}}", ["web"]),
     ],
 )
-def test_a_subdirectory_that_the_parent_includes_or_extends_is_a_part_of_it(means, shop, text, services):
+def test_a_subdirectory_that_the_parent_includes_or_extends_is_a_part_of_it(selected, shop, text, services):
     write(shop / "compose.yaml", text)
     write(shop / "parts.yaml", "include: [api/compose.yaml]")
     write(shop / ".env", "PART=api")
-    assert means(project(shop / "api", "api")) == (services, shop)
-    assert means(project(shop / "other", "other")) == (["other"], None)
+    assert selected(project(shop / "api", "api")) == (services, shop)
+    assert selected(project(shop / "other", "other")) == (["other"], None)
 
 
-def test_a_subdirectory_whose_file_the_cluster_keeps_is_a_part_of_it(means, tmp_path):
+def test_a_subdirectory_whose_file_the_cluster_keeps_is_a_part_of_it(selected, tmp_path):
     base = project(tmp_path / "shop", "db")
     make_cluster(base, "compose.yaml", "api/compose.yaml")
-    assert means(project(base / "api", "api")) == (["api", "db"], base)
+    assert selected(project(base / "api", "api")) == (["api", "db"], base)
 
 
-def test_a_broken_parent_matters_only_if_it_may_include_the_subdirectory(means, shell, shop):
+def test_a_broken_parent_matters_only_if_it_may_include_the_subdirectory(selected, shell, shop):
     nested = project(shop / "api", "api")
     write(shop / "compose.yaml", "services: {")
-    assert means(nested) == (["api"], None)
+    assert selected(nested) == (["api"], None)
     write(shop / "compose.yaml", "include: [api/compose.yaml]\nservices: {")
     for line in ("up -d", "down -v"):
         assert f"cannot tell whether the project in {shop} includes" in shell(nested, line).error
     assert shell(nested, "ps").used == shop
 
 
-def test_a_worktree_is_a_project_of_its_own_whatever_its_files_are_named(means, tmp_path):
+def test_a_worktree_is_a_project_of_its_own_whatever_its_files_are_named(selected, tmp_path):
     base = project(tmp_path / "shop", "db", "dev.yaml")
     make_cluster(base, "dev.yaml")
     tree = project(base / "trees/new", "newdb", "dev.yaml")
-    assert means(tree) == (["db"], base)
+    assert selected(tree) == (["db"], base)
     write(tree / ".git", "gitdir: ../../.git/worktrees/new")
-    assert means(tree) == (["newdb"], None)
+    assert selected(tree) == (["newdb"], None)
 
 
-def test_a_worktree_does_not_become_a_part_by_including_its_own_files(means, shop):
+def test_a_worktree_does_not_become_a_part_by_including_its_own_files(selected, shop):
     for base in (shop, shop / "tree"):
         write(base / "compose.yaml", "include: [api/compose.yaml]")
         project(base / "api", f"api-{base.name}")
-    assert means(shop / "tree") == means(shop / "tree/api") == (["api-tree"], None)
+    assert selected(shop / "tree") == selected(shop / "tree/api") == (["api-tree"], None)
 
 
 def test_a_link_to_the_parents_file_makes_a_separate_project(shell, shop):
@@ -102,30 +102,30 @@ def test_a_link_to_the_parents_file_makes_a_separate_project(shell, shop):
         assert shell(staging, f"{options} up -d").used == staging
 
 
-def test_the_directory_that_the_parents_file_links_to_is_a_part_of_it(means, shop):
+def test_the_directory_that_the_parents_file_links_to_is_a_part_of_it(selected, shop):
     project(shop / "docker", "linked")
     (shop / "compose.yaml").unlink()
     (shop / "compose.yaml").symlink_to("docker/compose.yaml")
-    assert means(shop / "docker") == means(shop, "-f compose.yaml") == (["linked"], shop)
+    assert selected(shop / "docker") == selected(shop, "-f compose.yaml") == (["linked"], shop)
 
 
-def test_a_linked_directory_belongs_where_it_really_is(means, shop, tmp_path):
+def test_a_linked_directory_belongs_where_it_really_is(selected, shop, tmp_path):
     (shop / "link").symlink_to(other := project(tmp_path / "other", "other"))
     make_cluster(other, "compose.yaml")
-    assert means(shop / "link") == means(shop, "--project-directory link") == (["other"], other)
+    assert selected(shop / "link") == selected(shop, "--project-directory link") == (["other"], other)
 
 
-def test_compose_file_selects_the_project_of_another_directory(means, shell, shop):
+def test_compose_file_selects_the_project_of_another_directory(selected, shell, shop):
     e2e = project(shop / "e2e", "mock")
-    assert means(shop, COMPOSE_FILE="e2e/compose.yaml") == (["mock"], None)
+    assert selected(shop, COMPOSE_FILE="e2e/compose.yaml") == (["mock"], None)
     assert shell(shop, "stop", COMPOSE_FILE="e2e/compose.yaml").used is None
     make_cluster(e2e, "compose.yaml")
-    assert means(shop, COMPOSE_FILE="e2e/compose.yaml") == (["mock"], e2e)
+    assert selected(shop, COMPOSE_FILE="e2e/compose.yaml") == (["mock"], e2e)
     assert shell(shop, "ps", COMPOSE_FILE="e2e/compose.yaml").used == e2e
 
 
-def test_compose_file_may_name_the_parent(means, shop):
-    assert means(project(shop / "e2e", "mock"), COMPOSE_FILE=str(shop / "compose.yaml")) == (["db"], shop)
+def test_compose_file_may_name_the_parent(selected, shop):
+    assert selected(project(shop / "e2e", "mock"), COMPOSE_FILE=str(shop / "compose.yaml")) == (["db"], shop)
 
 
 def test_a_stale_compose_file_does_not_hide_the_cluster(shell, shop):
@@ -133,16 +133,16 @@ def test_a_stale_compose_file_does_not_hide_the_cluster(shell, shop):
     assert shell(project(shop / "e2e", "mock"), "down", COMPOSE_FILE="gone.yaml").used is None
 
 
-def test_compose_file_in_dot_env_makes_a_project(means, shop, tmp_path):
+def test_compose_file_in_dot_env_makes_a_project(selected, shop, tmp_path):
     write(project(shop / "e2e", "mock", "test.yaml") / ".env", "COMPOSE_FILE=test.yaml")
-    assert means(shop / "e2e") == (["mock"], None)
+    assert selected(shop / "e2e") == (["mock"], None)
     root = write(tmp_path / "blog/.env", "COMPOSE_FILE=docker/compose.yaml").parent
     make_cluster(project(root / "docker", "web"), "compose.yaml")
-    assert means(root) == (["web"], root / "docker")
+    assert selected(root) == (["web"], root / "docker")
 
 
-def test_the_cluster_variable_wins_over_a_nested_project(means, shop):
-    assert means(project(shop / "e2e", "mock"), SWARMTUI_CLUSTER="shop") == (["db"], shop)
+def test_the_cluster_variable_wins_over_a_nested_project(selected, shop):
+    assert selected(project(shop / "e2e", "mock"), SWARMTUI_CLUSTER="shop") == (["db"], shop)
 
 
 def test_options_that_select_different_clusters_are_refused(shell, shop):
@@ -158,16 +158,16 @@ def test_watch_uses_the_cluster_of_its_own_file_option(shell, shop):
     assert shell(shop, "watch -f e2e/compose.yaml").used == shop / "e2e"
 
 
-def test_a_task_reaches_its_keys_from_anywhere_and_cannot_delete_its_cluster(means, shell, shop):
+def test_a_task_reaches_its_keys_from_anywhere_and_cannot_delete_its_cluster(selected, shell, shop):
     credentials = shop / ".swarmtui/nodes/n1/tasks/t1/private/cluster"
     write(credentials / "cluster.json", (shop / ".swarmtui/cluster.json").read_text())
     task = {"SWARMTUI_CLUSTER": str(credentials)}
     nested = project(shop / "e2e", "mock")
     assert shell(nested, "kv put a b", **task).used == credentials.parent
     assert "a task may only use the keys and locks" in shell(shop, "down -v", **task).error
-    assert means(nested, **task) == (["mock"], None)
+    assert selected(nested, **task) == (["mock"], None)
     make_cluster(nested, "compose.yaml")
-    assert means(nested, **task) == means(shop, "-f e2e/compose.yaml", **task) == (["mock"], nested)
+    assert selected(nested, **task) == selected(shop, "-f e2e/compose.yaml", **task) == (["mock"], nested)
 
 
 @pytest.mark.parametrize(("name", "code"), [("compose.yaml", 0), ("Procfile", 4), ("cluster.toml", 4)])

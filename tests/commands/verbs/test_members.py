@@ -16,7 +16,7 @@ ARITHMETIC = "after this change 2 voters decide, 2 of them are needed, and n1 he
 
 
 @pytest.fixture
-def kept(cluster: FakeCluster) -> FakeCluster:
+def converging(cluster: FakeCluster) -> FakeCluster:
     """A cluster whose leader applies role changes at once."""
     cluster.play = FakeCluster.keep_roles
     return cluster
@@ -26,9 +26,9 @@ def lines(out) -> list[str]:
     return [item.text for item in out.items if isinstance(item, Line | Failure)]
 
 
-async def test_promote_and_demote_print_dockers_messages(run_command, kept):
+async def test_promote_and_demote_print_dockers_messages(run_command, converging):
     assert lines(await run_command("node promote n4")) == ["Node n4 promoted to a manager in the swarm."]
-    assert kept.find_node("n4").role is NodeRole.MANAGER
+    assert converging.find_node("n4").role is NodeRole.MANAGER
     assert lines(await run_command("node promote n4")) == ["Node n4 is already a manager."]
     assert lines(await run_command("node demote n4 n3")) == [
         "Manager n4 demoted in the swarm.",
@@ -37,27 +37,27 @@ async def test_promote_and_demote_print_dockers_messages(run_command, kept):
     assert lines(await run_command("node demote n4")) == ["Node n4 is already a worker."]
 
 
-async def test_node_update_role_promotes_and_demotes(run_command, kept):
+async def test_node_update_role_promotes_and_demotes(run_command, converging):
     await run_command("node update --role manager --label-add disk=ssd n4")
-    found = kept.find_node("n4")
+    found = converging.find_node("n4")
     assert (found.role, found.spec.labels["disk"]) == (NodeRole.MANAGER, "ssd")
     await run_command("node update --role worker n4")
-    assert kept.find_node("n4").role is NodeRole.WORKER
+    assert converging.find_node("n4").role is NodeRole.WORKER
 
 
-async def test_a_demotion_that_would_lose_the_quorum_is_refused(run_command, kept):
-    kept.may_not_leave = ARITHMETIC
+async def test_a_demotion_that_would_lose_the_quorum_is_refused(run_command, converging):
+    converging.may_not_leave = ARITHMETIC
     with pytest.raises(
         FailedWith, match="n2 cannot be demoted: after this change 2 voters decide, 2 of them"
     ) as refused:
         await run_command("node demote n2")
     assert refused.value.exit_code == 1
-    assert kept.find_node("n2").spec.role is NodeRole.MANAGER
-    assert not kept.transactions
+    assert converging.find_node("n2").spec.role is NodeRole.MANAGER
+    assert not converging.transactions
 
 
-async def test_a_demotion_fails_without_a_leader(run_command, kept, autojump_clock):
-    kept.leader = None
+async def test_a_demotion_fails_without_a_leader(run_command, converging, autojump_clock):
+    converging.leader = None
     with pytest.raises(FailedWith, match="no leader is available") as refused:
         await run_command("node demote n2")
     assert refused.value.exit_code == NoLeader.exit_code
@@ -113,8 +113,8 @@ async def test_promoting_a_node_that_is_not_running_fails_at_once(run_command, c
         await run_command("node promote n4")
 
 
-async def test_a_demotion_without_a_quorum_fails_quickly(run_command, kept, autojump_clock):
-    kept.leader, kept.states = None, {"n1": "down", "n3": "down"}
+async def test_a_demotion_without_a_quorum_fails_quickly(run_command, converging, autojump_clock):
+    converging.leader, converging.states = None, {"n1": "down", "n3": "down"}
     with pytest.raises(FailedWith, match="no quorum: 1 of 3 managers reachable, 2 needed") as refused:
         await run_command("node demote n3")
     assert refused.value.exit_code == NoLeader.exit_code
@@ -127,45 +127,45 @@ async def test_promoting_a_node_is_refused_while_it_is_being_demoted(run_command
         await run_command("node promote n2")
 
 
-async def test_rm_of_a_manager_or_a_ready_node_is_refused_with_advice(run_command, kept):
+async def test_rm_of_a_manager_or_a_ready_node_is_refused_with_advice(run_command, converging):
     with pytest.raises(FailedWith, match="must be demoted to worker before removal: swarmtui node demote n2"):
         await run_command("node rm n2")
     with pytest.raises(FailedWith, match="must be demoted to worker before removal: swarmtui node demote n2"):
         await run_command("node rm --force n2")
     with pytest.raises(FailedWith, match="node n4 is not down and can't be removed; stop it first: swarmtui stop n4"):
         await run_command("node rm n4")
-    assert kept.find_node("n2") is not None
-    assert kept.find_node("n4") is not None
+    assert converging.find_node("n2") is not None
+    assert converging.find_node("n4") is not None
 
 
-async def test_rm_force_removes_a_ready_worker(run_command, kept):
+async def test_rm_force_removes_a_ready_worker(run_command, converging):
     assert lines(await run_command("node rm --force n4")) == ["n4"]
-    assert kept.find_node("n4") is None
-    assert kept.host.orders == ["forget n4"]
+    assert converging.find_node("n4") is None
+    assert converging.host.orders == ["forget n4"]
 
 
-async def test_rm_force_of_a_manager_that_is_down_demotes_it_first_if_the_quorum_permits(run_command, kept):
-    kept.turn_off("n3")
+async def test_rm_force_of_a_manager_that_is_down_demotes_it_first_if_the_quorum_permits(run_command, converging):
+    converging.turn_off("n3")
     with pytest.raises(FailedWith, match="swarmtui node rm --force n3"):
         await run_command("node rm n3")
-    kept.may_not_leave = ARITHMETIC
+    converging.may_not_leave = ARITHMETIC
     with pytest.raises(FailedWith, match="n3 cannot be demoted"):
         await run_command("node rm --force n3")
-    assert kept.find_node("n3").spec.role is NodeRole.MANAGER
-    kept.may_not_leave = ""
+    assert converging.find_node("n3").spec.role is NodeRole.MANAGER
+    converging.may_not_leave = ""
     assert lines(await run_command("node rm --force n3")) == ["n3"]
-    assert kept.find_node("n3") is None
-    assert kept.manifest.node("n3") is None
+    assert converging.find_node("n3") is None
+    assert converging.manifest.node("n3") is None
 
 
-async def test_rm_completes_an_interrupted_removal(run_command, kept):
-    kept.write(*(_remove(kept, "n4"),))
+async def test_rm_completes_an_interrupted_removal(run_command, converging):
+    converging.write(*(_remove(converging, "n4"),))
     assert lines(await run_command("node rm n4")) == ["n4"]
-    assert kept.manifest.node("n4") is None
+    assert converging.manifest.node("n4") is None
 
 
-async def test_rm_continues_with_other_nodes_after_a_refusal(run_command, kept):
-    kept.turn_off("n4")
+async def test_rm_continues_with_other_nodes_after_a_refusal(run_command, converging):
+    converging.turn_off("n4")
     with pytest.raises(SomeFailed):
         await run_command("node rm n1 n4")
     said = lines(run_command.out)
@@ -173,57 +173,59 @@ async def test_rm_continues_with_other_nodes_after_a_refusal(run_command, kept):
     assert "node n1 is a cluster manager" in said[1]
 
 
-async def test_join_picks_the_next_name_and_can_reuse_a_removed_one(run_command, kept):
+async def test_join_picks_the_next_name_and_can_reuse_a_removed_one(run_command, converging):
     assert lines(await run_command("swarm join")) == ["n5 joined the swarm as a worker."]
     command = "swarm join --role manager --name n8 --availability drain --label zone=b --label disk=ssd"
     assert lines(await run_command(command)) == ["n8 joined the swarm as a manager."]
-    found = kept.find_node("n8")
+    found = converging.find_node("n8")
     assert (found.role, found.spec.availability) == (NodeRole.MANAGER, Availability.DRAIN)
     assert dict(found.spec.labels) == {"zone": "b", "disk": "ssd"}
-    kept.turn_off("n2")
-    before = kept.find_node("n2").id
+    converging.turn_off("n2")
+    before = converging.find_node("n2").id
     await run_command("node rm --force n2")
     await run_command("swarm join --role manager --name n2")
-    assert kept.find_node("n2").id != before
+    assert converging.find_node("n2").id != before
 
 
-async def test_join_refuses_a_name_that_is_taken_and_leaves_nothing_behind_when_the_host_refuses(run_command, kept):
+async def test_join_refuses_a_name_that_is_taken_and_leaves_nothing_behind_when_the_host_refuses(
+    run_command, converging
+):
     with pytest.raises(Refused, match="node n1 already exists"):
         await run_command("swarm join --name n1")
-    kept.host.refuses["n9"] = "no free port"
+    converging.host.refuses["n9"] = "no free port"
     with pytest.raises(Refused, match="no free port"):
         await run_command("swarm join --name n9")
-    assert kept.find_node("n9") is None
+    assert converging.find_node("n9") is None
 
 
-async def test_leave_stops_the_node_first_and_needs_force_for_a_manager(run_command, kept):
+async def test_leave_stops_the_node_first_and_needs_force_for_a_manager(run_command, converging):
     assert lines(await run_command("swarm leave n4")) == ["n4 left the swarm."]
-    assert kept.host.orders == ["stop n4", "forget n4"]
+    assert converging.host.orders == ["stop n4", "forget n4"]
     with pytest.raises(
         FailedWith, match="swarmtui node demote n2, or demote and remove it with: swarmtui swarm leave --force n2"
     ):
         await run_command("swarm leave n2")
     assert lines(await run_command("swarm leave --force n2")) == ["n2 left the swarm."]
-    assert kept.find_node("n2") is None
+    assert converging.find_node("n2") is None
 
 
-async def test_an_address_changes_while_the_node_is_stopped(run_command, kept):
-    kept.host.refuses["n1"] = "n1 runs and cannot change its address so; stop it first: swarmtui stop n1"
+async def test_an_address_changes_while_the_node_is_stopped(run_command, converging):
+    converging.host.refuses["n1"] = "n1 runs and cannot change its address so; stop it first: swarmtui stop n1"
     with pytest.raises(Refused, match="stop it first"):
         await run_command("node update --address 127.0.0.1:7555 n1")
     await run_command("node update --address 127.0.0.1:7555 n2")
-    assert kept.manifest.node("n2").address == "127.0.0.1:7555"
+    assert converging.manifest.node("n2").address == "127.0.0.1:7555"
     await run_command("node update --address auto n2")
-    assert kept.manifest.node("n2").address == "127.0.0.1:7198"
+    assert converging.manifest.node("n2").address == "127.0.0.1:7198"
 
 
-async def test_an_address_changes_though_no_manager_answers(run_command, kept, monkeypatch):
+async def test_an_address_changes_though_no_manager_answers(run_command, converging, monkeypatch):
     async def nobody(*tables, **how):
         raise FakeNoQuorum("no quorum: 0 of 3 managers reachable, 2 needed")
 
-    monkeypatch.setattr(kept, "records", nobody)
+    monkeypatch.setattr(converging, "records", nobody)
     assert lines(await run_command("node update --address auto n2")) == ["n2"]
-    assert kept.manifest.node("n2").address == "127.0.0.1:7198"
+    assert converging.manifest.node("n2").address == "127.0.0.1:7198"
 
 
 @pytest.mark.parametrize("word", ["7555", "host:", "127.0.0.1:99999", "0.0.0.0:7555", "10.0.0.1:7555"])
@@ -240,14 +242,14 @@ def _remove(cluster: FakeCluster, name: str):
     return Remove("node", cluster.find_node(name).id)
 
 
-async def test_concurrent_joins_get_different_names(run_command, kept):
-    write = kept.transact
+async def test_concurrent_joins_get_different_names(run_command, converging):
+    write = converging.transact
 
     async def late(transaction):
-        kept.transact = write
+        converging.transact = write
         await run_command("swarm join -d")
         return await write(transaction)
 
-    kept.transact = late
+    converging.transact = late
     assert lines(await run_command("swarm join -d")) == ["n6 joined the swarm as a worker."]
-    assert {"n5", "n6"} <= {found.name for found in kept.store.all(Node)}
+    assert {"n5", "n6"} <= {found.name for found in converging.store.all(Node)}

@@ -23,7 +23,7 @@ def running(cluster):
     cluster.play = FakeCluster.run_services
 
 
-def managers_rest(cluster: FakeCluster) -> None:
+def freeze_managers(cluster: FakeCluster) -> None:
     cluster.play = lambda cluster: None
 
 
@@ -33,7 +33,7 @@ async def test_restart_waits_for_the_new_task_even_through_a_long_grace_period(
 ):
     await run_command("service create -d --name web --stop-grace-period 2m -- x")
     (old,) = cluster.store.all(Task)
-    managers_rest(cluster)
+    freeze_managers(cluster)
 
     async def replace() -> None:
         await trio.sleep(100)
@@ -78,7 +78,7 @@ async def test_restart_fails_as_soon_as_a_task_is_unhealthy(run_command, cluster
 
 async def test_restart_is_refused_while_an_update_is_paused(run_command, cluster, autojump_clock):
     await run_command("service create -d --name web -- v1")
-    managers_rest(cluster)
+    freeze_managers(cluster)
     await run_command("service update -d --args v2 web")
     set_state(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
     before = cluster.service("web")

@@ -28,7 +28,7 @@ profiles = ["debug"]
 
 
 @pytest.fixture
-def said(run_command, machine: FakeMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def output_file(run_command, machine: FakeMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Run real programs in a project without a cluster, and return the file that they write."""
     real = ThisMachine()
     monkeypatch.setattr(machine, "one_off", real.one_off, raising=False)
@@ -39,28 +39,28 @@ def said(run_command, machine: FakeMachine, tmp_path: Path, monkeypatch: pytest.
     return tmp_path / "app" / "said"
 
 
-def describe(base: Path, port: int, color: str = "green") -> None:
+def write_project(base: Path, port: int, color: str = "green") -> None:
     (base / "cluster.toml").write_text(FILE.format(port=port, color=color))
 
 
-async def test_run_works_without_a_cluster(run_command, said, tmp_path):
+async def test_run_works_without_a_cluster(run_command, output_file, tmp_path):
     port = free_port()
-    describe(tmp_path, port)
+    write_project(tmp_path, port)
     (tmp_path / ".env").write_text("BESIDE=file\n")
     out = await run_command("run web")
     assert out.items == []  # swarmtui itself prints nothing
-    assert said.read_text() == f"green {port} {said.parent}\n"
+    assert output_file.read_text() == f"green {port} {output_file.parent}\n"
     await run_command("""run web -- sh -c 'echo $SHELL_SAYS $BESIDE $COLOR "{{.Task.Slot}}" > said'""")
-    assert said.read_text() == "hello file green {{.Task.Slot}}\n"
+    assert output_file.read_text() == "hello file green {{.Task.Slot}}\n"
     assert not (tmp_path / ".swarmtui").exists()
 
 
-async def test_run_returns_the_commands_exit_code_and_cleans_up(run_command, said, tmp_path):
-    describe(tmp_path, free_port())
+async def test_run_returns_the_commands_exit_code_and_cleans_up(run_command, output_file, tmp_path):
+    write_project(tmp_path, free_port())
     with pytest.raises(FailedWith) as failed:
         await run_command("run web -- sh -c 'test -d $SWARMTUI_TASK_DIR && echo $SWARMTUI_TASK_DIR > said; exit 7'")
     assert failed.value.exit_code == 7
-    private = Path(said.read_text().strip())
+    private = Path(output_file.read_text().strip())
     assert private.is_relative_to(tempfile.gettempdir())
     assert private.name not in os.listdir(tempfile.gettempdir())
     with pytest.raises(FailedWith, match="no-such-program") as failed:
@@ -68,27 +68,29 @@ async def test_run_returns_the_commands_exit_code_and_cleans_up(run_command, sai
     assert failed.value.exit_code == 127
 
 
-async def test_run_enables_the_profile_of_the_named_service(run_command, said, tmp_path):
-    describe(tmp_path, free_port())
+async def test_run_enables_the_profile_of_the_named_service(run_command, output_file, tmp_path):
+    write_project(tmp_path, free_port())
     await run_command("run debug")
     with pytest.raises(CommandFailed, match="no such service: wep; did you mean web"):
         await run_command("run wep")
 
 
-async def test_run_keeps_manual_changes_unless_the_file_overrides_them(run_command, said, tmp_path, autojump_clock):
+async def test_run_keeps_manual_changes_unless_the_file_overrides_them(
+    run_command, output_file, tmp_path, autojump_clock
+):
     port = free_port()
-    describe(tmp_path, port)
+    write_project(tmp_path, port)
     await run_command("up -d")
     await run_command("service update -d --env-add COLOR=red web")
     await run_command("service create -d --name other --env COLOR=blue -- true")
     command = "-- sh -c 'echo $COLOR > said'"
     await run_command(f"run web {command}")
-    assert said.read_text() == "red\n"
-    describe(tmp_path, free_port())
+    assert output_file.read_text() == "red\n"
+    write_project(tmp_path, free_port())
     await run_command(f"run web {command}")
-    assert said.read_text() == "red\n"
-    describe(tmp_path, port, "yellow")
+    assert output_file.read_text() == "red\n"
+    write_project(tmp_path, port, "yellow")
     await run_command(f"run web {command}")
-    assert said.read_text() == "yellow\n"
+    assert output_file.read_text() == "yellow\n"
     await run_command(f"run other {command}")
     assert (tmp_path / "said").read_text() == "blue\n"

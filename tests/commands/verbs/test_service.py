@@ -330,16 +330,16 @@ async def test_ports_are_added_replaced_and_removed(run_command, cluster):
         await run_command("service update -d --publish-rm web web")
 
 
-def meanwhile(cluster, run_command, line: str) -> None:
+def run_after_next_read(cluster, run_command, line: str) -> None:
     """Run `line` right after the next read, to simulate a concurrent change."""
     plain = cluster.records
 
     async def late(*tables, **how):
         found = await plain(*tables, **how)
-        await order_behind()
+        await run_other()
         return found
 
-    async def order_behind():
+    async def run_other():
         cluster.records = plain
         await run_command(line)
 
@@ -348,7 +348,7 @@ def meanwhile(cluster, run_command, line: str) -> None:
 
 async def test_a_concurrent_change_to_the_same_field_is_a_conflict(run_command, cluster):
     await run_command("service create -d --name web -- sleep 1")
-    meanwhile(cluster, run_command, "service scale -d web=9")
+    run_after_next_read(cluster, run_command, "service scale -d web=9")
     with pytest.raises(CommandFailed, match="out of sequence"):
         await run_command("service scale -d web=3")
     assert cluster.service("web").spec.mode == ReplicatedMode(9)
@@ -356,7 +356,7 @@ async def test_a_concurrent_change_to_the_same_field_is_a_conflict(run_command, 
 
 async def test_concurrent_changes_to_other_fields_are_kept(run_command, cluster):
     await run_command("service create -d --name web -e A=1 -- sleep 1")
-    meanwhile(cluster, run_command, "service update -d --env-add B=2 --label-add x=1 web")
+    run_after_next_read(cluster, run_command, "service update -d --env-add B=2 --label-add x=1 web")
     await run_command("service update -d --env-add C=3 --env-rm A --replicas 2 web")
     spec = cluster.service("web").spec
     assert (spec.task_template.container_spec.env, spec.labels, spec.mode) == (

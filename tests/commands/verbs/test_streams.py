@@ -27,7 +27,7 @@ from tests.commands.fakes import FakeCluster
 
 
 @pytest.fixture
-async def talking(run_command, cluster) -> FakeCluster:
+async def with_output(run_command, cluster) -> FakeCluster:
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web --replicas 2 -- sleep 1")
     for task in cluster.store.all(Task):
@@ -40,7 +40,7 @@ async def talking(run_command, cluster) -> FakeCluster:
     return cluster
 
 
-async def test_logs_are_merged_by_time_with_the_task_in_front(run_command, talking):
+async def test_logs_are_merged_by_time_with_the_task_in_front(run_command, with_output):
     out = await run_command("logs web")
     assert [item.text for item in out.items][:3] == [
         "web.1@n1    | line 0 of 1",
@@ -56,33 +56,33 @@ async def test_logs_are_merged_by_time_with_the_task_in_front(run_command, talki
     assert first.value["stream"] == "stdout"
 
 
-async def test_each_service_has_a_colour(run_command, talking):
+async def test_each_service_has_a_colour(run_command, with_output):
     await run_command("service create -d --name api -- sleep 1")
-    task = next(task for task in talking.store.all(Task) if task.service_name == "api")
-    talking.outputs[task.id] = (OutputLine(NOW, "stdout", "hello"),)
+    task = next(task for task in with_output.store.all(Task) if task.service_name == "api")
+    with_output.outputs[task.id] = (OutputLine(NOW, "stdout", "hello"),)
     shades = {(item.value["task"], item.shade) for item in (await run_command("logs")).items}
     assert shades == {("web.1", 0), ("web.2", 0), ("api.1", 1)}
 
 
-async def test_service_logs_accepts_only_services_and_tasks(run_command, talking):
+async def test_service_logs_accepts_only_services_and_tasks(run_command, with_output):
     await run_command("service logs web")
     await run_command("service logs web.1")
     with pytest.raises(CommandFailed, match=r"^no such task or service: n1"):
         await run_command("service logs n1")
 
 
-async def test_logs_selects_a_task_a_node_or_everything(run_command, talking):
+async def test_logs_selects_a_task_a_node_or_everything(run_command, with_output):
     assert len((await run_command("logs web.2")).items) == 3
     assert len((await run_command("logs n1")).items) == 3
     assert len((await run_command("logs")).items) == 6
     assert len((await run_command("service logs web")).items) == 6
 
 
-async def test_logs_of_a_stack_are_those_of_its_services(run_command, talking):
+async def test_logs_of_a_stack_are_those_of_its_services(run_command, with_output):
     for name in ("shop_api", "shop_db", "web_api"):
         await run_command(f"service create -d --name {name} --label {STACK_LABEL}={name.partition('_')[0]} -- sleep 1")
-        task = next(task for task in talking.store.all(Task) if task.service_name == name)
-        talking.outputs[task.id] = (OutputLine(NOW, "stdout", name),)
+        task = next(task for task in with_output.store.all(Task) if task.service_name == name)
+        with_output.outputs[task.id] = (OutputLine(NOW, "stdout", name),)
     assert sorted(item.text for item in (await run_command("logs --raw shop")).items) == ["shop_api", "shop_db"]
     assert len((await run_command("logs web")).items) == 6  # the service takes precedence over the stack
     assert [item.text for item in (await run_command("logs --raw stack/web")).items] == ["web_api"]
@@ -90,25 +90,25 @@ async def test_logs_of_a_stack_are_those_of_its_services(run_command, talking):
         await run_command("logs stack/shops")
 
 
-async def test_logs_honours_tail_since_raw_and_timestamps(run_command, talking):
+async def test_logs_honours_tail_since_raw_and_timestamps(run_command, with_output):
     assert [item.text for item in (await run_command("logs -n 1 --raw web.1")).items] == ["line 2 of 1"]
     assert len((await run_command("logs --since 45s web.1")).items) == 1
     (line,) = (await run_command("logs -n 1 -t web.1")).items
     assert line.text.startswith("2023-11-14T22:12:")
 
 
-async def test_a_line_with_invalid_utf8_keeps_its_raw_bytes(run_command, talking):
-    task = next(task for task in talking.store.all(Task) if task.slot == 1)
+async def test_a_line_with_invalid_utf8_keeps_its_raw_bytes(run_command, with_output):
+    task = next(task for task in with_output.store.all(Task) if task.slot == 1)
     begun = OutputLine(NOW, "stderr", "é", partial=True)
-    talking.outputs[task.id] = (begun, OutputLine(NOW, "stderr", "\ufffd", raw=b"\xff"))
+    with_output.outputs[task.id] = (begun, OutputLine(NOW, "stderr", "\ufffd", raw=b"\xff"))
     (_, raw) = (await run_command("service logs --raw web.1")).items
     assert (raw.text, raw.data, raw.to_error) == ("é\ufffd", "é".encode() + b"\xff\n", True)
     assert (await run_command("logs web.1")).items[1].data == "web.1@n1    | é".encode() + b"\xff\n"
 
 
-async def test_logs_stops_at_until(run_command, talking):
+async def test_logs_stops_at_until(run_command, with_output):
     """As in Docker, --tail counts back from --until."""
-    for words, told in (
+    for words, expected in (
         ("--until 55s", ["line 0 of 1"]),
         ("--since 55s --until 45s", ["line 1 of 1"]),
         ("--until 40s -n 1", ["line 1 of 1"]),
@@ -116,13 +116,13 @@ async def test_logs_stops_at_until(run_command, talking):
         ("--until 40s -n 0", []),
         ("--until 10m", []),
     ):
-        assert [item.text for item in (await run_command(f"logs --raw {words} web.1")).items] == told, words
+        assert [item.text for item in (await run_command(f"logs --raw {words} web.1")).items] == expected, words
     with pytest.raises(WrongUsage, match=r"^--until is 30 s before --since; .*later"):
         await run_command("logs --since 30s --until 1m web")
 
 
-async def test_the_prefix_options_control_task_and_node_ids(run_command, talking):
-    task = next(task for task in talking.store.all(Task) if task.slot == 1)
+async def test_the_prefix_options_control_task_and_node_ids(run_command, with_output):
+    task = next(task for task in with_output.store.all(Task) if task.slot == 1)
     for words, prefix in (
         ("", "web.1@n1"),
         ("--no-task-ids", "web.1@n1"),
@@ -135,32 +135,34 @@ async def test_the_prefix_options_control_task_and_node_ids(run_command, talking
         assert (line.value["task"], line.value["task_id"], line.value["node"]) == ("web.1", task.id, "n1")
 
 
-async def test_logs_begin_with_the_last_start_of_the_cluster(run_command, talking):
-    first = next(task for task in talking.store.all(Task) if task.slot == 1)
-    talking.write(Update(attrs.evolve(first, status=ended(first, at=NOW - 39.5)), version=first.version))
-    talking.host.started_at = NOW - 38.5  # only web.2's last line is newer
+async def test_logs_begin_with_the_last_start_of_the_cluster(run_command, with_output):
+    first = next(task for task in with_output.store.all(Task) if task.slot == 1)
+    with_output.write(Update(attrs.evolve(first, status=ended(first, at=NOW - 39.5)), version=first.version))
+    with_output.host.started_at = NOW - 38.5  # only web.2's last line is newer
     assert [item.text for item in (await run_command("logs --raw")).items] == ["line 2 of 2"]
     assert [item.text for item in (await run_command("logs --raw web")).items] == ["line 2 of 2"]
     assert len((await run_command("logs --all")).items) == 6
     assert len((await run_command("logs --since 10m")).items) == 6
     assert len((await run_command("service logs web")).items) == 6
     assert len((await run_command("logs web.1")).items) == 3  # a named slot shows all its output
-    talking.host.started_at = NOW - 5
+    with_output.host.started_at = NOW - 5
     (note,) = (await run_command("logs")).items
     assert note == Note("no output since the cluster started; for earlier output, use: logs --all")
-    talking.host.started_at = NOW + 60  # the clock was put back
+    with_output.host.started_at = NOW + 60  # the clock was put back
     assert len((await run_command("logs")).items) == 6
 
 
-async def test_logs_of_a_slot_include_its_crashed_tasks(run_command, talking):
-    crashed = next(task for task in talking.store.all(Task) if task.slot == 1)
-    talking.write(Update(attrs.evolve(crashed, status=ended(crashed, at=NOW - 30)), version=crashed.version))
-    talking.host.started_at = NOW - 100
-    successor = talking.add_task(attrs.evolve(crashed, id="next".ljust(25, "0"), status=TaskStatus(TaskState.READY)))
+async def test_logs_of_a_slot_include_its_crashed_tasks(run_command, with_output):
+    crashed = next(task for task in with_output.store.all(Task) if task.slot == 1)
+    with_output.write(Update(attrs.evolve(crashed, status=ended(crashed, at=NOW - 30)), version=crashed.version))
+    with_output.host.started_at = NOW - 100
+    successor = with_output.add_task(
+        attrs.evolve(crashed, id="next".ljust(25, "0"), status=TaskStatus(TaskState.READY))
+    )
     lines = [f"line {number} of 1" for number in range(3)]
     assert [item.text for item in (await run_command("logs --raw web.1")).items] == lines
-    talking.write(Update(attrs.evolve(successor, status=crashed.status), version=successor.version))
-    talking.outputs[successor.id] = (OutputLine(NOW, "stdout", "again"),)
+    with_output.write(Update(attrs.evolve(successor, status=crashed.status), version=successor.version))
+    with_output.outputs[successor.id] = (OutputLine(NOW, "stdout", "again"),)
     assert [item.text for item in (await run_command("logs --raw web.1")).items] == [*lines, "again"]
     assert [item.text for item in (await run_command(f"logs --raw {successor.id}")).items] == ["again"]
 
@@ -169,29 +171,29 @@ def ended(task: Task, at: float) -> TaskStatus:
     return attrs.evolve(task.status, state=TaskState.FAILED, timestamp=at)
 
 
-async def test_a_silent_task_gets_a_note_only_if_its_whole_service_is_silent(run_command, talking):
-    task = talking.store.all(Task)[0]
-    del talking.outputs[task.id]
+async def test_a_silent_task_gets_a_note_only_if_its_whole_service_is_silent(run_command, with_output):
+    task = with_output.store.all(Task)[0]
+    del with_output.outputs[task.id]
     assert len((await run_command("logs web")).items) == 3
     await run_command("service create -d --name mute -- sleep 1")
     assert (await run_command("logs")).items[-1] == Note("mute.1@n1: nothing was written")
 
 
-async def test_a_task_without_output_gets_a_note(run_command, talking):
-    talking.outputs.clear()
+async def test_a_task_without_output_gets_a_note(run_command, with_output):
+    with_output.outputs.clear()
     out = await run_command("logs web.1")
     assert out.items == [Note("web.1@n1: nothing was written")]
 
 
-async def test_following_picks_up_tasks_that_appear(talking, machine, autojump_clock):
+async def test_following_picks_up_tasks_that_appear(with_output, machine, autojump_clock):
     out = Recorder()
-    context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=talking, wall=lambda: NOW)
+    context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=with_output, wall=lambda: NOW)
 
     async def add_later() -> None:
         await trio.sleep(1)
-        newer = attrs.evolve(talking.store.all(Task)[0], id="new".ljust(25, "n"), slot=7)
-        talking.outputs[newer.id] = (OutputLine(NOW, "stdout", "hello"),)
-        talking.add_task(newer)
+        newer = attrs.evolve(with_output.store.all(Task)[0], id="new".ljust(25, "n"), slot=7)
+        with_output.outputs[newer.id] = (OutputLine(NOW, "stdout", "hello"),)
+        with_output.add_task(newer)
 
     with trio.move_on_after(3):
         async with trio.open_nursery() as nursery:
@@ -228,13 +230,13 @@ async def test_control_characters_are_removed_from_an_event_line(run_command, cl
 async def test_events_stops_at_until(run_command, cluster):
     """As in Docker, --until alone starts at the oldest retained event."""
     cluster.recent = [Event(NOW - age, "n1", age, "raft", f"{age} s ago") for age in (100, 50, 10)]
-    for words, told in (
+    for words, expected in (
         ("--since 60s --until 30s", ["50 s ago"]),
         ("--until 30s", ["100 s ago", "50 s ago"]),
         (f"--since 60s --until {NOW - 50:.0f}", ["50 s ago"]),
         ("--no-follow --since 60s --until 2099-01-31T13:23:37Z", ["50 s ago", "10 s ago"]),
     ):
-        assert [item.value["text"] for item in (await run_command(f"events {words}")).items] == told, words
+        assert [item.value["text"] for item in (await run_command(f"events {words}")).items] == expected, words
 
 
 async def test_events_refuses_until_before_since(run_command, cluster):

@@ -103,7 +103,7 @@ def test_a_manager_restored_from_a_copy_can_be_the_survivor() -> None:
     assert plan_recovery([one(1), older(2), *lost(3)], "n2", give_up=False).better is None
 
 
-class Lone(FakeCluster):
+class RecoverableCluster(FakeCluster):
     """A cluster whose number of voters drops from three to one on recovery."""
 
     voters = 3
@@ -115,7 +115,7 @@ class Lone(FakeCluster):
         return attrs.evolve(status, quorum=Quorum(self.voters, needed, up, up >= needed and self.leader is not None))
 
 
-class Recovering(FakeMachine):
+class RecoveringMachine(FakeMachine):
     """A machine that reports the given `surveys` and records each recovery in `begun`."""
 
     surveys: tuple[Survey, ...] = ()
@@ -126,16 +126,16 @@ class Recovering(FakeMachine):
 
     def force_new_cluster(self, directory: object, node: str) -> Epoch:
         self.begun += (node,)
-        assert isinstance(self.cluster, Lone)
+        assert isinstance(self.cluster, RecoverableCluster)
         self.cluster.leader = node
         self.cluster.voters = 1
         return Epoch(node, 1000, 70, ("id2", "id3"))
 
 
 @pytest.fixture
-def machine(tmp_path) -> Recovering:
-    machine = Recovering(tmp_path)
-    machine.cluster = cluster = Lone(tmp_path / ".swarmtui")
+def machine(tmp_path) -> RecoveringMachine:
+    machine = RecoveringMachine(tmp_path)
+    machine.cluster = cluster = RecoverableCluster(tmp_path / ".swarmtui")
     cluster.leader = None
     cluster.states = {"n2": "down", "n3": "down"}
     ids = [node.id for node in cluster.manifest.managers]
@@ -145,7 +145,7 @@ def machine(tmp_path) -> Recovering:
     return machine
 
 
-async def test_nothing_is_changed_without_confirmation(run_command: RunCommand, machine: Recovering) -> None:
+async def test_nothing_is_changed_without_confirmation(run_command: RunCommand, machine: RecoveringMachine) -> None:
     with pytest.raises(CommandFailed, match="nothing was changed; to proceed, run the command again with --yes"):
         await run_command("swarm init --force-new-cluster")
     assert machine.begun == ()
@@ -155,7 +155,7 @@ async def test_nothing_is_changed_without_confirmation(run_command: RunCommand, 
 
 
 async def test_recovery_stops_the_survivor_writes_the_epoch_and_restarts_it(
-    run_command: RunCommand, machine: Recovering
+    run_command: RunCommand, machine: RecoveringMachine
 ) -> None:
     out = await run_command("swarm init --force-new-cluster --yes")
     assert machine.begun == ("n1",)
@@ -166,7 +166,9 @@ async def test_recovery_stops_the_survivor_writes_the_epoch_and_restarts_it(
     assert document.text == "n1 is now the only manager, starting at index 1000 and term 70; n1 is the leader"
 
 
-async def test_recovery_is_refused_with_a_quorum_even_with_force(run_command: RunCommand, machine: Recovering) -> None:
+async def test_recovery_is_refused_with_a_quorum_even_with_force(
+    run_command: RunCommand, machine: RecoveringMachine
+) -> None:
     assert machine.cluster is not None
     machine.cluster.leader = "n1"
     machine.cluster.states = {"n3": "down"}
@@ -176,7 +178,7 @@ async def test_recovery_is_refused_with_a_quorum_even_with_force(run_command: Ru
 
 
 async def test_managers_that_were_promoted_again_can_come_back_too(
-    run_command: RunCommand, machine: Recovering
+    run_command: RunCommand, machine: RecoveringMachine
 ) -> None:
     """A manager that was promoted again has a new member ID, while a running manager reports node IDs."""
     n1, *lost = machine.surveys
@@ -190,7 +192,7 @@ async def test_managers_that_were_promoted_again_can_come_back_too(
 
 
 async def test_a_stopped_cluster_is_recovered_without_being_started(
-    run_command: RunCommand, machine: Recovering
+    run_command: RunCommand, machine: RecoveringMachine
 ) -> None:
     assert machine.cluster is not None
     machine.cluster.running = False
@@ -202,6 +204,8 @@ async def test_a_stopped_cluster_is_recovered_without_being_started(
     assert machine.cluster.host.orders == []
 
 
-async def test_swarm_init_without_force_new_cluster_suggests_up(run_command: RunCommand, machine: Recovering) -> None:
+async def test_swarm_init_without_force_new_cluster_suggests_up(
+    run_command: RunCommand, machine: RecoveringMachine
+) -> None:
     with pytest.raises(WrongUsage, match="create a cluster with: swarmtui up"):
         await run_command("swarm init")
