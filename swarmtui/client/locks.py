@@ -199,9 +199,7 @@ class _Contender:
         return self._version
 
     def _extend_deadline(self, sent_at: float) -> None:
-        """Extend the deadline after a renewal. It is set on the scope, so it applies even if `keep_renewing` never runs
-        again.
-        """
+        """Extend the deadline after a renewal. The scope enforces it even if the renewing task never runs again."""
         self._valid_until = sent_at + self._lease.ttl_s
         self.scope.deadline = self._valid_until - self._grace_s
 

@@ -167,7 +167,7 @@ class Answers:
             raise CallRejected(NOT_A_MANAGER, f"{self.node.name} is a worker and has no log; ask a manager")
         return self.manager
 
-    # ------------------------------------------------------------------------------------------------------- status
+    # ---- status ----
 
     def report(self) -> NodeReport:
         """Return this node's status, from memory."""
@@ -253,7 +253,7 @@ class Answers:
         }
         return [id for id in status.configuration.voter_ids if id in heard]
 
-    # -------------------------------------------------------------------------------------------------------- reads
+    # ---- reads ----
 
     async def _confirm(self, manager: ManagerParts, consistency: Consistency, timeout_s: float) -> str:
         """Confirm that the local state is current. Return "" on success, otherwise the reason."""
@@ -315,7 +315,7 @@ class Answers:
             rows = rows[: max(1, bisect_right(list(accumulate(sizes)), KEYS_BYTES_MAX))]
         return KeyRows(store.index, store.term, tuple(rows), why)
 
-    # ------------------------------------------------------------------------------------------------------ changes
+    # ---- changes ----
 
     async def _transfer(self, call: TransferLeadership) -> Done:
         consensus = self._manager(call).consensus

@@ -248,7 +248,7 @@ class ManagerSide:
         new = restored.snapshot is None and len(restored.entries) == GENESIS_LAST_INDEX and not restored.hard_state.vote
         return new and self.manifest.managers[0].id == self.node.id
 
-    # ---- from outside ----
+    # ---- events from the node ----
 
     def receive(self, messages: Sequence[AnyMessage]) -> None:
         """Feed a batch of Raft messages from one peer to the core."""

@@ -66,8 +66,8 @@ class CannotListen(Exception):
             "another program is using the port" if error.errno == errno.EADDRINUSE else error.strerror or str(error)
         )
         super().__init__(
-            f"{entry.name} cannot listen on {entry.address}: {reason}; free the port or run swarmtui node update --address auto "
-            f"{entry.name}, then swarmtui start {entry.name}"
+            f"{entry.name} cannot listen on {entry.address}: {reason}; free the port or run "
+            f"swarmtui node update --address auto {entry.name}, then swarmtui start {entry.name}"
         )
 
 
@@ -129,7 +129,7 @@ class Node:
     def _read_credentials(self) -> Credentials:
         return load_credentials(self._directory.path / "node.pem", self._directory.path / "ca.pem")
 
-    # ---------------------------------------------------------------------------------------------------- lifetime
+    # ---- lifetime ----
 
     async def run(self) -> None:
         """Run the node until `stop` is called and the shutdown is complete. Any exception must end the process."""
@@ -182,7 +182,7 @@ class Node:
         if self._side is not None:
             self._side.gap()
 
-    # -------------------------------------------------------------------------------------------------------- roles
+    # ---- roles ----
 
     async def _reload_role(self) -> str:
         """Reload the certificate and role from the directory and apply them. Return "" or the reason for a failure."""
@@ -217,7 +217,7 @@ class Node:
         lost = {} if self._side is None else self._side.lost.addresses
         self.peers.set_wanted({**lost, **self._manager_addresses.to_dial(self._side)})
 
-    # -------------------------------------------------------------------------------------------------- connections
+    # ---- connections ----
 
     async def _dial(self, node_id: str, address: str) -> Connection:
         return await wire_dial.dial(
@@ -301,12 +301,10 @@ class Node:
             raise Lost(f"the response was an unexpected {type(answer).__name__}")
         return answer
 
-    # ---------------------------------------------------------------------------------------------------- the agent
+    # ---- the agent ----
 
     def _agent_managers(self) -> list[str]:
-        """Return the managers that can carry the agent's session: this node if it is a voter, otherwise connected
-        ones.
-        """
+        """Return the managers that can carry the agent's session: this node if it votes, else connected ones."""
         if self._side is not None and self._side.is_voter:
             return [self.entry.id]
         managers = self._manager_addresses.to_dial(self._side)

@@ -101,7 +101,7 @@ class Connection:
     def __repr__(self) -> str:
         return f"<connection to {self.identity}{'' if self.ended is None else ', ended: ' + self.ended}>"
 
-    # --------------------------------------------------------------------------------------------------- its lifetime
+    # ---- opening and closing ----
 
     async def __aenter__(self) -> Connection:
         self._nursery_manager = trio.open_nursery()
@@ -193,7 +193,7 @@ class Connection:
         if not self._stream.write(self._frame(Channel.CONTROL, message)):
             await self._stream.drain()
 
-    # ------------------------------------------------------------------------------------------------------- sending
+    # ---- sending ----
 
     def send_soon(self, channel: Channel, message: Message) -> bool:
         """Queue a message for the writer task, without blocking. Raises MalformedMessage if it cannot be encoded.
@@ -299,10 +299,10 @@ class Connection:
             self._close_after_loss()
         return self._outgoing.take()
 
-    # ------------------------------------------------------------------------------------------------------ receiving
+    # ---- receiving ----
 
     async def hear(self, on_messages: Callable[[Received], None]) -> None:
-        """Pass each batch of received messages to `on_messages`, until the connection ends. Exceptions from it propagate."""
+        """Pass each batch of received messages to `on_messages`, until the connection ends or the callback raises."""
         if self._received_early:
             early, self._received_early = self._received_early, []
             on_messages(early)
@@ -375,7 +375,7 @@ class Connection:
         if self._on_refused is not None:
             self._on_refused(refusal)
 
-    # --------------------------------------------------------------------------------------------------------- status
+    # ---- status ----
 
     def statistics(self) -> Statistics:
         return self._outgoing.statistics()

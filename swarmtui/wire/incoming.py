@@ -20,8 +20,8 @@ Received = list[tuple[Channel, Message]]
 class Incoming:
     """The receiving state of a connection.
 
-    `greeted` is set by the peer's Hello. Input ends with a `goodbye_reason` (the reason in the peer's Goodbye), a `invalid_input`
-    (the rule and reason for invalid input), or `hung_up`, which the connection sets at EOF.
+    `greeted` is set by the peer's Hello. Input ends when one of these is set: `goodbye_reason`, `invalid_input` (a rule
+    and a reason), or `hung_up`, which the connection sets at EOF.
     """
 
     def __init__(

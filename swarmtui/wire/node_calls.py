@@ -226,9 +226,7 @@ class Observe:
 
 @attrs.frozen
 class Mark:
-    """A node's Raft state, sent when it changes. `truncated_from` is the first entry overwritten since the last
-    mark.
-    """
+    """A node's Raft state, sent on change. `truncated_from` is the first entry overwritten since the last mark."""
 
     node_id: str
     time: float

@@ -62,7 +62,7 @@ class CallRejected(Exception):
         self.reason = reason
 
 
-# ---------------------------------------------------------------------------------------------------------- the caller
+# ---- the caller ----
 
 
 class Caller:
@@ -75,9 +75,7 @@ class Caller:
         self._pending: dict[int, _PendingCall | AnswerStream] = {}
 
     async def call(self, call: Call, timeout_s: float = CALL_TIMEOUT_S) -> Answer:
-        """Send a call and return its answer. With no time left, nothing is sent. Raises NotSent, Broken,
-        CallRefused.
-        """
+        """Send a call and return its answer. Raises NotSent (also if no time is left), Broken, CallRefused."""
         pending = _PendingCall()
         timeout_s = max(0.0, timeout_s)
         with trio.move_on_after(timeout_s):

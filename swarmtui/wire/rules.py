@@ -20,3 +20,5 @@ NOT_A_MANAGER = "not-a-manager"  # a worker has no log or store to answer from
 INTERNAL = "internal"  # the call raised an unexpected exception
 TOO_MANY = "too-many"  # in a Goodbye: too many connections
 TOO_LARGE = "too-large"  # the call was carried out, but its answer does not fit in a frame
+
+CHECK_BEFORE_RETRY = "check whether it was applied before retrying"  # ends the reason of every unknown outcome

@@ -35,7 +35,7 @@ class SocketStream:
         self._unsent = b""
         self._closed = False
 
-    # ------------------------------------------------------------------------------------------------------- sending
+    # ---- sending ----
 
     def write(self, data: bytes) -> bool:
         """Write as much as the socket accepts now. If this returns False, call `drain` before the next write.
@@ -68,7 +68,7 @@ class SocketStream:
         self._unsent = data[sent:]
         return not self._unsent
 
-    # ----------------------------------------------------------------------------------------------------- receiving
+    # ---- receiving ----
 
     async def receive_some(self) -> bytes:
         """Wait for data and return it, or b"" at EOF. Raises trio.BrokenResourceError, trio.ClosedResourceError."""
@@ -105,7 +105,7 @@ class SocketStream:
         self._incoming.write(data)
         return bool(data)
 
-    # -------------------------------------------------------------------------------------------------------- ending
+    # ---- ending ----
 
     async def aclose(self) -> None:
         """Close immediately. TLS's close_notify is not needed, because the protocol has its own framing and Goodbye."""

@@ -116,7 +116,7 @@ class FakeNode:
         self._life: trio.CancelScope | None = None
         self._ended = trio.Event()  # set once the port is released
 
-    # ------------------------------------------------------------------------------------------------------ its life
+    # ---- its life ----
 
     async def start(self) -> None:
         await self.world.nursery.start(self._serve)
@@ -156,7 +156,7 @@ class FakeNode:
         self.event_moved.set()
         self.event_moved = trio.Event()
 
-    # -------------------------------------------------------------------------------------------------- what it says
+    # ---- what it says ----
 
     def answer(self, call, who):
         self.calls[type(call).__name__] += 1
@@ -356,7 +356,7 @@ class FakeSwarm:
             if name != but and node.role:
                 node.term, node.role = term, "leader" if name == leader else "follower"
 
-    # -------------------------------------------------------------------------------------------------------- store
+    # ---- store ----
 
     def apply(self, transaction: bytes) -> Outcome:
         data = encode_transactions([transaction], time.time())
@@ -373,7 +373,7 @@ class FakeSwarm:
             if record.id.startswith(prefix)
         )
 
-    # --------------------------------------------------------------------------------------------------------- host
+    # ---- host ----
 
     async def start_host(self) -> None:
         await self.nursery.start(self._serve_host)

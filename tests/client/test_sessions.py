@@ -35,7 +35,7 @@ def lead(world, name: str) -> None:
             node.term += 1
 
 
-# ---------------------------------------------------------------------------------------------------------- sent again
+# ---- sent again ----
 
 
 async def test_a_write_whose_answer_is_lost_with_the_leader_is_applied_once(world, cluster):
@@ -139,7 +139,7 @@ async def test_a_refused_retry_of_an_unanswered_write_raises_unknown(world, clus
     assert isinstance(error, Unknown)
 
 
-# ------------------------------------------------------------------------------------------------- sessions that ended
+# ---- sessions that ended ----
 
 
 async def test_an_expired_session_is_replaced(world, cluster):
@@ -198,7 +198,7 @@ async def test_cancelled_writes_do_not_fill_the_session(world, cluster):
     assert (session.lowest, session._serial) == (4, 3)
 
 
-# ------------------------------------------------------------------------------------------------------------- numbers
+# ---- numbers ----
 
 
 @given(st.lists(st.booleans()), st.randoms())

@@ -122,7 +122,7 @@ def test_a_tasks_links_break_with_those_of_its_node() -> None:
     assert faults.for_peer(Identity(CLUSTER, PeerRole.ADMIN, N1)) is None
 
 
-# ----------------------------------------------------------------------------------------------------------- observers
+# ---- observers ----
 
 PASSWORD = "hunter2"
 

@@ -17,7 +17,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.wire.calls import Answer
 from swarmtui.wire.node_calls import Fate, Outcome, Propose, Proposed
 from swarmtui.wire.rpc import FAILED_RULES, Caller, CallFailed, CallRefused, NotSent
-from swarmtui.wire.rules import LOST, NO_LEADER, NO_QUORUM, NOT_A_MANAGER, NOT_LEADER
+from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, NO_LEADER, NO_QUORUM, NOT_A_MANAGER, NOT_LEADER
 
 DIAL_TIMEOUT_S = 1.0
 SEARCHES_MAX = 3  # searches for a leader in one attempt, while managers refuse because there is none
@@ -31,7 +31,6 @@ ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
 
 FAULT_RULE = "fault"  # marks an unknown outcome that is not retried, because the call itself crashed the handler
 NOT_ACCEPTED = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
-CHECK_BEFORE_RETRY = "check whether it was applied before retrying"
 
 
 @attrs.define(eq=False)
@@ -108,9 +107,7 @@ class LeaderFinder:
         return self._interpret(caller, call, answer)
 
     def _interpret(self, caller: Caller, call: Propose, answer: Answer | CallFailed) -> tuple[Outcome, ...] | None:
-        """Convert an answer or a failure to outcomes, or to None if the call certainly had no effect. Raises
-        Refused.
-        """
+        """Convert an answer or failure to outcomes, or to None if the call had no effect. Raises Refused."""
         peer = caller.connection.identity
         manager = peer.name or peer.node_id
         if isinstance(answer, Proposed) and len(answer.outcomes) == call.count:
@@ -136,11 +133,8 @@ class LeaderFinder:
         if link is None:
             return None
         now = trio.current_time()
-        return (
-            link.live
-            if now - link.heard_at < LEADER_SILENCE_MAX_S and now - self._checked_at < LEADER_RECHECK_S
-            else None
-        )
+        is_fresh = now - link.heard_at < LEADER_SILENCE_MAX_S and now - self._checked_at < LEADER_RECHECK_S
+        return link.live if is_fresh else None
 
     async def _rank_managers(self, deadline: float, *, refused: bool) -> tuple[list[NodeEntry], dict[str, int]]:
         """Return the managers in the order to try them, and how many voters each can reach if they were queried.

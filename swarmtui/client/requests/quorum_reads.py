@@ -74,7 +74,7 @@ class QuorumReads:
         self._by_name: dict[str, _Manager] = {}
 
     async def read(self, manager: str, keys: tuple[str, ...]) -> KeyRows | None:
-        """Read the keys from `manager`, or from the leader if it is "". Return None if a quorum read is not possible."""
+        """Read the keys from `manager`, or from the leader if it is "". Return None if a quorum read fails."""
         source = self._choose_source(manager)
         if source is None or not (attesters := self._choose_attesters(source)):
             return None

@@ -18,7 +18,7 @@ import trio
 
 from swarmtui.client.errors import ClientError, Conflict, NoLeader, NoQuorum, Refused, Unknown
 from swarmtui.client.requests.coalescing import Coalescer
-from swarmtui.client.requests.leader_finder import CHECK_BEFORE_RETRY, FAULT_RULE, LeaderFinder
+from swarmtui.client.requests.leader_finder import FAULT_RULE, LeaderFinder
 from swarmtui.client.requests.sessions import Session
 from swarmtui.client.requests.write_watchdog import Watchdog
 from swarmtui.client.routing.connections import Connections
@@ -27,7 +27,7 @@ from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction, Verdict
 from swarmtui.objects.transactions import Bundle
 from swarmtui.wire.node_calls import Fate, Outcome, Propose
-from swarmtui.wire.rules import LOST, NO_LEADER, NO_QUORUM, OVERWRITTEN
+from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, NO_LEADER, NO_QUORUM, OVERWRITTEN
 
 # A thousand concurrent writes make three calls, which keeps the client, the leader and the followers busy at once.
 BATCH_MAX = 334

@@ -216,9 +216,7 @@ class Connections:
 
     @property
     def _may_run(self) -> bool:
-        """Whether the cluster may be running. A task cannot see the host, but its own existence implies that it
-        runs.
-        """
+        """Whether the cluster may be running. Inside a task, which cannot see the host, it always is."""
         return self._role is PeerRole.TASK or running_host(self.directory) is not None
 
     def check_runs(self) -> None:

@@ -148,9 +148,7 @@ class HostClient:
         return await self._read_names()
 
     def _are_nodes(self, words: Sequence[str]) -> bool:
-        """Whether all names are node names. Those need no lookup, which takes a second if some nodes are
-        unresponsive.
-        """
+        """Whether these are all node names, which need no lookup. A lookup is slow if a node is unresponsive."""
         return {node.name for node in self._manifest().nodes}.issuperset(words)
 
     async def pace(

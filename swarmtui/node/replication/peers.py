@@ -83,7 +83,7 @@ class Peers:
         self._wants_changed = Wakeup()
         self.outgoing = UnflushedConnections()
 
-    # --------------------------------------------------------------------------------------------------- sending
+    # ---- sending ----
 
     def send_raft(self, message: AnyMessage) -> None:
         """Queue a Raft message until `outgoing` is flushed. Drop it if that fails, since Raft retries."""
@@ -119,7 +119,7 @@ class Peers:
             if peer.connection is not None and peer.connection.heard_at >= since
         ]
 
-    # ------------------------------------------------------------------------------------------------ connections
+    # ---- connections ----
 
     async def adopt(self, connection: Connection, *, dialled_here: bool) -> None:
         """Make this the peer's connection and serve it until it ends or is replaced, unless it loses a dial race."""

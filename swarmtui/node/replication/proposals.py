@@ -29,7 +29,7 @@ from swarmtui.store.batching import Batcher
 from swarmtui.store.validation import examine, examine_all
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import Fate, Outcome
-from swarmtui.wire.rules import LOST, OVERWRITTEN
+from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, OVERWRITTEN
 
 ENTRY_DATA_BYTES_MAX = 1024 * 1024  # of transactions in one entry; a larger transaction gets its own
 WAITING_MAX = 20_000  # undecided transactions; more are refused
@@ -88,8 +88,8 @@ class _OpenEntry:
 class Proposals:
     """Batches calls into log entries, tracks the entries by index and term, and decides the calls as they are applied.
 
-    `on_queued` is called when there is something to `flush`. `wall` is the clock for the entries' timestamps. The simulator
-    has no trio, and uses only the synchronous methods.
+    `on_queued` is called when there is something to `flush`. `wall` is the clock for the entries' timestamps. The
+    simulator has no trio, and uses only the synchronous methods.
     """
 
     def __init__(
@@ -131,7 +131,7 @@ class Proposals:
 
     @property
     def fill_a_round(self) -> bool:
-        """Whether the unflushed transactions justify their own round: FULL_ROUND_TRANSACTIONS, or as many as are in flight."""
+        """Whether the unflushed transactions are enough for their own round, or as many as are in flight."""
         pending = sum([entry.count for open_entries in self._open.values() for entry in open_entries])
         return pending >= min(FULL_ROUND_TRANSACTIONS, self._count - pending)
 
@@ -140,7 +140,7 @@ class Proposals:
         while self._count:
             await self._all_decided.heard()
 
-    # ------------------------------------------------------------------------------------------------------ asking
+    # ---- proposing ----
 
     async def submit(self, transactions: Sequence[Transaction], term: int, timeout_s: float) -> tuple[Outcome, ...]:
         """Propose transactions in `term` and return their outcomes. Failures are outcomes too, not exceptions."""
@@ -158,7 +158,7 @@ class Proposals:
         return await promise.value()
 
     def begin(self, bundle: Bundle, term: int, on_decided: OutcomesCallback) -> PendingCall:
-        """Queue transactions for `term`. `on_decided` is called once with their outcomes, possibly before this returns."""
+        """Queue transactions for `term`. `on_decided` gets their outcomes, possibly before this returns."""
         count = bundle.count
         call = PendingCall([None] * count, count, on_decided)
         if not count:
@@ -228,7 +228,7 @@ class Proposals:
             self._flushed[self._ticket] = entries
             self._feed(Proposed(self._ticket, term, payloads, EntryKind.TRANSACTIONS))
 
-    # ---------------------------------------------------------------------------------------------------- answering
+    # ---- deciding ----
 
     def accepted(self, effect: Accepted) -> None:
         """Record the log indexes at which the core has appended a proposal's entries."""
@@ -271,7 +271,7 @@ class Proposals:
 
     def passed_over(self, index: int) -> None:
         """Mark the writes up to `index` as unknown, because a snapshot has replaced their entries."""
-        reason = "its entry was replaced by a snapshot; check whether it was applied before retrying"
+        reason = f"its entry was replaced by a snapshot; {CHECK_BEFORE_RETRY}"
         outcome = Outcome(Fate.UNKNOWN, rule="snapshot", reason=reason)
         for waiting_index in [waiting for waiting in self._appended if waiting <= index]:
             for _, slices in (self._appended.pop(waiting_index), *self._displaced.pop(waiting_index, ())):
@@ -281,12 +281,12 @@ class Proposals:
         """Decide a call that has timed out. Does nothing if it is already decided."""
         if call.undecided:
             self._withdraw(call)
-            reason = f"appended but not known to be committed after {timeout_s:g} s; check whether it was applied before retrying"
+            reason = f"appended but not known to be committed after {timeout_s:g} s; {CHECK_BEFORE_RETRY}"
             self._fail_rest(call, Outcome(Fate.UNKNOWN, rule="timeout", reason=reason))
 
     def abandon(self, why: str) -> None:
         """Decide all calls now, because the driver is stopping."""
-        reason = f"appended but not known to be committed, and {why}; check whether it was applied before retrying"
+        reason = f"appended but not known to be committed, and {why}; {CHECK_BEFORE_RETRY}"
         for call in list(self._calls):
             self._withdraw(call)
             self._fail_rest(call, Outcome(Fate.UNKNOWN, rule=LOST, reason=reason))

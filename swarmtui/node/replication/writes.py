@@ -14,7 +14,7 @@ import trio
 from swarmtui.node.replication.consensus import Consensus
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, Outcome, Propose, Proposed
-from swarmtui.wire.rules import LOST, NO_LEADER, NO_QUORUM, NOT_LEADER, TRANSFER, WRONG_TERM
+from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, NO_LEADER, NO_QUORUM, NOT_LEADER, TRANSFER, WRONG_TERM
 
 ELECTION_TIMEOUTS_MAX = 2  # how long a write waits for a leader
 RETRY_INTERVAL_S = 0.005  # before retrying a leader that is unreachable or refusing; a new leader ends the wait
@@ -80,9 +80,7 @@ class Writes:
                     await self._consensus.leadership_changed()
 
     async def _attempt(self, call: Propose, left_s: float) -> tuple[Outcome, ...] | str:
-        """Propose or forward the call once. Return its outcomes, or a string with the reason if it should be
-        retried.
-        """
+        """Propose or forward the call once. Return its outcomes, or the reason why it should be retried."""
         leader, term = self._consensus.leadership
         if leader == self._node_id:
             outcomes = await self._consensus.proposals.submit_encoded(call.bundle, term, left_s)
@@ -99,7 +97,7 @@ class Writes:
             unknown = Outcome(
                 Fate.UNKNOWN,
                 rule=LOST,
-                reason=f"sent to the leader, but {error}; check whether it was applied before retrying",
+                reason=f"sent to the leader, but {error}; {CHECK_BEFORE_RETRY}",
             )
             return (unknown,) * call.count
         return self._outcomes_or_retry_reason(answer.outcomes)
@@ -133,5 +131,6 @@ class Writes:
         reachable = len(set(self._reachable()) & set(configuration.voter_ids))
         if reachable < needed:
             return self._no_quorum_outcome(reachable)
-        text = f"no leader yet ({reason}): {reachable} of {voters} managers reachable, an election is in progress; try again"
+        counts = f"{reachable} of {voters} managers reachable"
+        text = f"no leader yet ({reason}): {counts}, an election is in progress; try again"
         return Outcome(Fate.REFUSED, rule=NO_LEADER, reason=text, reachable=reachable, needed=needed, voters=voters)
