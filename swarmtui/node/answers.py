@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import time
 from bisect import bisect_right
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from itertools import accumulate
 from typing import cast
 
@@ -22,7 +22,6 @@ from swarmtui.node.replication.peers import Peers
 from swarmtui.node.replication.writes import Writes
 from swarmtui.node.reporting.log_lines import log_lines
 from swarmtui.node.reporting.observers import Observers
-from swarmtui.node.state_stream import stream_state
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import TABLES, AnyRecord, KeyValue, Record, Task
 from swarmtui.raft.attestation import Attestation
@@ -33,6 +32,7 @@ from swarmtui.raft.status import PeerStatus
 from swarmtui.raft.text import catch_up_line
 from swarmtui.store import Frozen, Store
 from swarmtui.stretched_clock import NODE_CLOCK
+from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.faults import LinkFaults
@@ -60,6 +60,7 @@ from swarmtui.wire.node_calls import (
     ReadRole,
     Records,
     SetLinkFaults,
+    StatePiece,
     StopNode,
     StreamState,
     TakeSnapshot,
@@ -68,7 +69,7 @@ from swarmtui.wire.node_calls import (
 )
 from swarmtui.wire.responder import Answering
 from swarmtui.wire.rpc import CallRejected
-from swarmtui.wire.rules import NOT_A_MANAGER
+from swarmtui.wire.rules import NO_QUORUM, NOT_A_MANAGER
 from swarmtui.wire.task_calls import EnterTask, SignalTask, TaskOutput
 
 REACHABLE_WITHIN_S = 1.5  # a non-leader counts a peer as reachable for this long, or for two election timeouts
@@ -330,6 +331,27 @@ class Answers:
         with NODE_CLOCK.move_on_after(2 * self.election_timeout_s):
             await answered.wait()
         return Done(refused=reasons[0] if reasons else "timed out; see `swarmtui status`")
+
+
+async def stream_state(
+    consensus: Consensus, timeout_s: float, release: Callable[[Frozen], None], *, stale: bool = False
+) -> AsyncIterator[StatePiece]:
+    """Yield the whole store at one index, for a backup. Raises CallRejected without a quorum, unless `stale` is set.
+
+    The store is frozen, which is cheap, and encoded chunk by chunk in a thread, so the node keeps working. The frozen
+    state keeps overwritten records alive, so it is released in the background at the end.
+    """
+    why = "" if stale else await consensus.reads.confirm(timeout_s)
+    if why:
+        raise CallRejected(NO_QUORUM, f"cannot save the state without confirmation from a quorum: {why}")
+    frozen = consensus.store.freeze()
+    chunks = frozen.chunks()
+    try:
+        while (data := await run_in_thread(next, chunks, b"")) != b"":
+            yield StatePiece(frozen.index, frozen.term, data)
+        yield StatePiece(frozen.index, frozen.term, last=True)
+    finally:
+        release(frozen)
 
 
 def _check_count(count: int, limit: int, noun: str) -> None:

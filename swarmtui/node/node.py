@@ -27,7 +27,6 @@ from swarmtui.node.reporting.refusals import Refusals
 from swarmtui.node.role_switch import RoleSwitch
 from swarmtui.node.secret_delivery import give_value
 from swarmtui.node.sessions import Sessions
-from swarmtui.node.sleep_gaps import watch_gaps
 from swarmtui.objects.dispatch import (
     Assignment,
     DispatchMessage,
@@ -54,6 +53,7 @@ from swarmtui.wire.listener import serve
 from swarmtui.wire.node_calls import Propose, Proposed
 from swarmtui.wire.responder import Responder, answer_calls
 
+GAP_CHECK_INTERVAL_S = 0.25
 TRANSFER_TIMEOUTS = 2  # election timeouts to wait for a leadership transfer at shutdown
 TRANSFER_MESSAGES = 5  # in sequence: the last entries, their reply, TimeoutNow, the vote request, this node's vote
 
@@ -139,7 +139,7 @@ class Node:
             self._update_wanted_peers()
             nursery.start_soon(self.peers.run)
             await nursery.start(self.agent.run)
-            nursery.start_soon(watch_gaps, self.manifest.raft.election_timeout_s, self._on_gap)
+            nursery.start_soon(self._watch_for_gaps)
             await self._stopping.wait()
             await self._shut_down()
             nursery.cancel_scope.cancel()
@@ -171,6 +171,15 @@ class Node:
             # In slow motion, outgoing messages are delayed in this process and would be lost if it exited now.
             await trio.sleep(TRANSFER_MESSAGES * NODE_CLOCK.transit_s * NODE_CLOCK.factor)
         await self.agent.stop()
+
+    async def _watch_for_gaps(self) -> None:
+        """Detect that this process was paused or the machine slept, by measuring how late a timer fires."""
+        while True:
+            due = trio.current_time() + GAP_CHECK_INTERVAL_S
+            await trio.sleep_until(due)
+            late_s = trio.current_time() - due
+            if late_s > self.manifest.raft.election_timeout_s:
+                self._on_gap(late_s)
 
     def _on_gap(self, seconds: float) -> None:
         self.events.tell(

@@ -12,12 +12,11 @@ import pytest
 import trio
 import trio.testing
 
+from swarmtui.node.answers import stream_state
 from swarmtui.node.manager_side import ManagerSide
 from swarmtui.node.replication import compaction as compaction_module
-from swarmtui.node.replication.compaction import THROTTLE_SLEEP_MAX_S, Compaction, throttled
+from swarmtui.node.replication.compaction import THROTTLE_SLEEP_MAX_S, Compaction, throttled, trim_heap
 from swarmtui.node.replication.disk import Disk
-from swarmtui.node.replication.heap import trim_heap
-from swarmtui.node.state_stream import stream_state
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.transactions import encode_transactions

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from swarmtui.node.state_stream import stream_state
+from swarmtui.node.answers import stream_state
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.records import KeyValue

@@ -12,6 +12,7 @@ freed on the same thread, in slices, because freeing them at once would hold the
 
 from __future__ import annotations
 
+import ctypes
 import time
 from collections.abc import Iterator
 from typing import TypeVar
@@ -19,7 +20,6 @@ from typing import TypeVar
 from outcome import Outcome
 
 from swarmtui.node.replication.consensus import Consensus
-from swarmtui.node.replication.heap import trim_heap
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.manifest import RaftSettings
@@ -39,6 +39,8 @@ LOG_BYTES_MAX = 64 * 1024 * 1024  # for a log of few, large transactions
 ENTRIES_PER_SLICE = 256  # freed in one slice
 TRIM_AFTER_BYTES = 32 * 1024 * 1024  # returned to the system at a time, which takes about 5 ms
 STAGGER_SHARE = 0.5  # the managers' margins are spread over this share of the threshold
+
+_malloc_trim = getattr(ctypes.CDLL(None), "malloc_trim", None)  # only in glibc
 
 
 class Compaction:
@@ -176,3 +178,12 @@ def _free_entries(entries: list[Entry]) -> Iterator[None]:
 
 def _ignore_result(result: Outcome[None]) -> None:
     """Ignore the result of background work."""
+
+
+def trim_heap() -> None:
+    """Return freed memory to the system. After a snapshot, the C library could keep as much as the store uses.
+
+    Call this in a background thread. It locks the heap, which delays allocations over 1 kB by about 0.15 ms per MB.
+    """
+    if _malloc_trim is not None:
+        _malloc_trim(0)
