@@ -250,7 +250,7 @@ class Node:
         try:
             async with trio.open_nursery() as nursery:
                 responder = Responder(connection, self.answers, nursery, on_refused=self._refusals.tell)
-                await connection.hear(partial(self._receive, peer_id, caller, responder))
+                await connection.receive_loop(partial(self._receive, peer_id, caller, responder))
                 nursery.cancel_scope.cancel()
         finally:
             caller.fail_pending(connection.ended or "closed locally")

@@ -2,11 +2,11 @@
 
 Sending encodes a message and puts its frame in the channel's queue. `flush` writes all queued frames together, highest
 priority first, because one TLS write costs more than encoding ten messages. A writer task flushes for the senders that
-do not, and finishes any write that the socket did not accept at once. `hear` passes each batch of received messages to
+do not, and finishes any write that the socket did not accept at once. `receive_loop` passes each batch of received messages to
 a callback. Link faults apply to frames in both directions.
 
 A connection ends once, with one reason (`ended`): either side sent Goodbye, the stream broke, or the peer sent invalid
-input. After that, sending fails and `hear` returns. A broken stream is not noticed while the link is cut.
+input. After that, sending fails and `receive_loop` returns. A broken stream is not noticed while the link is cut.
 """
 
 from __future__ import annotations
@@ -301,7 +301,7 @@ class Connection:
 
     # ---- receiving ----
 
-    async def hear(self, on_messages: Callable[[Received], None]) -> None:
+    async def receive_loop(self, on_messages: Callable[[Received], None]) -> None:
         """Pass each batch of received messages to `on_messages`, until the connection ends or the callback raises."""
         if self._received_early:
             early, self._received_early = self._received_early, []

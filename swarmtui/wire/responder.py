@@ -20,7 +20,7 @@ from swarmtui.wire.connection import Connection, ConnectionEnded, MessageTooLong
 from swarmtui.wire.incoming import Received
 from swarmtui.wire.messages import Cancel, Ended, Failed, More, Reply, Request
 from swarmtui.wire.node_calls import StreamState
-from swarmtui.wire.rights import refusal_reason, shown
+from swarmtui.wire.rights import redact, refusal_reason
 from swarmtui.wire.rpc import STREAM_ITEMS_MAX, CallRejected
 from swarmtui.wire.rules import INTERNAL, TOO_LARGE
 from swarmtui.wire.task_calls import TaskOutput
@@ -152,7 +152,7 @@ class Responder:
             if isinstance(part, SPLITTABLE) and len(part.records) > RECORDS_PER_PART:
                 unsent += reversed(split_in_half(part))
                 continue
-            reply = Reply(id, shown(self._role, part), more=stream is not None or bool(unsent))
+            reply = Reply(id, redact(self._role, part), more=stream is not None or bool(unsent))
             if stream is not None:
                 await stream.use_credit()
             try:
@@ -202,5 +202,5 @@ async def answer_calls(
             for channel, message in messages:
                 responder.handle(message, channel)
 
-        await connection.hear(handle_all)
+        await connection.receive_loop(handle_all)
         nursery.cancel_scope.cancel()

@@ -77,7 +77,7 @@ def _written_table(operation: Operation) -> str:
 # ---- answers ----
 
 
-def shown(role: PeerRole, answer: A) -> A:
+def redact(role: PeerRole, answer: A) -> A:
     """Return the answer without the data that this role may not see."""
     if isinstance(answer, Records | RecordsChanged):
         if role is PeerRole.OBSERVER:

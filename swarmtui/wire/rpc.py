@@ -119,7 +119,7 @@ class Caller:
     async def run(self) -> None:
         """Receive responses until the connection ends. For a connection that carries nothing else."""
         try:
-            await self.connection.hear(self._handle_all)
+            await self.connection.receive_loop(self._handle_all)
         finally:
             self.fail_pending(self.connection.ended or "closed locally")
 

@@ -47,12 +47,12 @@ async def answer(connection: Connection) -> None:
                 reply = ReadReply(cluster="c", source=ECHOES, target=FLOOD, term=1, ticket=LAST, index=1)
                 connection.send_soon(Channel.RAFT, reply)
 
-    await connection.hear(take)
+    await connection.receive_loop(take)
 
 
 async def receive_once(connection: Connection) -> None:
     with trio.CancelScope() as scope:
-        await connection.hear(lambda _: scope.cancel())
+        await connection.receive_loop(lambda _: scope.cancel())
 
 
 async def listen(directory: Path) -> None:

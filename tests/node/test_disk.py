@@ -15,37 +15,37 @@ from swarmtui.raft.effects import Compact, Write
 from swarmtui.raft.inputs import Written
 
 
-class Thread:
+class FakeWorker:
     """A fake DiskWorker that is quick or slow as the test chooses, and records its calls."""
 
     def __init__(self) -> None:
         self.is_quick = True
         self.fails = False
-        self.told: list[str] = []
+        self.calls: list[str] = []
         self._late: list[Any] = []
 
     def attempt(self, done: Any, patience_s: float, work: Any, writes: list[Write]) -> outcome.Outcome[None] | None:
         assert patience_s == WAIT_S
-        self.told.append(f"waits for {[write.sequence for write in writes]}")
+        self.calls.append(f"waits for {[write.sequence for write in writes]}")
         if self.is_quick:
             return outcome.Error(OSError("the disk is odd")) if self.fails else outcome.Value(None)
         self._late.append(done)
         return None
 
     def begin(self, done: Any, work: Any, writes: list[Write]) -> None:
-        self.told.append(f"begins {[write.sequence for write in writes]}")
+        self.calls.append(f"begins {[write.sequence for write in writes]}")
         self._late.append(done)
 
     async def run(self, work: Any, *arguments: Any) -> Any:
-        self.told.append("compacts")
+        self.calls.append("compacts")
 
     def finish(self) -> None:
         self._late.pop(0)(outcome.Value(None))
 
 
 @pytest.fixture
-def thread() -> Thread:
-    return Thread()
+def thread() -> FakeWorker:
+    return FakeWorker()
 
 
 @pytest.fixture
@@ -54,7 +54,7 @@ def reported() -> list[Any]:
 
 
 @pytest.fixture
-def disk(thread: Thread, reported: list[Any]) -> Disk:
+def disk(thread: FakeWorker, reported: list[Any]) -> Disk:
     storage = SimpleNamespace(write_many=None, compact=None)
     snapshots = SimpleNamespace(discard_older=None)
     never: Any = None
@@ -71,7 +71,7 @@ async def test_a_fast_write_is_reported_synchronously(disk, thread, reported):
     assert want(disk, 1, 2) == Written(2)
     assert want(disk, 3) == Written(3)
     assert disk.begin(lambda: True) is None  # nothing is queued
-    assert thread.told == ["waits for [1, 2]", "waits for [3]"]
+    assert thread.calls == ["waits for [1, 2]", "waits for [3]"]
     assert reported == []  # they were already returned by `begin`
 
 
@@ -83,7 +83,7 @@ async def test_writes_queued_behind_a_slow_one_are_merged_and_reported_later(dis
     thread.finish()
     thread.finish()
     assert reported == [Written(1), Written(3)]
-    assert thread.told == ["waits for [1]", "begins [2, 3]"]
+    assert thread.calls == ["waits for [1]", "begins [2, 3]"]
 
 
 async def test_after_a_slow_write_the_loop_does_not_wait_for_a_while(disk, thread, autojump_clock):
@@ -98,13 +98,13 @@ async def test_after_a_slow_write_the_loop_does_not_wait_for_a_while(disk, threa
     thread.finish()
     await trio.sleep(REST_S / 2 + WAIT_S)
     assert want(disk, 4) == Written(4)
-    assert thread.told == ["waits for [1]", "begins [2]", "begins [3]", "waits for [4]"]
+    assert thread.calls == ["waits for [1]", "begins [2]", "begins [3]", "waits for [4]"]
 
 
 async def test_a_busy_loop_does_not_wait_for_the_write(disk, thread, reported):
     disk.want(Write(1, None, None, ()))
     assert disk.begin(lambda: False) is None
-    assert thread.told == ["begins [1]"]
+    assert thread.calls == ["begins [1]"]
     thread.finish()
     assert reported == [Written(1)]
 
@@ -113,9 +113,9 @@ async def test_compaction_keeps_its_place_among_the_writes(disk, thread, reporte
     nursery.start_soon(disk.run)
     disk.want(Compact(1))
     assert want(disk, 1) is None
-    assert thread.told == []
+    assert thread.calls == []
     await trio.testing.wait_all_tasks_blocked()
-    assert thread.told == ["compacts", "compacts", "begins [1]"]
+    assert thread.calls == ["compacts", "compacts", "begins [1]"]
     thread.finish()
     assert reported == [Written(1)]
     assert want(disk, 2) == Written(2)
@@ -128,4 +128,4 @@ async def test_a_disk_failure_ends_the_run_and_stops_further_writes(disk, thread
     with pytest.raises(OSError, match="the disk is odd"), trio.fail_after(5):
         await disk.run()
     assert reported == []
-    assert thread.told == ["waits for [1]"]
+    assert thread.calls == ["waits for [1]"]

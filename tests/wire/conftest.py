@@ -86,14 +86,14 @@ async def receive(connection: Connection) -> Received:
             received.extend(messages)
             scope.cancel()
 
-        await connection.hear(take)
+        await connection.receive_loop(take)
     return received
 
 
 async def receive_all(connection: Connection) -> Received:
     """Return all messages until the connection ends."""
     received: Received = []
-    await connection.hear(received.extend)
+    await connection.receive_loop(received.extend)
     return received
 
 

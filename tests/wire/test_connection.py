@@ -273,4 +273,4 @@ async def test_an_exception_in_the_receive_callback_propagates(certified):
     async with tls_pair(n1, n2) as (left, right):
         assert right.send_soon(Channel.RAFT, read_request(1, N2))
         with pytest.raises(KeyError, match="mine"), trio.fail_after(10):
-            await left.hear(fails)
+            await left.receive_loop(fails)

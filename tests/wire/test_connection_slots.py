@@ -47,7 +47,7 @@ async def test_a_client_that_leaks_connections_loses_only_its_own(small, certifi
         leaked = await leak(small, certified.credentials(PeerRole.TASK, W1), 4, stack)
         (admin,) = await leak(small, certified.credentials(PeerRole.ADMIN), 1, stack)
         with trio.fail_after(5):
-            await leaked[0].hear(lambda messages: None)
+            await leaked[0].receive_loop(lambda messages: None)
         assert leaked[0].ended == "too many connections: 4 open, 4 of them from tasks on w1"
         (observer,) = await leak(small, certified.credentials(PeerRole.OBSERVER), 1, stack)
         await leak(small, certified.credentials(PeerRole.TASK, W1), 3, stack)
@@ -79,7 +79,7 @@ async def test_an_admin_is_admitted_even_if_all_its_connections_are_busy(small, 
         put_to_work(small)
         await leak(small, admin, 1, stack)
         with trio.fail_after(5):
-            await watches[2].hear(lambda messages: None)
+            await watches[2].receive_loop(lambda messages: None)
         assert "too many connections" in watches[2].ended
         assert [watches[at].ended for at in (0, 1, 3)] == [None] * 3
 

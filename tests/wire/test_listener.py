@@ -53,7 +53,7 @@ class Server:
 
     async def _handle(self, connection: Connection) -> None:
         self.connections.append(connection)
-        await connection.hear(self._take)
+        await connection.receive_loop(self._take)
 
     def _take(self, messages) -> None:
         for received in messages:
@@ -274,7 +274,7 @@ async def test_an_os_error_on_one_connection_does_not_affect_the_listener(server
     connection = await dial(server.address, n1, N2)
     with monkeypatch.context() as patched:
         patched.setattr(trio.lowlevel, "wait_readable", no_room)
-        await connection.hear(lambda messages: None)
+        await connection.receive_loop(lambda messages: None)
     assert "No space left" in connection.ended
     await connection.aclose()
     await assert_unharmed(server, certified)

@@ -11,13 +11,13 @@ from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.objects.updates import current_update, tasks_digest
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.node_calls import RecordsChanged
-from swarmtui.wire.rights import shown
+from swarmtui.wire.rights import redact
 
 OLD, NEW = (ServiceSpec("web", task_template=TaskSpec(ContainerSpec(env=(f"URL={url}",)))) for url in ("old", "new"))
 
 
 def observed(*records):
-    return shown(PeerRole.OBSERVER, RecordsChanged(1, True, records)).records
+    return redact(PeerRole.OBSERVER, RecordsChanged(1, True, records)).records
 
 
 @pytest.mark.parametrize("target", [OLD, NEW])

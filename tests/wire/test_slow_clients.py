@@ -143,7 +143,7 @@ async def be_left(store: Store) -> None:
 async def say_what_must_not_be(store: Store) -> None:
     async with await dial(store.address, store.certified.credentials(PeerRole.ADMIN), N2) as connection:
         connection.send_soon(Channel.RAFT, Request(1, ListRecords(("kv",))))
-        await connection.hear(lambda messages: None)
+        await connection.receive_loop(lambda messages: None)
 
 
 @pytest.mark.parametrize("end", [leave, be_left, say_what_must_not_be])
