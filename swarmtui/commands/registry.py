@@ -41,8 +41,8 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("swarm_init", "swarm init"),
     (
         "service",
-        "service create, service ls, service ps, service inspect, service logs, service update, service rollback, service scale, "
-        "service rm",
+        "service create, service ls, service ps, service inspect, service logs, service update, service rollback, "
+        "service scale, service rm",
     ),
     (
         "secret",

@@ -33,7 +33,8 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
     "build": {"--builder --check -m --memory --print --provenance --sbom": "use docker build"},
     "config": {
         "--environment --hash --lock-image-digests --models --networks --no-consistency --no-env-resolution "
-        "--no-interpolate --no-normalize --no-path-resolution --resolve-image-digests --variables": "use docker compose config",
+        "--no-interpolate --no-normalize --no-path-resolution --resolve-image-digests "
+        "--variables": "use docker compose config",
         "-o --output": "redirect the output with > FILE",
     },
     "cp": {"--all": "use docker cp for the containers of run"},

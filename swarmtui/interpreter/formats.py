@@ -92,9 +92,6 @@ def _unescaped(text: str) -> str:
     return text.replace("\\t", "\t").replace("\\n", "\n")
 
 
-# ---------------------------------------------------------------------------------------------------------- rendering
-
-
 def escape_non_ascii(text: str) -> str:
     r"""Escape non-ASCII characters as `\\UXXXXXXXX`, which both TOML and YAML understand."""
     return "".join(character if character.isascii() else f"\\U{ord(character):08x}" for character in text)

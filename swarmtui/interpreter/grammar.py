@@ -191,9 +191,6 @@ def _suggest(word: str, choices: Sequence[str]) -> str:
     return f"; {close}" if close else ""
 
 
-# ---------------------------------------------------------------------------------------------- one command, by click
-
-
 def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | None, form: str | None) -> Parsed:
     rest_parameter = next((parameter for parameter in command.parameters if parameter.rest), None)
     after: tuple[str, ...] = ()

@@ -177,7 +177,8 @@ IN_A_SHELL = {
         COMP_LINE="$1" COMP_POINT=${#1} COMP_WORDS=($(printf %s "$1")) COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
         _swarmtui "${1%% *}"; printf '%s\\n' "${COMPREPLY[@]}" """,
     "zsh": """autoload -Uz compinit; compinit -D; source ./completion
-        compadd() { local -a found; [[ $1 = -l ]] && found=($plain) || found=($open); (( $#found )) && print -l -- $found }
+        compadd() { local -a found; [[ $1 = -l ]] && found=($plain) || found=($open)
+            (( $#found )) && print -l -- $found }
         _files() { print -- "<files>" }
         words=("${(z)1}"); [[ $1 = *" " ]] && words+=("")
         CURRENT=$#words; PREFIX=${words[CURRENT]#[\\"\\']}; _swarmtui""",

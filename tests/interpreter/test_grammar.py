@@ -121,7 +121,8 @@ def test_valid_command_lines_are_parsed(line, name, values):
         ("status --format {{.A", "is missing a closing"),
         (
             "service create --mount type=bind,src=/,dst=/x -- x",
-            "Docker's --mount is not supported: service create runs processes; define containers in a Compose file. See",
+            "Docker's --mount is not supported: service create runs processes; define containers in a Compose file. "
+            "See",
         ),
         (
             "service create --no-resolve-image -- x",

@@ -196,7 +196,8 @@ def predict_drain(view: View, names: Collection[str]) -> Effect:
 def describe_quorum(view: View) -> str:
     """Describe the quorum, as in `5 of 5 managers reachable, 3 needed: 2 may fail`."""
     quorum = view.status.quorum
-    return f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {describe_tolerance(view.status)}"
+    tolerance = describe_tolerance(view.status)
+    return f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {tolerance}"
 
 
 def describe_tolerance(status: ClusterStatus) -> str:

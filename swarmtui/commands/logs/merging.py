@@ -1,7 +1,7 @@
 """Merges the past and live output of several tasks in chronological order.
 
-`PastMerger` prints each stored line as soon as no other task can have an earlier one. `LiveMerger` delays each new line briefly, so
-that earlier lines from slower nodes can overtake it.
+`PastMerger` prints each stored line as soon as no other task can have an earlier one. `LiveMerger` delays each new line
+briefly, so that earlier lines from slower nodes can overtake it.
 """
 
 from __future__ import annotations
@@ -135,7 +135,7 @@ class PastMerger:
 
 @attrs.define
 class LiveMerger:
-    """Delays live lines by REORDER_WINDOW_S and prints them sorted by time. One task's lines always keep their order."""
+    """Delays live lines by REORDER_WINDOW_S and prints them by time. One task's lines always keep their order."""
 
     show: Show
     _held: list[_HeldLine] = attrs.field(factory=list)

@@ -11,7 +11,8 @@ from swarmtui.objects.notations import check_name
 FILE_OPTIONS = (
     option(
         "-f --file",
-        "A cluster.toml, Compose file or Procfile; repeat to merge files; default: the nearest one in this directory or a parent",
+        "A cluster.toml, Compose file or Procfile; repeat to merge files; default: "
+        "the nearest one in this directory or a parent",
         metavar="FILE",
         repeated=True,
         completes=Completes.FILE,

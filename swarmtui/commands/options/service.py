@@ -195,7 +195,10 @@ _CONTAINER_FLAGS = (
     "--isolation --log-driver --log-opt --mount --read-only --sysctl --ulimit "
     "--user --dns --dns-option --dns-search --oom-score-adj"
 )
-_EDITABLE_CONTAINER_FLAGS = "--cap --credential-spec --dns --dns-option --dns-search --generic-resource --group --host --mount --sysctl --ulimit"
+_EDITABLE_CONTAINER_FLAGS = (
+    "--cap --credential-spec --dns --dns-option --dns-search --generic-resource --group "
+    "--host --mount --sysctl --ulimit"
+)
 
 
 def _add_and_rm_flags(names: str) -> Iterable[str]:

@@ -1,6 +1,6 @@
 """Converts a container's command, mounts and engine options to JSON, for `inspect`.
 
-Fields that Docker's ContainerSpec has appear under its names. `EngineOptions` has all options, named as in `docker inspect`.
+Fields of Docker's ContainerSpec keep their names. `EngineOptions` lists every option as `docker inspect` names it.
 """
 
 from __future__ import annotations

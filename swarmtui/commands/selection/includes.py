@@ -41,6 +41,7 @@ def is_part_of(file: Path, project: Sequence[Path], piped: Mapping[Path, str], e
     except (OSError, InvalidClusterFile) as error:
         if not is_read():
             raise CommandFailed(
-                f"cannot tell whether the project in {base} includes {file}: {error}; select a project with -f or --cluster"
+                f"cannot tell whether the project in {base} includes {file}: {error}; "
+                "select a project with -f or --cluster"
             ) from None
     return is_read()

@@ -154,7 +154,8 @@ class _Selector:
             directory = self._nearest_cluster(scope, stopped_default)
         if task and self._machine.manifest(directory).id == self._machine.manifest(Path(task)).id:
             raise CommandFailed(
-                f"a task may only use the keys and locks of its cluster; for anything else, add {_cluster_option(directory)}"
+                "a task may only use the keys and locks of its cluster; for anything else, "
+                f"add {_cluster_option(directory)}"
             )
         return directory
 

@@ -21,7 +21,8 @@ class Scope(enum.Enum):
 
 _COMMANDS = {
     Scope.NOTHING: (
-        "ls, version, completion, replay, demo, lesson ls, lesson run, lesson show, lesson check, lab, lab ls, lab check"
+        "ls, version, completion, replay, demo, lesson ls, lesson run, lesson show, lesson check, lab, lab ls, "
+        "lab check"
     ),
     Scope.FILES: "stack config",
     Scope.PROJECT: "up, run, config, build, pull, push, images",

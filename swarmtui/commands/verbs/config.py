@@ -22,7 +22,8 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("config",),
         summary="Validate the project and print it as a cluster.toml",
-        detail="To manage configuration files for tasks, see: config create, config ls, config inspect, config update, config rm.",
+        detail="To manage configuration files for tasks, see: config create, config ls, config inspect, config update, "
+        "config rm.",
         parameters=(
             *FILE_OPTIONS,
             flag("-q --quiet", "Only validate; print nothing"),

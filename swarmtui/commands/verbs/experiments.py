@@ -56,7 +56,7 @@ async def run_ask(context: Context, arguments: Arguments) -> None:
 
 
 async def _send(context: Context, node: str, request: Callable[[], Awaitable[str]], failure: str) -> None:
-    """Send a request and print its state after at most RESPONSE_WAIT_S. In a lesson, it then keeps waiting for the response."""
+    """Send a request and print its state within RESPONSE_WAIT_S. A lesson then keeps waiting for the response."""
     # This also opens the connection, which on a busy machine may take longer than RESPONSE_WAIT_S.
     if not (await context.cluster.ask(node, GetStatus())).raft_role:
         raise CommandFailed(f"{node} is a worker; name a manager")
@@ -101,8 +101,10 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("offer",),
         summary="Send one write to one manager, without retrying",
-        detail="Unlike kv put it does not look for the current leader, so it can give an entry to a leader that is cut off. "
-        f"It prints what is known after {RESPONSE_WAIT_S} s. Exit code 0 means that the write was sent, not that it was committed.",
+        detail="Unlike kv put it does not look for the current leader, "
+        "so it can give an entry to a leader that is cut off. "
+        f"It prints what is known after {RESPONSE_WAIT_S} s. Exit code 0 means that the write was sent, "
+        "not that it was committed.",
         parameters=(positional("node", completes=Completes.NODE), KEY, positional("value")),
         run=run_offer,
         risk=Risk.CHANGE,
@@ -112,7 +114,8 @@ COMMANDS: tuple[Command, ...] = (
         name=("ask",),
         summary="Send one read to one manager, without retrying",
         detail="Unlike kv get it tries no other manager, so it shows how one that is cut off responds. "
-        f"It prints what is known after {RESPONSE_WAIT_S} s. Exit code 0 means that the read was sent, not that it was answered.",
+        f"It prints what is known after {RESPONSE_WAIT_S} s. Exit code 0 means that the read was sent, "
+        "not that it was answered.",
         parameters=(STALE, positional("node", completes=Completes.NODE), KEY),
         run=run_ask,
         examples=("ask n1 colour", "ask --stale n1 colour"),

@@ -47,9 +47,6 @@ FOR = option(
 )
 
 
-# ------------------------------------------------------------------------------------------------------------------ ends
-
-
 async def _fetch_view_for(context: Context, words: Sequence[str]) -> View:
     """Fetch services and tasks only if an argument may name one, so that node faults work without any manager."""
     view = await fetch_view(context)
@@ -108,9 +105,6 @@ def _resolve_link_ends(arguments: Arguments, view: View) -> tuple[End, End]:
 
 def _noun(end: End) -> str:
     return "task" if end.slot else end.kind
-
-
-# -------------------------------------------------------------------------------------------------------------- breaking
 
 
 async def run_partition(context: Context, arguments: Arguments) -> None:
@@ -211,9 +205,6 @@ def link_effect(view: View, arguments: Arguments) -> Effect:
     return cut_effect(view, arguments) if loses_all else Effect()
 
 
-# --------------------------------------------------------------------------------------------------------------- healing
-
-
 async def run_heal(context: Context, arguments: Arguments) -> None:
     words = arguments.texts("nodes")
     names: list[str] = []
@@ -287,7 +278,8 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("heal",),
         summary="Undo all faults, or those of the given nodes, services or tasks",
-        detail="This ends network faults and brings back nodes. To resume a service or task that you paused, use resume.",
+        detail="This ends network faults and brings back nodes. To resume a service or task that you paused, "
+        "use resume.",
         parameters=(positional("nodes", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),),
         run=run_heal,
         risk=Risk.CHANGE,

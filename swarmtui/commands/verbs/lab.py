@@ -1,4 +1,4 @@
-"""`lab`, `lab ls` and `lab check`. They need the Raft core, which commands may not import, so `cli/lab` does the work."""
+"""`lab`, `lab ls` and `lab check`. `cli/lab` runs them, because commands may not import the Raft core."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("lab",),
         summary="Step through simulated Raft, message by message",
-        detail="Needs no cluster. Deliver or drop each message, crash nodes, step back, and switch off a safety rule to "
-        "see what it prevents. Press ? for the keys.",
+        detail="Needs no cluster. Deliver or drop each message, crash nodes, step back, "
+        "and switch off a safety rule to see what it prevents. Press ? for the keys.",
         parameters=(
             WITHOUT,
             NODES,

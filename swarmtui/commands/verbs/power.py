@@ -187,7 +187,8 @@ def _refuse_during_update(view: View, task: Task) -> None:
     for service in view.services:
         if service.id == task.service_id and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK):
             raise CommandFailed(
-                f"{service.name} is being updated; wait for that, or restart all its tasks with: swarmtui restart {service.name}"
+                f"{service.name} is being updated; wait for that, or restart all its tasks with: "
+                f"swarmtui restart {service.name}"
             )
 
 

@@ -171,7 +171,8 @@ COMMANDS: tuple[Command, ...] = (
         name=("run",),
         summary="Run a one-off command in a service's environment",
         detail=(
-            "The command runs in this terminal with the service's variables and working directory, and gets the signals that swarmtui gets. Its exit "
+            "The command runs in this terminal with the service's variables and working directory, "
+            "and gets the signals that swarmtui gets. Its exit "
             "code is passed on. PORT is the service's published port if that is free (for example after `stop`), "
             "otherwise another free port. Everything is cleaned up afterwards. No cluster is needed; if one is "
             "running, the command can use its keys and locks, as tasks do. Dependencies are started first, and a "

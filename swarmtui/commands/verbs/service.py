@@ -61,9 +61,6 @@ SERVICE = positional("service", completes=Completes.SERVICE)
 SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, metavar="SERVICE")
 
 
-# --------------------------------------------------------------------------------------------------------------- reading
-
-
 async def run_ls(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "service", "task", "node")
     await show_services(context, arguments, tables, tables.services)
@@ -102,9 +99,6 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
 
 async def run_logs(context: Context, arguments: Arguments) -> None:
     await show_logs(context, arguments, (arguments.text("service"),), (Kind.TASK, Kind.SERVICE), as_docker=True)
-
-
-# -------------------------------------------------------------------------------------------------------------- changing
 
 
 async def run_create(context: Context, arguments: Arguments) -> None:
@@ -266,7 +260,8 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("service", "create"),
         summary="Create a service",
-        detail="The command goes after --. IMAGE is a version label; the default is the program and a digest of the spec.",
+        detail="The command goes after --. IMAGE is a version label; "
+        "the default is the program and a digest of the spec.",
         parameters=(
             *CREATE,
             positional("image", "Version label", required=False),

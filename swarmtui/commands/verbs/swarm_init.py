@@ -121,9 +121,6 @@ def _describe_exclusion(other: Survey) -> str:
     return f"{other.condition}: {other.text}"
 
 
-# -------------------------------------------------------------------------------------------------------------- the order
-
-
 async def run_init(context: Context, arguments: Arguments) -> None:
     if not arguments.flag("force_new_cluster"):
         raise WrongUsage(
@@ -233,7 +230,8 @@ async def _wait_until_leader(cluster: Cluster, name: str) -> None:
                 return
             await trio.sleep(POLL_INTERVAL_S)
     raise TryLater(
-        f"the new epoch was written, but {name} has not become leader after {ELECTION_TIMEOUT_S:g} s; see: swarmtui status"
+        f"the new epoch was written, but {name} has not become leader after {ELECTION_TIMEOUT_S:g} s; see: "
+        "swarmtui status"
     )
 
 

@@ -37,8 +37,8 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("up",),
         summary="Start the project in this directory and open the console",
-        detail="The project is a cluster.toml, a Compose file or a Procfile. If there is none, the built-in default cluster starts. "
-        "With --managers or --workers and no file, an empty cluster is created "
+        detail="The project is a cluster.toml, a Compose file or a Procfile. If there is none, "
+        "the built-in default cluster starts. With --managers or --workers and no file, an empty cluster is created "
         "in this directory. With -d, or without a terminal, the command returns once everything is healthy.",
         parameters=(
             positional(

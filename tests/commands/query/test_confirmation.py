@@ -55,7 +55,7 @@ async def run_confirmed(line: str, cluster: FakeCluster, user: User, **changes: 
     parsed = parse(split_line(line))
     assert parsed.command is not None
     out = Recorder()
-    context = Context(out=out, place=Place(None, cluster.directory, {}), machine=None, found=cluster, confirm=user)  # type: ignore[arg-type] # no order here needs the machine
+    context = Context(out=out, place=Place(None, cluster.directory, {}), machine=None, found=cluster, confirm=user)  # type: ignore[arg-type] # no command here needs the machine
     await confirm_and_run(context, attrs.evolve(parsed.command, **changes), parsed.arguments)
     return out
 
@@ -171,26 +171,27 @@ def test_every_command_that_may_prompt_accepts_yes() -> None:
 @pytest.mark.parametrize(
     ("typed", "answer"),
     [
-        ("{order}", b"typed: True"),
+        ("{command}", b"typed: True"),
         ("bash {script}", b"typed: False"),
-        ("({order}; true)", b"typed: False"),
-        ("{order} </dev/null", b"typed: False"),
+        ("({command}; true)", b"typed: False"),
+        ("{command} </dev/null", b"typed: False"),
     ],
 )
 def test_only_a_command_typed_into_a_shell_is_interactive(tmp_path: Path, typed: str, answer: bytes) -> None:
-    order = f"{sys.executable} -c 'from swarmtui.commands.query.confirmation import is_interactive; print(\"typed:\", is_interactive())'"
+    code = 'from swarmtui.commands.query.confirmation import is_interactive; print("typed:", is_interactive())'
+    command = f"{sys.executable} -c '{code}'"
     script = tmp_path / "script"
-    script.write_text(f"{order}\ntrue\n")
+    script.write_text(f"{command}\ntrue\n")
     shell, terminal = pty.fork()
     if shell == 0:
         os.execvp("bash", ["bash", "--norc", "-i"])
     try:
-        os.write(terminal, typed.format(order=order, script=shlex.quote(str(script))).encode() + b"\n")
-        said = b""
-        while b"typed: True\r" not in said and b"typed: False\r" not in said:
-            assert select.select([terminal], [], [], 60)[0], said
-            said += os.read(terminal, 4096)
-        assert answer in said
+        os.write(terminal, typed.format(command=command, script=shlex.quote(str(script))).encode() + b"\n")
+        screen = b""
+        while b"typed: True\r" not in screen and b"typed: False\r" not in screen:
+            assert select.select([terminal], [], [], 60)[0], screen
+            screen += os.read(terminal, 4096)
+        assert answer in screen
     finally:
         os.write(terminal, b"\nexit\n")
         os.waitpid(shell, 0)
@@ -219,23 +220,23 @@ sys.exit(code)
     ("answer", "code", "orders"), [(b"n\n", 1, b"[]"), (b"\x04", 1, b"[]"), (b"y\n", 0, b"['kill n1']")]
 )
 def test_the_command_line_asks_at_a_terminal(tmp_path: Path, answer: bytes, code: int, orders: bytes) -> None:
-    order, terminal = pty.fork()
-    if order == 0:
+    child, terminal = pty.fork()
+    if child == 0:
         os.environ["PYTHONPATH"] = str(Path(__file__).parents[3])
         os.chdir(tmp_path)
         os.execv(sys.executable, [sys.executable, "-c", PROGRAM, "kill", "n1"])
-    said = b""
+    screen = b""
     try:
-        while b"orders: " + orders not in said:
-            assert select.select([terminal], [], [], 60)[0], said
-            said += os.read(terminal, 4096)
-            if said.endswith(b"Continue? [y/N] "):
+        while b"orders: " + orders not in screen:
+            assert select.select([terminal], [], [], 60)[0], screen
+            screen += os.read(terminal, 4096)
+            if screen.endswith(b"Continue? [y/N] "):
                 os.write(terminal, answer)
         assert (
             b"n1 is the leader; reachable voters 1 of 1 -> 0 of 1; 1 needed: writes stop until a node comes back"
-            in said
+            in screen
         )
     finally:
-        _, status = os.waitpid(order, 0)
+        _, status = os.waitpid(child, 0)
         os.close(terminal)
     assert os.waitstatus_to_exitcode(status) == code

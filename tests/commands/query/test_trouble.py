@@ -263,7 +263,7 @@ async def test_only_services_of_the_file_fail_up(run_command, empty, tmp_path, a
     ]
 
 
-# -------------------------------------------------------------------------------------------------- status and the tables
+# ------------------------------------------------------------------------------------------------ status and the tables
 
 
 @pytest.fixture

@@ -77,7 +77,8 @@ async def test_a_slow_role_change_reports_what_it_is_waiting_for(run_command, cl
     cluster.states["n4"] = "unknown"
     with pytest.raises(
         FailedWith,
-        match="timed out after 5 s waiting for n4 to become a voter: it is unreachable; the change continues in the background",
+        match="timed out after 5 s waiting for n4 to become a voter: it is unreachable; "
+        "the change continues in the background",
     ):
         await run_command("node promote --timeout 5s n4")
     assert [item.text for item in run_command.out.items if isinstance(item, Note)] == [

@@ -321,8 +321,8 @@ async def test_a_stale_backup_warns_of_missing_writes(run_command, saved):
     document, note = (await run_command("raft snapshot save --stale --node n2 b.swarm")).items
     assert document.value["stale"] is True
     assert note == Note(
-        "stale: saved without a quorum; this is what n2 had applied, up to index 412, and writes acknowledged later are "
-        "missing"
+        "stale: saved without a quorum; this is what n2 had applied, up to index 412, "
+        "and writes acknowledged later are missing"
     )
     assert saved == [{"file": "b.swarm", "node": "n2", "replace": False, "stale": True, "with_secrets": False}]
 

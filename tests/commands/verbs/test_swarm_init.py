@@ -60,8 +60,8 @@ def test_recovery_is_refused_while_a_quorum_can_be_restored() -> None:
     with pytest.raises(CommandFailed) as refused:
         plan_recovery(surveys, "", give_up=False)
     assert str(refused.value) == (
-        "3 of 5 managers are recoverable (n1 is running, n2 can be started, n3 can be started) and a quorum needs 3; bring them back "
-        "with: swarmtui heal; to abandon them instead, use --force"
+        "3 of 5 managers are recoverable (n1 is running, n2 can be started, n3 can be started) and a quorum needs 3; "
+        "bring them back with: swarmtui heal; to abandon them instead, use --force"
     )
     assert plan_recovery(surveys, "", give_up=True).survivor.name == "n1"
 
