@@ -16,7 +16,7 @@ from swarmtui.lab.narration import Event, Kind
 from swarmtui.lab.script import InvalidScript, Script, Step
 
 MOVES_MAX = 10_000
-MARKS_MAX = 100  # each keeps a copy of the cluster
+MARKS_MAX = 100  # limited because each mark keeps a copy of the cluster
 # Copies of the cluster get larger as a run gets longer, so checkpoints are dense only near the target position.
 NEAR_CHECKPOINT_MOVES, FAR_CHECKPOINT_MOVES = 25, 1000
 NEAR_MOVES = 50

@@ -28,10 +28,10 @@ from swarmtui.util.screen_text import one_line
 
 T = TypeVar("T")
 CheckCommand = Callable[[Sequence[str]], None]
-"""Raises ValueError if the arguments are not a command that a lesson may run."""
+"""A function that raises ValueError if the arguments are not a command that a lesson may run."""
 
 STEPS_MAX = 50
-TEXT_LENGTH_MAX = 400  # more leaves no room for the cluster at 80x24
+TEXT_LENGTH_MAX = 400  # a longer text leaves no room for the cluster on an 80x24 screen
 WITHIN_MAX_S = 600
 CLUSTER_KEYS = ("cluster", "raft", "nodes", "services")
 LESSON_KEYS = ("title", "goal", "notes", "alarms", "setup", "reset", "prediction", "step", *CLUSTER_KEYS)
@@ -88,7 +88,7 @@ class _Reader:
     def __init__(self, cluster: ClusterFile, numbered: str, check_command: CheckCommand) -> None:
         self._read_cluster, self._numbered, self._check_command = cluster, numbered, check_command
         self._names = figure_names(cluster)
-        self._has_grown = False  # after `swarm join`, there are nodes that the file does not list
+        self._has_grown = False  # whether a `swarm join` has added nodes that the file does not list
 
     def lesson(self, top: Table, name: str) -> Lesson:
         asked = top.table("prediction", ("question", "answer", "because"))

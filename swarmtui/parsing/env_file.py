@@ -20,7 +20,7 @@ import attrs
 
 from swarmtui.parsing.interpolation import interpolate
 
-FAULTS_MAX = 20  # errors reported per file; in a file of another format every line is one
+FAULTS_MAX = 20  # most errors reported per file
 NAME_SHOWN_MAX = 30  # characters of an invalid name shown in an error
 CHARACTERS_MAX = 6 * 1024 * 1024  # total size of all values; no OS starts a program with more
 
