@@ -18,7 +18,7 @@ from swarmtui.storage.journal import Journal, Timed, read_journal
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.host_calls import RECORDS_NOT_KEPT, JournalPiece
 from swarmtui.wire.node_calls import RecordsChanged
-from swarmtui.wire.rights import shown
+from swarmtui.wire.rights import redact
 
 BATCH_DELAY_S = 0.05
 TASKS_MAX = 2_000  # a longer task list would fill much of the journal, and writing it would stall published ports
@@ -88,7 +88,7 @@ class HostJournal:
             return None
         written = tuple(record for record in records if before.get((record.TABLE, record.id)) != record.version)
         removed = tuple(key for key in before if key not in self._versions)
-        return shown(PeerRole.OBSERVER, RecordsChanged(view.index, not before, written, removed))
+        return redact(PeerRole.OBSERVER, RecordsChanged(view.index, not before, written, removed))
 
 
 async def stream_journal(directory: Path, *, events_only: bool) -> AsyncIterator[JournalPiece]:

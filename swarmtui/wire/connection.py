@@ -52,7 +52,7 @@ class MessageTooLong(MalformedMessage):
 class Connection:
     """One end of a connection. `identity` is the peer's.
 
-    Use it as `async with connection: await connection.hear(callback)`. One task receives, and any number may send.
+    Use it as `async with connection: await connection.receive_loop(callback)`. One task receives, and any number may send.
     """
 
     def __init__(

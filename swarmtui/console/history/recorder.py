@@ -27,7 +27,7 @@ from swarmtui.console.model.observations import (
 from swarmtui.objects.events import Event
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.node_calls import RecordsChanged
-from swarmtui.wire.rights import shown
+from swarmtui.wire.rights import redact
 
 RECORDED = {cls.__name__: cls for cls in (Event, *get_args(Observation))}
 LOG_END_ROWS = 20
@@ -84,7 +84,7 @@ class Recorder:
                 self.events += 1
             case RecordsSeen(node, change):
                 # A swarm's records arrive redacted, with tags that show which value an update changed.
-                for part in _split_change(shown(PeerRole.OBSERVER, change) if self._model.can.is_local else change):
+                for part in _split_change(redact(PeerRole.OBSERVER, change) if self._model.can.is_local else change):
                     self._writer.add(now, RecordsSeen(node, part))
                 return
             case HostSeen(report) if report is not None:
