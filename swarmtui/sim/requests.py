@@ -19,7 +19,7 @@ from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.changes import Change
 from swarmtui.raft.effects import Accepted, ReadReady, ReadRefused, Refused
 from swarmtui.raft.entries import Entry, EntryKind
-from swarmtui.raft.inputs import Input, Proposed, ReadAsked
+from swarmtui.raft.inputs import Input, Proposed
 from swarmtui.sim.clock import NodeClock
 from swarmtui.sim.invariants import ObservedNode
 from swarmtui.sim.simulation import Simulation
@@ -56,7 +56,7 @@ class Requests:
             self.node.take, self.node.pump_soon, wall=self._wall, entry_bytes_max=ENTRY_BYTES_MAX
         )
         self._timeouts: dict[PendingCall, tuple[float, float]] = {}  # the deadline and timeout of each write
-        self.reads = Reads(self._ask_read)
+        self.reads = Reads(self.node.feed)
         self.leader_requests = LeaderRequests(self.node.feed)
         self.terms_led: set[int] = set()
         self.read_index = 0  # index of the last confirmed read
@@ -140,9 +140,6 @@ class Requests:
         if self.node.core is not None:
             floor = self.sim.observer.acknowledged
             self.node.when_awake(lambda: self.reads.begin(partial(self._read, floor, callback)))
-
-    def _ask_read(self, asked: ReadAsked, _is_alone: bool) -> None:
-        self.node.feed(asked)
 
     def settle_read(self, effect: ReadReady | ReadRefused) -> None:
         if isinstance(effect, ReadReady):

@@ -106,14 +106,6 @@ MUTATIONS = (
         tests=LOG,
     ),
     Mutation(
-        name="answered-after-the-books",
-        rule="answers leave as soon as their entries are applied",
-        file="swarmtui/node/replication/consensus.py",
-        old="        wiring.flush()  # the answers\n",
-        new="",
-        tests=("tests/node/test_turns.py",),
-    ),
-    Mutation(
         name="recovery-trusts-the-page-cache",
         rule="what recovery erases of a torn frame stays erased",
         file="swarmtui/storage/log.py",

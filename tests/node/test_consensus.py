@@ -182,6 +182,8 @@ async def test_no_turn_runs_after_one_has_failed():
             wiring.disk = fail
             called = False
             consensus.proposals.begin(Bundle.of([encode(put("k", b"v"))]), consensus.core.term, lambda outcomes: None)
+            with pytest.raises(ValueError, match="a fault"):
+                consensus.turn()
             called = True
             wiring.disk = disk.want
             consensus.turn()

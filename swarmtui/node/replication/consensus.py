@@ -93,7 +93,6 @@ class Consensus:
         self._waiting_for_leader = trio.lowlevel.ParkingLot()
         self._wiring: Wiring | None = None
         self._fault: Exception | None = None  # that came to light in somebody else's step: `run` raises it
-        self._is_turning = False
         self._gathers_until = NEVER
         self._reads_until = NEVER
         self._sleep = trio.CancelScope()  # of the driver's task, until the core's deadline
@@ -101,14 +100,11 @@ class Consensus:
     def feed(self, input: Input) -> None:  # noqa: A002 - the core's word
         """Something happened. Effects follow when the driver's task next runs, and so does a fault that it brings to
         light: the caller might survive that."""
-        self._take(input)
-        self._wakeup.ring()
-
-    def _take(self, input: Input) -> None:  # noqa: A002 - the core's word
         try:
             self.core.feed(input, NODE_CLOCK.now())
         except Exception as error:
             self._fault = error
+        self._wakeup.ring()
 
     def _hand_over(self, proposed: Input) -> None:
         """As `feed`, within a turn: what follows is carried out in this one."""
@@ -121,29 +117,12 @@ class Consensus:
             return
         if self._has_round_on_its_way:
             self._sleep.deadline = min(self._sleep.deadline, NODE_CLOCK.real(self._gathers_until))
-        elif self.proposals.count > 1:
-            self._wakeup.ring()
         else:
-            self._turn_at_once()
+            self._wakeup.ring()
 
-    def _read_asked(self, asked: ReadAsked, is_alone: bool) -> None:
+    def _read_asked(self, asked: ReadAsked) -> None:
         self._reads_until = NODE_CLOCK.now() + READING_S
-        self._take(asked)
-        if is_alone and self._fault is None:
-            self._turn_at_once()
-        else:
-            self._wakeup.ring()
-
-    def _turn_at_once(self) -> None:
-        """In the caller's step, instead of the driver's task; unless that step is part of a turn, whose effects must
-        be carried out to their end before any that came later."""
-        if self._is_turning:
-            self._wakeup.ring()
-            return
-        try:
-            self.turn()
-        except Exception:  # no fault of the caller's, who would be told so and survive it: `run` raises it
-            self._wakeup.ring()
+        self.feed(asked)
 
     def hear(self, *inputs: Input) -> None:
         """News of a peer or the disk: what follows from it is carried out at once. Raises what `turn` does."""
@@ -245,7 +224,6 @@ class Consensus:
             self._wiring = None  # late news, as of the disk, moves nothing any more
             self.proposals.abandon("this manager is shutting down")
             self.reads.abandon("this manager is shutting down")
-            wiring.flush()
 
     def _deadline(self) -> float:
         due = math.inf if (deadline := self.core.deadline) is None else deadline
@@ -267,28 +245,23 @@ class Consensus:
         wiring = self._wiring
         if wiring is None or self._fault is not None:
             return  # not begun, or over
-        self._is_turning = True
         try:
             self._turn(wiring)
         except Exception as error:
             self._fault = error
             raise
-        finally:
-            self._is_turning = False
 
     def _turn(self, wiring: Wiring) -> None:
         if self.proposals.has_pending and not self._is_writing and not self._has_round_on_its_way:
             self.proposals.flush()
             self._gathers_until = self.core.now + GATHER_S
         effects = self._drain()
-        has_moved = bool(effects)
-        if has_moved:
+        if effects:
             self._carry_out(effects, wiring)
         while (written := wiring.begin_disk(self._may_wait)) is not None:  # what waits for it leaves before all else
             self.core.feed(written, NODE_CLOCK.now())
-            effects = self._drain()
-            self._carry_out(effects, wiring)
-        if self._to_apply and not self._may_put_off_applying(effects):
+            self._carry_out(self._drain(), wiring)
+        if self._to_apply:
             self._apply_slice(wiring)
             if self.core.has_effects:
                 self._carry_out(self._drain(), wiring)
@@ -297,8 +270,7 @@ class Consensus:
         deadline, told = NODE_CLOCK.real(self._deadline()), self._sleep.deadline
         if deadline < told or (deadline > told and told < NODE_CLOCK.real(self.core.now) + SOON_S):
             self._sleep.deadline = deadline
-        wiring.flush()
-        if has_moved:
+        if effects:
             wiring.moved()
 
     def _drain(self) -> list[Effect]:
@@ -306,10 +278,6 @@ class Consensus:
         effects = self.core.drain()
         self.reads.drained()
         return effects
-
-    def _may_put_off_applying(self, effects: Sequence[Effect]) -> bool:
-        """Until the turn that follows the disk's report, which is sure to come."""
-        return not self.proposals.count and any(type(effect) is Write for effect in effects)
 
     def _carry_out(self, effects: Sequence[Effect], wiring: Wiring) -> None:
         wiring.send_all(effects)
@@ -362,7 +330,6 @@ class Consensus:
             self.proposals.applied(index, entry.term, results)  # any kind may stand in a write's place
             if size_bytes >= APPLY_SLICE_BYTES or trio.current_time() >= until:
                 break
-        wiring.flush()  # the answers
         self.core.feed(Applied(index), NODE_CLOCK.now())
         wiring.applied(index)
 

@@ -1,7 +1,7 @@
 """Tracks linearizable reads until the Raft core responds with ReadReady or ReadRefused.
 
 Reads that start between two drains of the core share one ticket, and the core confirms many tickets in one quorum
-round. A read that starts while no other is pending has nothing to share with, so it is sent immediately.
+round.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ ReadCallback = Callable[[str], None]
 
 
 class Reads:
-    """The pending reads. `ask(input, is_alone)` feeds a new ticket to the core."""
+    """The pending reads. `feed` passes a new ticket to the core."""
 
-    def __init__(self, feed: Callable[[ReadAsked, bool], None]) -> None:
+    def __init__(self, feed: Callable[[ReadAsked], None]) -> None:
         self._feed = feed
         self._waiting: dict[int, list[ReadCallback]] = {}  # keyed by ticket
         self._open_batch: list[ReadCallback] | None = None
@@ -49,10 +49,9 @@ class Reads:
         if self._open_batch is not None:
             self._open_batch.append(callback)
             return
-        is_alone = not self._waiting
         self._ticket += 1
         self._open_batch = self._waiting[self._ticket] = [callback]
-        self._feed(ReadAsked(self._ticket), is_alone)
+        self._feed(ReadAsked(self._ticket))
 
     def drained(self) -> None:
         """Close the current ticket, whose request may have been sent. A later read must not join it."""
