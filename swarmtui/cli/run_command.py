@@ -37,7 +37,7 @@ from swarmtui.commands.framework.follow_ups import (
     OpenReplay,
 )
 from swarmtui.commands.selection.project import ProjectNotStarted, select
-from swarmtui.commands.selection.scopes import scope_of
+from swarmtui.commands.selection.scopes import command_scope
 from swarmtui.interpreter.execution import (
     internal_error_text,
     reads_project,
@@ -154,7 +154,7 @@ async def _execute(
         await command.run(context, arguments)
         return
     try:
-        directory = select(context, scope_of(command, arguments)).directory
+        directory = select(context, command_scope(command, arguments)).directory
     except ProjectNotStarted as error:
         from swarmtui.interpreter.stopped_cluster import skip_teardown
 

@@ -79,6 +79,6 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
 """Advice by command and flags. The command "" holds the global options."""
 
 
-def alternative(command: str, flag: str) -> str | None:
+def find_alternative(command: str, flag: str) -> str | None:
     options = {**EVERY_COMMAND, **OPTIONS.get(command, {})}
     return next((text for flags, text in options.items() if flag in flags.split()), None)

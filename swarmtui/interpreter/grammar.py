@@ -17,7 +17,7 @@ import click
 from swarmtui.commands.index import INDEX, IndexedCommand, IndexedParameter, common_options
 from swarmtui.interpreter.compose_alternatives import ARGUMENTS as COMPOSE_ARGUMENTS
 from swarmtui.interpreter.compose_alternatives import COMMANDS as COMPOSE_COMMANDS
-from swarmtui.interpreter.compose_alternatives import alternative
+from swarmtui.interpreter.compose_alternatives import find_alternative
 from swarmtui.interpreter.formats import Format, InvalidFormat, parse_format
 from swarmtui.interpreter.global_options import BY_FLAG, DOCKER_OPTIONS, PROJECT_OPTIONS, split_global_options
 from swarmtui.interpreter.help_text import PROGRAM, command_help, group_help, usage
@@ -106,7 +106,7 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
         return Parsed(help=f"{PROGRAM} {__version__}")
     if words and words[0].startswith("-"):
         flag = words[0].partition("=")[0]
-        if reason := alternative("", flag):
+        if reason := find_alternative("", flag):
             raise UsageProblem(_unsupported(flag, reason))
         raise UsageProblem(f"no such option: {flag}{_suggest(flag, [one for one in BY_FLAG if one.startswith('--')])}")
     cluster, form, help_asked = options.get("cluster"), options.get("format"), "help" in options
@@ -289,7 +289,7 @@ def _unsupported(word: str, reason: str) -> str:
 def _no_such_option(command: IndexedCommand, error: click.NoSuchOption) -> str:
     if BY_FLAG.get(error.option_name) in DOCKER_OPTIONS:
         return f"{error.option_name} goes before the command: {PROGRAM} --docker CONTEXT [--write] {command.words}"
-    reason = command.foreign.get(error.option_name) or alternative(command.words, error.option_name)
+    reason = command.foreign.get(error.option_name) or find_alternative(command.words, error.option_name)
     if reason is None:
         text = _lower_first(error.format_message())
         values = [word.metavar for word in command.parameters if not word.flags]

@@ -64,7 +64,7 @@ class _WithoutNotes:
             self._out.show(item)
 
 
-async def _ps(context: Context, arguments: Arguments, run: LastRun) -> None:
+async def _run_ps(context: Context, arguments: Arguments, run: LastRun) -> None:
     from swarmtui.commands.verbs.ps import run_ps
 
     await run_ps(attrs.evolve(context, out=_WithoutNotes(context.out)), arguments)
@@ -72,24 +72,24 @@ async def _ps(context: Context, arguments: Arguments, run: LastRun) -> None:
         context.out.show(Note(f"{(await run.status()).name} is not running"))
 
 
-async def _logs(context: Context, arguments: Arguments, run: LastRun) -> None:
+async def _run_logs(context: Context, arguments: Arguments, run: LastRun) -> None:
     await show_stored_logs(context, arguments, run.output, run.started_at)
 
 
-async def _cp(context: Context, arguments: Arguments, run: LastRun) -> None:
+async def _run_cp(context: Context, arguments: Arguments, run: LastRun) -> None:
     from swarmtui.commands.verbs.cp import copy_files
 
     await copy_files(context, arguments, run.directory)
 
 
-async def _stop(context: Context, arguments: Arguments, run: LastRun) -> None:
+async def _run_stop(context: Context, arguments: Arguments, run: LastRun) -> None:
     services = (await fetch(context, "service")).services
     for word in arguments.texts("targets"):
         find_service(word, services)
     context.out.show(Note(f"{(await run.status()).name} is not running"))
 
 
-async def _rm(context: Context, arguments: Arguments, run: LastRun) -> None:
+async def _run_rm(context: Context, arguments: Arguments, run: LastRun) -> None:
     from swarmtui.commands.machine.stopped_containers import remove_stopped_containers  # loads an HTTP client
     from swarmtui.commands.verbs.rm import confirm_removal
 
@@ -108,9 +108,9 @@ async def _rm(context: Context, arguments: Arguments, run: LastRun) -> None:
 
 
 _HANDLERS: Mapping[str, Callable[[Context, Arguments, LastRun], Awaitable[None]]] = {
-    "ps": _ps,
-    "logs": _logs,
-    "cp": _cp,
-    "stop": _stop,
-    "rm": _rm,
+    "ps": _run_ps,
+    "logs": _run_logs,
+    "cp": _run_cp,
+    "stop": _run_stop,
+    "rm": _run_rm,
 }

@@ -13,7 +13,7 @@ from urllib.parse import quote
 import pytest
 import trio
 
-from swarmtui.commands.query.service_health import Kind, standings_of, trouble_of
+from swarmtui.commands.query.service_health import Kind, compute_standings, diagnose_service
 from swarmtui.docker_swarm.client import connect
 from swarmtui.objects.crashing import EXITS_MIN
 from tests.commands.docker_swarm.conftest import Shell
@@ -96,7 +96,7 @@ class Sequence:
         (row,) = self.shell("service ls --format json").json
         assert row["Replicas"] == f"{running}/{wanted}", self.steps
         ((service, own, standing),) = trio.run(self._standings)
-        trouble = trouble_of(service, own, standing, time.time())
+        trouble = diagnose_service(service, own, standing, time.time())
         assert (standing.serving, standing.wanted, len(standing.failures)) == (running, wanted, wanted - running), (
             self.steps
         )
@@ -118,7 +118,7 @@ class Sequence:
     async def _standings(self):
         async with connect(self.swarm.context) as swarm:
             snapshot = await swarm.snapshot()
-        return standings_of(snapshot.services, snapshot.tasks, snapshot.nodes)
+        return compute_standings(snapshot.services, snapshot.tasks, snapshot.nodes)
 
     def run(self, seed, length):
         choices = random.Random(seed)

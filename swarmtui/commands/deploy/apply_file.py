@@ -18,7 +18,7 @@ from swarmtui.commands.deploy.port_release import release_ports
 from swarmtui.commands.deploy.timing import RECREATE_ADVICE
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Failure, Line, Note
-from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import DEPLOYED_LABEL, FILE_LABEL
@@ -257,7 +257,7 @@ def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
     """
     by_service = tables.tasks_by_service()
     standings = (
-        (service, convergence_of(service, by_service[service.id], tables.nodes))
+        (service, compute_convergence(service, by_service[service.id], tables.nodes))
         for service in tables.services
         if not service.schedule
     )
@@ -273,7 +273,9 @@ def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
 def _completed_services(tables: Tables) -> set[str]:
     """Return the names of the services whose tasks have all finished successfully."""
     by_service = tables.tasks_by_service()
-    standings = (convergence_of(one, by_service[one.id], tables.nodes) for one in tables.services if not one.schedule)
+    standings = (
+        compute_convergence(one, by_service[one.id], tables.nodes) for one in tables.services if not one.schedule
+    )
     return {one.service for one in standings if one.ended >= one.wanted > 0 and not one.failures}
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.selection.variables import EnvFiles, dot_env
+from swarmtui.commands.selection.variables import EnvFiles, read_dot_env
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import relative_if_inside
@@ -68,7 +68,7 @@ def project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Map
     named = env_files.named(is_compose=is_compose)
     read = env_files.paths(is_compose=is_compose)
     read += [directory / ".env"] if named is None and os.path.isfile(directory / ".env") else []
-    beside, notes = dot_env(directory, shell) if named is None else (named, [])
+    beside, notes = read_dot_env(directory, shell) if named is None else (named, [])
 
     def read_file(named: str) -> str:
         text = decode_text(read_user_file(path := directory / os.path.expanduser(named)))

@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.query.convergence import convergence_of, paused_update_advice
+from swarmtui.commands.query.convergence import compute_convergence, paused_update_advice
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.services import wait_for_services, wait_for_written
@@ -79,7 +79,7 @@ class Restarts:
         if service.restarted or phase_of(service) not in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
             return
         tables = await fetch(self._context, "task", "node", service_id=service.id)
-        standing = convergence_of(service, tables.tasks, tables.nodes)
+        standing = compute_convergence(service, tables.tasks, tables.nodes)
         if standing.outdated or standing.kept:
             raise CommandFailed(
                 f"cannot restart {service.name}: its update is paused, and the tasks that still run the "

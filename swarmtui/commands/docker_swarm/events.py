@@ -14,7 +14,7 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.query.event_lines import EVENT_FILTER, event_filter, event_line
-from swarmtui.commands.query.filters import any_of
+from swarmtui.commands.query.filters import has_filter
 from swarmtui.commands.query.time_span import requested_span
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.poller import Link, Poller, Update
@@ -24,7 +24,7 @@ from swarmtui.objects.quantities import SECOND_NS
 
 async def show(context: Context, arguments: Arguments) -> None:
     is_wanted, now = event_filter(arguments), context.wall()
-    if any_of(arguments.repeated(EVENT_FILTER), "node"):
+    if has_filter(arguments.repeated(EVENT_FILTER), "node"):
         raise WrongUsage("the events of a Docker swarm do not come from single nodes; filter by text=NODE instead")
     span = requested_span(arguments, now)
     end = min(now if arguments.flag("no_follow") else math.inf, math.inf if span.until is None else span.until)

@@ -10,7 +10,7 @@ from swarmtui.commands.docker_swarm.dispatch import with_context
 from swarmtui.commands.docker_swarm.reader import read_view, swarm_status
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Document
-from swarmtui.commands.query.service_health import standings_of, troubles_of
+from swarmtui.commands.query.service_health import compute_standings, diagnose_services
 from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.docker_swarm.errors import NoLeader
 from swarmtui.objects.counting import down_nodes, task_counts
@@ -27,12 +27,12 @@ async def show(context: Context, arguments: Arguments) -> None:
         )
     else:
         down = down_nodes(view.nodes)
-        standings = standings_of(sorted(view.services, key=lambda one: one.name), view.tasks, view.nodes)
+        standings = compute_standings(sorted(view.services, key=lambda one: one.name), view.tasks, view.nodes)
         services = tuple(service_status(service, own, down) for service, own, _ in standings)
         status = attrs.evolve(view.status, services=services, tasks=task_counts(view.tasks, down))
         troubles = [
             attrs.evolve(one, see=with_context(one.see, status.name))
-            for one in troubles_of(standings, None, context.wall())
+            for one in diagnose_services(standings, None, context.wall())
         ]
         values, text = status_json(status, troubles), format_status(status, troubles=troubles, is_local=False)
     context.out.show(Document({**values, "term": None}, text))

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.client.targets import LIVE_MANAGER_STATES, Names
-from swarmtui.commands.framework.quorum import QuorumHealth, quorum_of
+from swarmtui.commands.framework.quorum import QuorumHealth, quorum_from_status
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task
@@ -205,7 +205,7 @@ def describe_tolerance(status: ClusterStatus) -> str:
 
     Return `unknown` if the managers that did not respond could have a leader among them.
     """
-    quorum = quorum_of(status)
+    quorum = quorum_from_status(status)
     if quorum.health is QuorumHealth.UNKNOWN:
         return "unknown"
     if quorum.health.stops_writes:

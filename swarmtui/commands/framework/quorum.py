@@ -89,7 +89,7 @@ class Quorum:
         return start + ("one more failure stops writes" if not self.may_fail else f"{self.may_fail} may fail")
 
 
-def quorum_of(status: ClusterStatus) -> Quorum:
+def quorum_from_status(status: ClusterStatus) -> Quorum:
     counted = status.quorum
     has_candidate = any(node.state == "candidate" for node in status.nodes)
     return Quorum(counted.voters, counted.reachable, counted.held, counted.known, has_candidate)

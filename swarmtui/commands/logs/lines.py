@@ -88,7 +88,7 @@ class LinePrinter:
         else:
             self._previewed.pop(key, None)
         shade = self._shades.setdefault(source.task.service_id, len(self._shades))
-        shown = _document(source, line, whole, self._request, is_partial=is_partial)
+        shown = _make_document(source, line, whole, self._request, is_partial=is_partial)
         self._context.out.show(attrs.evolve(shown, shade=shade))
 
     async def preview(self) -> None:
@@ -99,13 +99,13 @@ class LinePrinter:
             for key, (source, line) in before.items():
                 if self._unfinished.get(key) is before[key] and (new := line.text[self._previewed.get(key, 0) :]):
                     self._previewed[key] = len(line.text)
-                    shown = _document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._request)
+                    shown = _make_document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._request)
                     self._context.out.show(attrs.evolve(shown, value={}, shade=self._shades[source.task.service_id]))
 
     def finish(self) -> None:
         """Print the lines that were never finished."""
         for source, line in self._unfinished.values():
-            known = _document(source, line, line, self._request)
+            known = _make_document(source, line, line, self._request)
             self._context.out.show(attrs.evolve(known, value={}))  # JSON and templates already got its parts
         self._unfinished.clear()
 
@@ -115,7 +115,7 @@ def _joined(before: OutputLine, line: OutputLine) -> OutputLine:
     return attrs.evolve(line, text=before.text + line.text, raw=raw)
 
 
-def _document(
+def _make_document(
     source: Source, line: OutputLine, whole: OutputLine, request: LogRequest, *, is_partial: bool = False
 ) -> Document:
     head = "" if request.raw else f"{source.prefix}    | "

@@ -232,7 +232,9 @@ class _MissingOutputNotes:
         )
 
     async def _print(self, silent: Sequence[tuple[Source, str]]) -> None:
-        errors = await self._errors({source.task.service_id for source, _ in silent if not source.task.status.error})
+        errors = await self._fetch_task_errors(
+            {source.task.service_id for source, _ in silent if not source.task.status.error}
+        )
         for source, missing in silent:
             cause = source.task.status.error or errors.get(source.task.id)
             text = f"{source.prefix}: {cause}; {missing}" if cause else f"{source.prefix}: {missing}"
@@ -240,7 +242,7 @@ class _MissingOutputNotes:
                 self._printed.add(text)
                 self._context.out.show(Note(text))
 
-    async def _errors(self, services: set[str]) -> dict[str, str]:
+    async def _fetch_task_errors(self, services: set[str]) -> dict[str, str]:
         """Fetch the current error of each task by ID, since tasks may have failed after they were selected."""
         if not services:
             return {}

@@ -16,7 +16,7 @@ from swarmtui.commands.framework.command import YES, Arguments, Command, Context
 from swarmtui.commands.framework.effects import Effect
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.target_effects import effect_of
+from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
@@ -44,7 +44,7 @@ async def _confirm(context: Context, command: Command, arguments: Arguments) -> 
     assert context.confirm is not None
     answered = ""
     while True:
-        effect = await _predict_effect(context, command, arguments)
+        effect = await _fetch_and_predict(context, command, arguments)
         if not effect.needs_confirmation or effect.text == answered:
             return
         context.out.show(Note(effect.text))
@@ -53,7 +53,7 @@ async def _confirm(context: Context, command: Command, arguments: Arguments) -> 
         answered = effect.text
 
 
-async def _predict_effect(context: Context, command: Command, arguments: Arguments) -> Effect:
+async def _fetch_and_predict(context: Context, command: Command, arguments: Arguments) -> Effect:
     """Predict the command's effect. If the cluster cannot be read, predict none and let the command report that."""
     with trio.move_on_after(PREDICTION_TIMEOUT_S):
         try:
@@ -61,7 +61,7 @@ async def _predict_effect(context: Context, command: Command, arguments: Argumen
             view = attrs.evolve(view, cuts=cut_links(await context.cluster.host.report(), context.wall()))
         except ExpectedError:
             return Effect()
-        return effect_of(command, view, arguments)
+        return predict_effect(command, view, arguments)
     return Effect()
 
 

@@ -79,7 +79,7 @@ class Convergence:
         return f"{len(self.failures)} of {self.wanted} tasks failed and will not be restarted: {reasons}"
 
 
-def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> Convergence:
+def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> Convergence:
     """Compute a service's convergence from its tasks. Tasks on down nodes count as gone."""
     if service.is_job and not service.stopped:
         return _job_convergence(service, tasks)
@@ -110,7 +110,7 @@ def convergence_of(service: Service, tasks: Iterable[Task], nodes: Iterable[Node
         if not wanted_here:
             newest = newest_of[name]
             is_over = _has_ended_for_good(newest, service, by_id.get(newest.node_id))
-            if is_over and _gets_successor(newest, service):
+            if is_over and _will_be_replaced(newest, service):
                 progress.append(SlotProgress(name, SlotMark.WAITING, "new"))
             elif is_over:
                 ended.append(newest)
@@ -193,7 +193,7 @@ def _has_ended_for_good(task: Task, service: Service, node: Node | None) -> bool
     return stays and is_clean(task, service, node) and bool(task.slot or _takes_global_task(node, service))
 
 
-def _gets_successor(task: Task, service: Service) -> bool:
+def _will_be_replaced(task: Task, service: Service) -> bool:
     """Whether an ended task will be replaced, as after `start` or a scale-up into a slot with old Docker tasks."""
     return is_revived(task, service) or (0 < task.version < service.version and not may_be_final(task, service))
 

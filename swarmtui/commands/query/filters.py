@@ -87,5 +87,5 @@ def task_filters(names: Mapping[str, str], node_names: Mapping[str, str]) -> Map
     }
 
 
-def any_of(filters: Sequence[tuple[str, str]], key: str) -> bool:
+def has_filter(filters: Sequence[tuple[str, str]], key: str) -> bool:
     return any(name == key for name, _ in filters)

@@ -19,17 +19,17 @@ def container_fields(spec: ContainerSpec) -> dict[str, Any]:
         User=spec.user,
         Hostname=spec.labels.get(HOSTNAME_LABEL),
         Hosts=[f"{address} {name}" for name, _, address in hosts],
-        Mounts=[_mount(mount) for mount in spec.mounts],
+        Mounts=[_mount_json(mount) for mount in spec.mounts],
         Platform=spec.platform,
         PullPolicy=spec.pull_policy,
-        PostStart=[_hook(hook) for hook in spec.post_start],
-        PreStop=[_hook(hook) for hook in spec.pre_stop],
+        PostStart=[_hook_json(hook) for hook in spec.post_start],
+        PreStop=[_hook_json(hook) for hook in spec.pre_stop],
         EngineOptions=with_options({}, options),
     )
     return with_options(fields, {name: options[field] for field, name in SWARM_NAMES.items() if field in options})
 
 
-def _mount(mount: Mount) -> dict[str, Any]:
+def _mount_json(mount: Mount) -> dict[str, Any]:
     fields = _not_empty(
         Type=mount.type.value,
         Source=mount.source,
@@ -42,7 +42,7 @@ def _mount(mount: Mount) -> dict[str, Any]:
     return with_options(fields, mount.engine_options)
 
 
-def _hook(hook: Hook) -> dict[str, Any]:
+def _hook_json(hook: Hook) -> dict[str, Any]:
     return _not_empty(
         Command=list(hook.command), User=hook.user, Privileged=hook.privileged, Dir=hook.dir, Env=list(hook.env)
     )

@@ -102,13 +102,13 @@ def service_spec_to_engine(spec: ServiceSpec) -> dict[str, Any]:
         "Name": spec.name,
         "Labels": dict(spec.labels),
         "TaskTemplate": task_spec_to_engine(spec.task_template),
-        "Mode": _mode(spec.mode),
+        "Mode": _mode_json(spec.mode),
         "UpdateConfig": _update_config(spec.update_config),
         "RollbackConfig": _update_config(spec.rollback_config),
         "EndpointSpec": _endpoint_spec(spec.endpoint_spec),
     }
     if spec.depends_on:
-        shown["DependsOn"] = [_dependency(dependency) for dependency in spec.depends_on]
+        shown["DependsOn"] = [_dependency_json(dependency) for dependency in spec.depends_on]
     return shown
 
 
@@ -122,8 +122,8 @@ def task_spec_to_engine(spec: TaskSpec) -> dict[str, Any]:
     return {
         "ContainerSpec": _container_spec(spec.container_spec),
         "Resources": {
-            "Limits": _resources(spec.resources.limits),
-            "Reservations": _resources(spec.resources.reservations),
+            "Limits": _resources_json(spec.resources.limits),
+            "Reservations": _resources_json(spec.resources.reservations),
         },
         "RestartPolicy": restart,
         "Placement": {
@@ -133,11 +133,11 @@ def task_spec_to_engine(spec: TaskSpec) -> dict[str, Any]:
         },
         "ForceUpdate": spec.force_update,
         "Runtime": "container",
-        **_networks(spec.container_spec),
+        **_networks_json(spec.container_spec),
     }
 
 
-def _networks(spec: ContainerSpec) -> dict[str, Any]:
+def _networks_json(spec: ContainerSpec) -> dict[str, Any]:
     networks = [
         {"Target": one.network.name or one.network.key, "Aliases": list(one.aliases), "Addresses": one.addresses}
         for one in spec.networks
@@ -167,17 +167,17 @@ def _container_spec(spec: ContainerSpec) -> dict[str, Any]:
         **container_fields(spec),
     }
     for kind, reference in references(spec):
-        shown.setdefault(f"{kind.title()}s", []).append(_reference(kind.title(), reference))
+        shown.setdefault(f"{kind.title()}s", []).append(_reference_json(kind.title(), reference))
     if spec.tty:
         shown["TTY"] = True
     if spec.open_stdin:
         shown["OpenStdin"] = True
     if spec.healthcheck is not None:
-        shown["Healthcheck"] = _healthcheck(spec.healthcheck)
+        shown["Healthcheck"] = _healthcheck_json(spec.healthcheck)
     return shown
 
 
-def _reference(kind: str, reference: FileReference) -> dict[str, Any]:
+def _reference_json(kind: str, reference: FileReference) -> dict[str, Any]:
     file = {
         "Name": reference.target or reference.name,
         "UID": str(reference.uid or 0),
@@ -187,7 +187,7 @@ def _reference(kind: str, reference: FileReference) -> dict[str, Any]:
     return {"File": file, f"{kind}ID": reference.id, f"{kind}Name": reference.name}
 
 
-def _healthcheck(health: HealthConfig) -> dict[str, Any]:
+def _healthcheck_json(health: HealthConfig) -> dict[str, Any]:
     """Convert a health check, omitting unset numbers as the API does."""
     numbers = {
         "Interval": health.interval_ns,
@@ -199,7 +199,7 @@ def _healthcheck(health: HealthConfig) -> dict[str, Any]:
     return {"Test": list(health.test), **{name: number for name, number in numbers.items() if number}}
 
 
-def _dependency(dependency: Dependency) -> dict[str, Any]:
+def _dependency_json(dependency: Dependency) -> dict[str, Any]:
     """Convert a dependency using Compose's names, since the API has no dependencies."""
     return {
         "Service": dependency.service,
@@ -209,12 +209,12 @@ def _dependency(dependency: Dependency) -> dict[str, Any]:
     }
 
 
-def _resources(resources: Resources) -> dict[str, int]:
+def _resources_json(resources: Resources) -> dict[str, int]:
     amounts = {"NanoCPUs": resources.nano_cpus, "MemoryBytes": resources.memory_bytes, "Pids": resources.pids}
     return {name: amount for name, amount in amounts.items() if amount}
 
 
-def _mode(mode: ServiceMode) -> dict[str, Any]:
+def _mode_json(mode: ServiceMode) -> dict[str, Any]:
     if isinstance(mode, ReplicatedMode):
         return {"Replicated": {"Replicas": mode.replicas}}
     if not isinstance(mode, JobMode):
@@ -238,10 +238,10 @@ def _update_config(config: UpdateConfig) -> dict[str, Any]:
 
 
 def _endpoint_spec(spec: EndpointSpec) -> dict[str, Any]:
-    return {"Mode": "vip", "Ports": [_port(port, port.publish_mode.value or "ingress") for port in spec.ports]}
+    return {"Mode": "vip", "Ports": [_port_json(port, port.publish_mode.value or "ingress") for port in spec.ports]}
 
 
-def _port(port: PortConfig, publish_mode: str) -> dict[str, Any]:
+def _port_json(port: PortConfig, publish_mode: str) -> dict[str, Any]:
     return {
         "Protocol": port.protocol,
         "TargetPort": port.target_port,
@@ -254,13 +254,13 @@ def _port(port: PortConfig, publish_mode: str) -> dict[str, Any]:
 # ----------------------------------------------------------------------------------------------------------- records
 
 
-def _node(node: Node) -> dict[str, Any]:
+def _node_json(node: Node) -> dict[str, Any]:
     return {
         "Spec": node_spec_to_engine(node.spec),
         "Description": {
             "Hostname": node.description.hostname or node.spec.name,
             "Platform": {"Architecture": node.description.architecture, "OS": node.description.os},
-            "Resources": _resources(node.description.resources),
+            "Resources": _resources_json(node.description.resources),
             "Engine": {"EngineVersion": node.description.engine_version},
             **({"LimitsBy": dict(node.description.limits_by)} if node.description.limits_by else {}),
         },
@@ -278,7 +278,7 @@ def manager_fields(node: Node, status: str) -> dict[str, Any]:
     return {"ManagerStatus": fields} if status else {}
 
 
-def _service(service: Service) -> dict[str, Any]:
+def _service_json(service: Service) -> dict[str, Any]:
     shown: dict[str, Any] = {"Spec": service_spec_to_engine(service.spec)}
     if service.previous_spec is not None:
         shown["PreviousSpec"] = service_spec_to_engine(service.previous_spec)
@@ -303,7 +303,7 @@ def _update_status(status: UpdateStatus) -> dict[str, Any]:
     return shown
 
 
-def _task(task: Task) -> dict[str, Any]:
+def _task_json(task: Task) -> dict[str, Any]:
     shown: dict[str, Any] = {
         "Name": task.name,
         "Labels": {},
@@ -336,19 +336,19 @@ def _task_status(status: TaskStatus) -> dict[str, Any]:
             "ExitCode": status.exit_code or 0,
         }
     own_port = PortConfig(published_port=status.port, target_port=status.port)
-    shown["PortStatus"] = {"Ports": [_port(own_port, "host")]} if status.port else {}
+    shown["PortStatus"] = {"Ports": [_port_json(own_port, "host")]} if status.port else {}
     return shown
 
 
-def _secret(secret: Secret) -> dict[str, Any]:
+def _secret_json(secret: Secret) -> dict[str, Any]:
     return {"Spec": {"Name": secret.name, "Labels": dict(secret.labels)}}
 
 
-def _config(config: Config) -> dict[str, Any]:
+def _config_json(config: Config) -> dict[str, Any]:
     return {"Spec": {"Name": config.name, "Labels": dict(config.labels), "Data": _base64(config.data)}}
 
 
-def _cluster(cluster: Cluster) -> dict[str, Any]:
+def _cluster_json(cluster: Cluster) -> dict[str, Any]:
     return {
         "Spec": {
             "Name": cluster.name,
@@ -363,7 +363,7 @@ def _cluster(cluster: Cluster) -> dict[str, Any]:
     }
 
 
-def _key_value(pair: KeyValue) -> dict[str, Any]:
+def _key_value_json(pair: KeyValue) -> dict[str, Any]:
     return {"Spec": {"Name": pair.id, "Labels": {}, "Data": _base64(pair.value)}}
 
 
@@ -376,20 +376,20 @@ def _base64(data: bytes) -> str:
     return base64.b64encode(data).decode()
 
 
-def _lease(lease: Lease) -> dict[str, Any]:
+def _lease_json(lease: Lease) -> dict[str, Any]:
     return {"Spec": {"Holder": lease.holder, "TTL": _nanoseconds(lease.ttl_s)}}
 
 
 _CONVERTERS = cast(
     "dict[type[Record], Callable[[Record], dict[str, Any]]]",
     {
-        Node: _node,
-        Service: _service,
-        Task: _task,
-        Secret: _secret,
-        Config: _config,
-        Cluster: _cluster,
-        KeyValue: _key_value,
-        Lease: _lease,
+        Node: _node_json,
+        Service: _service_json,
+        Task: _task_json,
+        Secret: _secret_json,
+        Config: _config_json,
+        Cluster: _cluster_json,
+        KeyValue: _key_value_json,
+        Lease: _lease_json,
     },
 )

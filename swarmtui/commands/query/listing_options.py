@@ -11,7 +11,7 @@ from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.container_state import ContainerState, container_state
 from swarmtui.commands.query.filters import filtered, parse_filter, task_filters
 from swarmtui.commands.query.listings import task_display_name, task_listing
-from swarmtui.commands.query.service_health import crash_loop_of
+from swarmtui.commands.query.service_health import find_crash_loop
 from swarmtui.commands.query.views import Tables
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
@@ -52,7 +52,7 @@ def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: It
     crashing = {
         service.id: loop.text(now)
         for service in tables.services
-        if (loop := crash_loop_of(service, by_service[service.id], now)) is not None
+        if (loop := find_crash_loop(service, by_service[service.id], now)) is not None
     }
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     reasons = {task.id: why_not_running(task, known) or crashing.get(task.service_id, "") for task in wanted}

@@ -160,10 +160,10 @@ def task_listing(
     names = {task.id: task_display_name(task, node_names if resolve else {}) for task in tasks}
     rows, previous = [], None
 
-    def order(task: Task) -> tuple[object, ...]:
+    def sort_key(task: Task) -> tuple[object, ...]:
         return natural(names[task.id]), task.desired_state > TaskState.RUNNING, -task.spec_version, -task.version
 
-    for task in sorted(tasks, key=order):
+    for task in sorted(tasks, key=sort_key):
         name = names[task.id]
         runs = task.status.state is TaskState.RUNNING and task.status.pid > 0 and task.node_id not in down
         state = f"{task.status.state.word} {ago(task.status.timestamp, shown.now)}".rstrip()

@@ -27,7 +27,7 @@ from swarmtui.objects.specs import (
 def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     spec, template = service.spec, service.spec.task_template
     container, restart, placement = template.container_spec, template.restart_policy, template.placement
-    lines = [("ID", service.id), ("Name", service.name), *_labels(spec.labels), ("Service Mode", spec.mode.WORD)]
+    lines = [("ID", service.id), ("Name", service.name), *_label_lines(spec.labels), ("Service Mode", spec.mode.WORD)]
     if (replicas := replicas_of(spec.mode)) is not None:
         lines.append((" Replicas", str(replicas)))
     if isinstance(spec.mode, ReplicatedJobMode):
@@ -47,23 +47,26 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
         )
         lines += [(" Max Replicas Per Node", str(placement.max_replicas))] if placement.max_replicas else []
     if not service.is_job:
-        lines += [*_update("UpdateConfig", spec.update_config), *_update("RollbackConfig", spec.rollback_config)]
+        lines += [
+            *_update_lines("UpdateConfig", spec.update_config),
+            *_update_lines("RollbackConfig", spec.rollback_config),
+        ]
     lines += [("ContainerSpec", ""), (" Image", container.image), (" Args", shlex.join(container.args))]
     lines += [(" Env", " ".join(container.env))] if container.env else []
     lines += [(" Dir", container.dir)] if container.dir else []
     lines += [(f" {kind.title()}", f"{one.name} at {target_path(kind, one)}") for kind, one in references(container)]
-    lines += _container(container)
+    lines += _container_lines(container)
     lines += [(" StopSignal", container.stop_signal or "image default")]
     lines += [(" StopGracePeriod", format_duration_ns(container.stop_grace_period_ns))]
-    lines += _health(container.healthcheck)
+    lines += _health_lines(container.healthcheck)
     delay = "timing profile default" if restart.delay_ns is None else format_duration_ns(restart.delay_ns)
     lines += [("RestartPolicy", ""), (" Condition", restart.condition.value), (" Delay", delay)]
     lines += [(" MaxAttempts", str(restart.max_attempts))] if restart.max_attempts else []
     lines += [("DependsOn", "")] if spec.depends_on else []
     lines += [(f" {one.service}", one.condition.value) for one in spec.depends_on]
     lines += [("Resources", "")]
-    lines += _resources(" Reservations", template.resources.reservations)
-    lines += _resources(" Limits", template.resources.limits)
+    lines += _resource_lines(" Reservations", template.resources.reservations)
+    lines += _resource_lines(" Limits", template.resources.limits)
     networks = ", ".join(" ".join((one.network.key, *one.addresses)) for one in container.networks)
     lines += [("Networks", networks)] if networks else []
     lines += [("NetworkMode", container.network_mode)] if container.network_mode else []
@@ -72,7 +75,7 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     return _aligned(lines)
 
 
-def _container(spec: ContainerSpec) -> list[tuple[str, str]]:
+def _container_lines(spec: ContainerSpec) -> list[tuple[str, str]]:
     lines = [(" Command", shlex.join(spec.command)), (" User", spec.user)]
     lines += [(" Platform", spec.platform), (" PullPolicy", spec.pull_policy)]
     for mount in spec.mounts:
@@ -85,7 +88,7 @@ def _container(spec: ContainerSpec) -> list[tuple[str, str]]:
 
 
 def pretty_value(value: Secret | Config) -> str:
-    lines = [("ID", value.id), ("Name", value.name), *_labels(value.labels)]
+    lines = [("ID", value.id), ("Name", value.name), *_label_lines(value.labels)]
     text = _aligned(
         [*lines, ("Created at", engine_time(value.created_at)), ("Updated at", engine_time(value.updated_at))]
     )
@@ -96,7 +99,7 @@ def pretty_node(node: Node, manager_status: str) -> str:
     description = node.description
     lines = [
         ("ID", node.id),
-        *_labels(node.spec.labels),
+        *_label_lines(node.spec.labels),
         ("Hostname", node.name),
         ("Joined at", engine_time(node.created_at)),
         ("Status", ""),
@@ -107,18 +110,18 @@ def pretty_node(node: Node, manager_status: str) -> str:
     ]
     lines += [("Manager Status", ""), (" Reachability", manager_status)] if manager_status else []
     lines += [("Platform", ""), (" Operating System", description.os), (" Architecture", description.architecture)]
-    lines += _resources("Resources", description.resources)
+    lines += _resource_lines("Resources", description.resources)
     if description.limits_by:
         lines += [("Limits enforced by", ""), *((f" {name}", how) for name, how in description.limits_by.items())]
     lines += [("Engine Version", description.engine_version)]
     return _aligned(lines)
 
 
-def _labels(labels: Mapping[str, str]) -> list[tuple[str, str]]:
+def _label_lines(labels: Mapping[str, str]) -> list[tuple[str, str]]:
     return [("Labels", ""), *((f" {key}", value) for key, value in sorted(labels.items()))] if labels else []
 
 
-def _health(health: HealthConfig | None) -> list[tuple[str, str]]:
+def _health_lines(health: HealthConfig | None) -> list[tuple[str, str]]:
     """Describe the effective health check, including defaults."""
     if health is None:
         return []
@@ -133,7 +136,7 @@ def _health(health: HealthConfig | None) -> list[tuple[str, str]]:
     ]
 
 
-def _update(title: str, config: UpdateConfig) -> list[tuple[str, str]]:
+def _update_lines(title: str, config: UpdateConfig) -> list[tuple[str, str]]:
     return [
         (title, ""),
         (" Parallelism", str(config.parallelism)),
@@ -145,7 +148,7 @@ def _update(title: str, config: UpdateConfig) -> list[tuple[str, str]]:
     ]
 
 
-def _resources(title: str, resources: Resources) -> list[tuple[str, str]]:
+def _resource_lines(title: str, resources: Resources) -> list[tuple[str, str]]:
     words = []
     if resources.nano_cpus:
         words.append(f"{resources.nano_cpus / 1e9:g} CPUs")

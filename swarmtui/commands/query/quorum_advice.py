@@ -90,14 +90,14 @@ async def _inspect_voters(cluster: Cluster, status: ClusterStatus | None) -> _Vo
         if quorum.held or not quorum.known or quorum.reachable >= quorum.needed:
             return None
         report = await cluster.host.report()
-        voters = await _voters(cluster, [node for node in report.nodes if node.role == "manager"])
+        voters = await _find_voters(cluster, [node for node in report.nodes if node.role == "manager"])
         lost = await run_in_thread(_lost_voters, cluster, voters)
     except ExpectedError:
         return None
     return _VoterStates(status.quorum.needed, voters, lost, bool(report.faults))
 
 
-async def _voters(cluster: Cluster, managers: Sequence[NodePower]) -> Sequence[NodePower]:
+async def _find_voters(cluster: Cluster, managers: Sequence[NodePower]) -> Sequence[NodePower]:
     """Return the voters according to the first manager that responds, or all managers if none does."""
     for node in managers:
         if node.power is Power.RUNNING and (report := await cluster.report(node.name)) is not None and report.voters:

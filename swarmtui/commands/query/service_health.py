@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.commands.query.convergence import Convergence, convergence_of, paused_update_advice
+from swarmtui.commands.query.convergence import Convergence, compute_convergence, paused_update_advice
 from swarmtui.objects.crashing import CrashLoop, crash_loop, ends_of, failure_hint, shorten_error
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
@@ -72,14 +72,14 @@ class Trouble:
         return f"{self.text}; {self.see}"
 
 
-def trouble_of(service: Service, own: Sequence[Task], standing: Convergence, now: float) -> Trouble | None:
+def diagnose_service(service: Service, own: Sequence[Task], standing: Convergence, now: float) -> Trouble | None:
     """Return the worst problem that a service's tasks show, if any. `now` is in seconds since the epoch."""
     name = service.name
     if service.stopped:
         return None
     if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_none:
         return paused_update_trouble(service, update.message, own, standing)
-    loop = crash_loop_of(service, own, now) if standing.wanted else None
+    loop = find_crash_loop(service, own, now) if standing.wanted else None
     if loop is not None and loop.failed:
         kind = Kind.CRASHING if loop.ran else Kind.NOT_STARTING
         return Trouble(name, kind, f"{name} is {loop.text(now)}", failure_hint(service, own))
@@ -109,7 +109,7 @@ def rolled_back_since(service: Service, when: float) -> Trouble | None:
     return Trouble(name, Kind.ROLLED_BACK, f"{name}: {status.message}", f"see: swarmtui logs {name}")
 
 
-def crash_loop_of(service: Service, tasks: Iterable[Task], now: float) -> CrashLoop | None:
+def find_crash_loop(service: Service, tasks: Iterable[Task], now: float) -> CrashLoop | None:
     """Return the service's restart loop, if any, even if its tasks exit successfully."""
     return crash_loop(ends_of(service, tasks), now)
 
@@ -143,29 +143,29 @@ def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Troub
     ]
 
 
-async def find_troubles(context: Context, tables: Tables) -> tuple[Trouble, ...]:
+async def fetch_troubles(context: Context, tables: Tables) -> tuple[Trouble, ...]:
     try:
         host = await context.cluster.host.report()
     except ExpectedError:
         host = None
-    return troubles_in(tables, host, context.wall())
+    return diagnose_tables(tables, host, context.wall())
 
 
-def troubles_in(tables: Tables, host: HostReport | None, now: float) -> tuple[Trouble, ...]:
-    return troubles_of(standings_of(tables.services, tables.tasks, tables.nodes), host, now)
+def diagnose_tables(tables: Tables, host: HostReport | None, now: float) -> tuple[Trouble, ...]:
+    return diagnose_services(compute_standings(tables.services, tables.tasks, tables.nodes), host, now)
 
 
-def standings_of(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[Standing]:
+def compute_standings(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[Standing]:
     """Compute each service's convergence. This is costly but independent of time, so the console caches it."""
     own: defaultdict[str, list[Task]] = defaultdict(list)
     for task in tasks:
         own[task.service_id].append(task)
-    return [(one, own[one.id], convergence_of(one, own[one.id], nodes)) for one in services]
+    return [(one, own[one.id], compute_convergence(one, own[one.id], nodes)) for one in services]
 
 
-def troubles_of(standings: Sequence[Standing], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
+def diagnose_services(standings: Sequence[Standing], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
     """Return the troubles of all services, worst first. Port problems are included only if `host` is given."""
-    troubles = [trouble for standing in standings if (trouble := trouble_of(*standing, now))]
+    troubles = [trouble for standing in standings if (trouble := diagnose_service(*standing, now))]
     if host is not None:
         troubles += port_troubles(host, (service for service, _, _ in standings))
     return worst_first(troubles)

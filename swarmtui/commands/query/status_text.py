@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
-from swarmtui.commands.framework.quorum import QuorumHealth, quorum_of
+from swarmtui.commands.framework.quorum import QuorumHealth, quorum_from_status
 from swarmtui.commands.query.headline import Replicas, headline
 from swarmtui.commands.query.service_health import Trouble
 
@@ -30,7 +30,7 @@ def status_json(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict
 
 def headline_text(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> str:
     """Return the headline, which the console also shows as its badge."""
-    quorum = quorum_of(status)
+    quorum = quorum_from_status(status)
     if quorum.health is QuorumHealth.UNKNOWN:
         return "NOT KNOWN"  # scripts rely on this spelling
     replicas = (Replicas(one.name, one.running, one.wanted, one.completed, bool(one.job)) for one in status.services)
@@ -51,7 +51,7 @@ def format_status(
     term = f", term {status.term}" if is_local else ""
     lines = [
         f"{status.name}: {headline_text(status, troubles)}{leader}{term}",
-        f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_consequence(status)}",
+        f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_describe_write_availability(status)}",
     ]
     is_plain = is_local and quorum.voters == 1 and quorum.held  # hide Raft details for a single manager
     if is_plain:
@@ -96,8 +96,8 @@ def _describe_service(service: ServiceStatus) -> str:
     return f"{service.name} {word}"
 
 
-def _consequence(status: ClusterStatus) -> str:
-    quorum = quorum_of(status)
+def _describe_write_availability(status: ClusterStatus) -> str:
+    quorum = quorum_from_status(status)
     if quorum.health is QuorumHealth.NO_QUORUM:
         return "no writes until more are reachable"
     if quorum.health.stops_writes:

@@ -29,7 +29,7 @@ from swarmtui.commands.query.targets import (
 )
 
 
-def effect_of(command: Command, view: View, arguments: Arguments) -> Effect:
+def predict_effect(command: Command, view: View, arguments: Arguments) -> Effect:
     """Predict a command's effect, or return an empty one if --yes is given.
 
     A command continues past unknown targets, so the effect of the remaining targets still counts.
@@ -43,16 +43,16 @@ def effect_of(command: Command, view: View, arguments: Arguments) -> Effect:
     if targets is None:
         return Effect()
 
-    def alone(*words: object) -> Arguments:
+    def with_targets(*words: object) -> Arguments:
         return Arguments({**arguments.values, targets.name: words})
 
     found = []
     for word in arguments.values[targets.name]:
         with suppress(CommandFailed):
-            effect(view, alone(word))
+            effect(view, with_targets(word))
             found.append(word)
     with suppress(CommandFailed):  # valid targets can still conflict, like a node on both sides of a cut
-        return effect(view, alone(*found)) if found else Effect()
+        return effect(view, with_targets(*found)) if found else Effect()
     return Effect()
 
 

@@ -65,7 +65,7 @@ def find_service(word: str, services: Sequence[Service]) -> Service:
     matches = exact or [service for service in services if word and service.id.startswith(word)]
     if not matches:
         raise UnknownTarget(
-            f"no such service: {word or repr(word)}{_hint(word, [service.name for service in services])}"
+            f"no such service: {word or repr(word)}{_suggest_names(word, [service.name for service in services])}"
         )
     if len(matches) > 1:
         raise AmbiguousTarget(f"service {word} is ambiguous ({len(matches)} matches found); use a longer ID prefix")
@@ -80,13 +80,13 @@ def find_node(word: str, nodes: Sequence[Node]) -> Node:
             targets.refuse_shared_host_name(word, nodes)
     matches = exact or [node for node in nodes if word and node.id.startswith(word)]
     if not matches:
-        raise UnknownTarget(f"no such node: {word or repr(word)}{_hint(word, [node.name for node in nodes])}")
+        raise UnknownTarget(f"no such node: {word or repr(word)}{_suggest_names(word, [node.name for node in nodes])}")
     if len(matches) > 1:
         raise AmbiguousTarget(f"node {word} is ambiguous ({len(matches)} matches found); use a longer ID prefix")
     return matches[0]
 
 
-def _hint(word: str, names: Iterable[str]) -> str:
+def _suggest_names(word: str, names: Iterable[str]) -> str:
     known = sorted(set(names))
     close = did_you_mean(word, known, cutoff=LOOSELY_SIMILAR)
     if close:

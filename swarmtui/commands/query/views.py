@@ -76,10 +76,10 @@ async def fetch(
         raise TryLater(records.refused)
     if records.stale and not quiet:
         context.out.show(Note(stale_warning(await context.state.status(), records)))
-    return tables_of(records)
+    return tables_from_records(records)
 
 
-def tables_of(records: Records) -> Tables:
+def tables_from_records(records: Records) -> Tables:
     found = records.records
     return Tables(
         index=records.index,

@@ -16,7 +16,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.selection.variables import EnvFiles, dot_env
+from swarmtui.commands.selection.variables import EnvFiles, read_dot_env
 from swarmtui.datadir.directory_identity import user_name
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
 
@@ -100,7 +100,7 @@ def project_file_in(base: Path) -> Path | None:
     return _first_existing(base, PROJECT_FILES)
 
 
-def upward(start: Path, below: Path | None = None) -> Iterator[Path]:
+def walk_upward(start: Path, below: Path | None = None) -> Iterator[Path]:
     """Yield `start` and its parents, stopping before `below`."""
     for base in (start, *start.parents):
         if base == below:
@@ -142,7 +142,7 @@ def _trusted_dot_env(base: Path, shell: Mapping[str, str]) -> Mapping[str, str]:
         found = (base / ".env").stat()
     except OSError:
         return {}
-    return dot_env(base, shell)[0] if stat.S_ISREG(found.st_mode) and found.st_uid in (os.getuid(), 0) else {}
+    return read_dot_env(base, shell)[0] if stat.S_ISREG(found.st_mode) and found.st_uid in (os.getuid(), 0) else {}
 
 
 def _first_existing(base: Path, names: Sequence[str]) -> Path | None:

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.selection.variables import EnvFiles, dot_env
+from swarmtui.commands.selection.variables import EnvFiles, read_dot_env
 from swarmtui.parsing.tables import InvalidClusterFile, Problems
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
@@ -36,7 +36,7 @@ def is_part_of(file: Path, project: Sequence[Path], piped: Mapping[Path, str], e
         texts = [FileText(name, piped[path] if path in piped else read_file(name)) for path, name in names.items()]
         if any(_MAY_REFER.search(one.text) for one in texts):
             named = env_files.named(is_compose=is_yaml(project[0].name))
-            variables = dot_env(base, env_files.shell)[0] if named is None else named
+            variables = read_dot_env(base, env_files.shell)[0] if named is None else named
             ProjectReader({**variables, **env_files.shell}, read_file, Problems()).read(texts)
     except (OSError, InvalidClusterFile) as error:
         if not is_read():

@@ -93,7 +93,7 @@ class _Selector:
                 directory = self._explicit_cluster(selector)
             except CopiedCluster as copy:
                 directory = copy.directory
-            return self._named_project() if self._options.paths else self._project_of(directory)
+            return self._named_project() if self._options.paths else self._cluster_project(directory)
         if self._options.paths:
             selection = self._named_project()
             discovery.check_trusted(selection.directory)
@@ -107,10 +107,10 @@ class _Selector:
         found = self._surroundings.nested_project(nearest) if nearest else self._surroundings.nearest_project()
         if found is None:
             default = self._machine.default_base() / DIRECTORY_NAME
-            return self._project_of(nearest) if nearest else Selection(default, is_packaged=True)
+            return self._cluster_project(nearest) if nearest else Selection(default, is_packaged=True)
         directory = found.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
-        return self._project_of(directory) if discovery.holds_cluster(directory) else self._found_project(found)
+        return self._cluster_project(directory) if discovery.holds_cluster(directory) else self._found_project(found)
 
     def _named_project(self) -> Selection:
         base = self._named_base()
@@ -123,9 +123,9 @@ class _Selector:
         paths = found.trusted(self._start)
         return Selection(found.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
 
-    def _project_of(self, directory: Path) -> Selection:
+    def _cluster_project(self, directory: Path) -> Selection:
         """Select the project files of an existing cluster."""
-        found, piped = self._surroundings.files_of(directory)
+        found, piped = self._surroundings.cluster_files(directory)
         paths = found.trusted(directory.parent if self._context.place.selector else self._start) if found else ()
         return Selection(directory, paths, piped, self._surroundings.defaults(directory.parent))
 
@@ -242,7 +242,7 @@ class _Selector:
         except NoCluster as error:
             if (found := self._surroundings.search_leniently(self._surroundings.upward())) is None:
                 raise
-            return self._cluster_of(found, _not_started_error(found, str(error)))
+            return self._require_cluster(found, _not_started_error(found, str(error)))
         return self._nearer_cluster(directory, scope) or directory
 
     def _nearer_cluster(self, directory: Path, scope: Scope) -> Path | None:
@@ -257,9 +257,9 @@ class _Selector:
         if (project := self._surroundings.nested_project(directory) if is_above else found) is None:
             return None
         refusal = no_cluster_yet(project.paths[0], directory)
-        return self._cluster_of(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))
+        return self._require_cluster(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))
 
-    def _cluster_of(self, project: FoundFiles, missing: NoCluster) -> Path:
+    def _require_cluster(self, project: FoundFiles, missing: NoCluster) -> Path:
         """Return the project's cluster or raise `missing`. The upward search misses it if COMPOSE_FILE leads
         elsewhere.
         """

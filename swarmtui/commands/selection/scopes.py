@@ -47,7 +47,7 @@ SCOPES = {words: scope for scope, text in _COMMANDS.items() for words in text.sp
 _DOCKER_VERBS = {"info", "version", "events", "ls", "list", "ps", "inspect", "logs", "services", "create", "deploy"}
 
 
-def scope_of(command: Command, arguments: Arguments) -> Scope:
+def command_scope(command: Command, arguments: Arguments) -> Scope:
     """Return a command's scope. A command that is missing from the table gets the most restrictive one."""
     if command.words == "stack deploy" and arguments.flag("prune") and not arguments.text("stack"):
         return Scope.OWN_CLUSTER  # it would remove the services of the project above

@@ -11,7 +11,7 @@ from swarmtui.client import discovery
 from swarmtui.commands.framework.command import DELETED_DIRECTORY, Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.selection import files
-from swarmtui.commands.selection.files import PIPED_NAME, FoundFiles, upward
+from swarmtui.commands.selection.files import PIPED_NAME, FoundFiles, walk_upward
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.kept_files import read_kept_files
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME
@@ -28,7 +28,7 @@ class Surroundings:
     def nearest_project(self) -> FoundFiles | None:
         return files.search(self.upward(), self._env_files)
 
-    def files_of(self, directory: Path) -> tuple[FoundFiles | None, Mapping[Path, str]]:
+    def cluster_files(self, directory: Path) -> tuple[FoundFiles | None, Mapping[Path, str]]:
         """Return a cluster's project files, and the text of any that came from standard input.
 
         The directory's default files replace files that no longer exist or were used only by `run`. A cluster that was
@@ -61,7 +61,7 @@ class Surroundings:
         if found is None and not any(os.path.exists(base / ".git") for base in self.upward(cluster)):
             return None
         try:
-            own, piped = self.files_of(cluster)
+            own, piped = self.cluster_files(cluster)
         except CommandFailed:  # the cluster's directory cannot be read
             own, piped = self._default_files(cluster.parent), {}
         if found is None and own is not None:
@@ -96,7 +96,7 @@ class Surroundings:
 
     def upward(self, cluster: Path | None = None) -> list[Path]:
         """Return the current directory and its parents, stopping below the one that holds `cluster`."""
-        return list(upward(self.working_directory(), cluster.parent if cluster else None))
+        return list(walk_upward(self.working_directory(), cluster.parent if cluster else None))
 
     def working_directory(self) -> Path:
         if self._context.place.start == DELETED_DIRECTORY:

@@ -66,7 +66,7 @@ class EnvFiles:
         return variables
 
 
-def dot_env(directory: Path, shell: Mapping[str, str]) -> tuple[dict[str, str], list[str]]:
+def read_dot_env(directory: Path, shell: Mapping[str, str]) -> tuple[dict[str, str], list[str]]:
     """Return the variables of a directory's `.env`, and warnings. Never raises, as the user did not name this file."""
     env = directory / ".env"
     try:

@@ -24,7 +24,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import NO_PROJECT
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
-from swarmtui.commands.selection.variables import dot_env
+from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.isolation import isolated
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
 from swarmtui.commands.up.bring_up import up_detached
@@ -94,7 +94,7 @@ async def _reserve_fixed_ports(
 def _inherited_variables(file: ClusterFile, project: Path, shell: Mapping[str, str]) -> dict[str, str]:
     """Return the variables that processes get from the shell and `.env`, which exclude the sources of secrets."""
     withheld = {source.variable for source in file.sources}
-    variables = {**shell, **dot_env(project, shell)[0]}
+    variables = {**shell, **read_dot_env(project, shell)[0]}
     return {key: value for key, value in variables.items() if key not in withheld and not key.startswith("SWARMTUI_")}
 
 

@@ -25,8 +25,8 @@ from swarmtui.commands.images.provide import provide_images
 from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.query.convergence import convergence_of
-from swarmtui.commands.query.service_health import trouble_of
+from swarmtui.commands.query.convergence import compute_convergence
+from swarmtui.commands.query.service_health import diagnose_service
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.up.create import create_deployment
@@ -175,8 +175,8 @@ class _Dependencies:
         names, tasks = self._transitive_names(dependencies), tables.tasks_by_service()
         missing = {one.service for one in self._unmet(tables)}
         for service in (one for one in tables.services if one.name in names):
-            standing = convergence_of(service, tasks[service.id], tables.nodes)
-            if trouble := trouble_of(service, tasks[service.id], standing, self._context.wall()):
+            standing = compute_convergence(service, tasks[service.id], tables.nodes)
+            if trouble := diagnose_service(service, tasks[service.id], standing, self._context.wall()):
                 return str(trouble)
             if service.name in missing and standing.is_over and not standing.running:
                 return f"{service.name} has exited and cannot become healthy"

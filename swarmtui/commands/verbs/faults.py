@@ -85,7 +85,7 @@ def resolve_groups(words: Sequence[str], view: View) -> tuple[tuple[End, ...], .
     members = [end for group in groups for end in group]
     for end in members:
         if members.count(end) > 1:
-            raise WrongUsage(f"{end} is named twice; a {_noun(end)} can be in only one group")
+            raise WrongUsage(f"{end} is named twice; a {_kind_name(end)} can be in only one group")
     if len(groups) == 1 and members[0].kind is EndKind.NODE and len(members) == len(view.status.nodes):
         raise WrongUsage("all nodes are in the same group; leave out the nodes of the other side")
     return groups
@@ -99,11 +99,11 @@ def _resolve_link_ends(arguments: Arguments, view: View) -> tuple[End, End]:
     with as_command_errors():
         (source,), (target,) = resolve_sides([[word] for word in _link_arguments(arguments)], view)
     if source == target:
-        raise WrongUsage(f"a link needs two different {_noun(source)}s; both are {source}")
+        raise WrongUsage(f"a link needs two different {_kind_name(source)}s; both are {source}")
     return source, target
 
 
-def _noun(end: End) -> str:
+def _kind_name(end: End) -> str:
     return "task" if end.slot else end.kind
 
 

@@ -21,12 +21,12 @@ QUIET = flag("-q --quiet", "Hide the progress")
 INCLUDE_DEPS = flag("--include-deps", "Include the services' dependencies")
 
 
-def _selection(arguments: Arguments) -> UpOptions:
+def _service_selection(arguments: Arguments) -> UpOptions:
     return attrs.evolve(UpOptions.from_arguments(arguments), no_deps=not arguments.flag(INCLUDE_DEPS.name))
 
 
 async def run_build(context: Context, arguments: Arguments) -> None:
-    file, directory = read_project(context, _selection(arguments))
+    file, directory = read_project(context, _service_selection(arguments))
     if not built_images(file):
         context.out.show(Note("no services to build"))
     switches = {"no_cache": "--no-cache", "pull_base": "--pull", "quiet": "--quiet"}
@@ -39,7 +39,7 @@ async def run_build(context: Context, arguments: Arguments) -> None:
 
 
 async def run_pull(context: Context, arguments: Arguments) -> None:
-    file, _ = read_project(context, _selection(arguments))
+    file, _ = read_project(context, _service_selection(arguments))
     policy, quiet, built = arguments.text("policy"), arguments.flag("quiet"), built_images(file)
     if not arguments.flag("ignore_buildable"):
         await pull_images(
@@ -52,7 +52,7 @@ async def run_pull(context: Context, arguments: Arguments) -> None:
 
 
 async def run_push(context: Context, arguments: Arguments) -> None:
-    file, _ = read_project(context, _selection(arguments))
+    file, _ = read_project(context, _service_selection(arguments))
     images = built_images(file) - local_images(file)
     if not images:
         context.out.show(Note("nothing to push: no service has both build and image"))
@@ -61,7 +61,7 @@ async def run_push(context: Context, arguments: Arguments) -> None:
 
 
 async def run_images(context: Context, arguments: Arguments) -> None:
-    file, _ = read_project(context, _selection(arguments))
+    file, _ = read_project(context, _service_selection(arguments))
     rows = []
     for name, spec in file.services.items():
         image = image_of(spec)
@@ -73,7 +73,7 @@ async def run_images(context: Context, arguments: Arguments) -> None:
     context.out.show(Listing(COLUMNS, rows))
 
 
-def _command(name: str, summary: str, run: Run, *options: Parameter, risk: Risk = Risk.CHANGE) -> Command:
+def _image_command(name: str, summary: str, run: Run, *options: Parameter, risk: Risk = Risk.CHANGE) -> Command:
     return Command(
         name=(name,),
         summary=summary,
@@ -86,7 +86,7 @@ def _command(name: str, summary: str, run: Run, *options: Parameter, risk: Risk 
 
 
 COMMANDS: tuple[Command, ...] = (
-    _command(
+    _image_command(
         "build",
         "Build the images of services",
         run_build,
@@ -98,7 +98,7 @@ COMMANDS: tuple[Command, ...] = (
         attrs.evolve(INCLUDE_DEPS, flags=("--with-dependencies",)),
         QUIET,
     ),
-    _command(
+    _image_command(
         "pull",
         "Pull the images of services",
         run_pull,
@@ -110,7 +110,7 @@ COMMANDS: tuple[Command, ...] = (
         INCLUDE_DEPS,
         QUIET,
     ),
-    _command(
+    _image_command(
         "push",
         "Push the built images of services",
         run_push,
@@ -118,5 +118,7 @@ COMMANDS: tuple[Command, ...] = (
         INCLUDE_DEPS,
         QUIET,
     ),
-    _command("images", "List the images of services", run_images, flag("-q --quiet", "Only show IDs"), risk=Risk.READ),
+    _image_command(
+        "images", "List the images of services", run_images, flag("-q --quiet", "Only show IDs"), risk=Risk.READ
+    ),
 )

@@ -84,7 +84,7 @@ def _read_value(context: Context, arguments: Arguments) -> bytes:
     return value
 
 
-def consistency_of(arguments: Arguments) -> Consistency:
+def requested_consistency(arguments: Arguments) -> Consistency:
     return Consistency.STALE if arguments.flag("stale") else Consistency.LINEARIZABLE
 
 
@@ -95,7 +95,7 @@ def read_verb(arguments: Arguments) -> str:
 async def run_get(context: Context, arguments: Arguments) -> None:
     key = arguments.text("key")
     with context.request_log.track(read_verb(arguments), key) as request:
-        record = await context.cluster.kv.get(key, consistency=consistency_of(arguments))
+        record = await context.cluster.kv.get(key, consistency=requested_consistency(arguments))
         request.value_read = value_text(record)
     if record is None:
         raise CommandFailed(f"no such key: {key}")
@@ -129,7 +129,7 @@ async def run_delete(context: Context, arguments: Arguments) -> None:
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
     prefix = arguments.text("prefix")
-    records = await context.cluster.kv.list(prefix, consistency=consistency_of(arguments))
+    records = await context.cluster.kv.list(prefix, consistency=requested_consistency(arguments))
     rows = [_row(record, context.wall()) for record in sorted(records, key=lambda record: record.id)]
     context.out.show(Listing(KEY_COLUMNS, rows, quiet="key"))
 

@@ -9,8 +9,8 @@ from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.container_state import without_replaced
-from swarmtui.commands.query.convergence import convergence_of
-from swarmtui.commands.query.filters import any_of
+from swarmtui.commands.query.convergence import compute_convergence
+from swarmtui.commands.query.filters import has_filter
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
     FILTER,
@@ -22,7 +22,7 @@ from swarmtui.commands.query.listing_options import (
     given_filters,
     show_tasks,
 )
-from swarmtui.commands.query.service_health import trouble_of
+from swarmtui.commands.query.service_health import diagnose_service
 from swarmtui.commands.query.targets import resolve, tasks_of
 from swarmtui.commands.query.views import Tables, fetch_for_listing
 from swarmtui.commands.waiting.stop_start import report_stopped
@@ -42,8 +42,8 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
         tables = await fetch_tables()
         tasks = list(tables.tasks)
     hidden: set[str] = set()
-    shows_history = arguments.flag("all") or any_of(filters, "desired-state")
-    if not shows_history and any_of(filters, "status"):
+    shows_history = arguments.flag("all") or has_filter(filters, "desired-state")
+    if not shows_history and has_filter(filters, "status"):
         current = {task.id for task in without_replaced(tables.tasks)}
         tasks = [task for task in tasks if task.id in current]
     elif not shows_history:
@@ -67,7 +67,9 @@ def _explain_hidden_services(context: Context, tables: Tables, service_ids: Coll
     for service in tables.services:
         if service.id in service_ids:
             own = by_service[service.id]
-            if trouble := trouble_of(service, own, convergence_of(service, own, tables.nodes), context.wall()):
+            if trouble := diagnose_service(
+                service, own, compute_convergence(service, own, tables.nodes), context.wall()
+            ):
                 context.out.show(Note(str(trouble)))
 
 

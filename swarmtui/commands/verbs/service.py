@@ -38,7 +38,7 @@ from swarmtui.commands.query.listing_options import (
 )
 from swarmtui.commands.query.listings import STALE, service_listing
 from swarmtui.commands.query.pretty import pretty_service
-from swarmtui.commands.query.service_health import find_troubles
+from swarmtui.commands.query.service_health import fetch_troubles
 from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import Kind, find_service
 from swarmtui.commands.query.views import Tables, fetch, fetch_for_listing
@@ -72,7 +72,7 @@ async def show_services(context: Context, arguments: Arguments, tables: Tables, 
     context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.shown(context, arguments)))
     if not arguments.flag("quiet"):
         names = {service.name for service in services}
-        for trouble in await find_troubles(context, tables):
+        for trouble in await fetch_troubles(context, tables):
             if trouble.service in names:
                 context.out.show(Note(str(trouble)))
 

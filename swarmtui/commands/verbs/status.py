@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.quorum_advice import quorum_advice
-from swarmtui.commands.query.service_health import troubles_in
+from swarmtui.commands.query.service_health import diagnose_tables
 from swarmtui.commands.query.status_text import format_status, status_json
-from swarmtui.commands.query.views import Tables, tables_of
+from swarmtui.commands.query.views import Tables, tables_from_records
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.version import FIRST_RELEASE, __version__, rank
 
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 async def run_status(context: Context, arguments: Arguments) -> None:
     status, records, host = await context.cluster.status_with_sources()
     advice = await quorum_advice(context.cluster, status)
-    tables = tables_of(records) if records is not None else Tables(0, False)
-    troubles = troubles_in(tables, host, context.wall())
+    tables = tables_from_records(records) if records is not None else Tables(0, False)
+    troubles = diagnose_tables(tables, host, context.wall())
     waiting = _describe_waiting(tables, context.wall()) if status.quorum.held else ()
     text = format_status(status, advice, troubles, waiting) + _upgrade_note(host)
     context.out.show(Document(status_json(status, troubles), text))

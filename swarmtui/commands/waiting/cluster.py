@@ -25,15 +25,15 @@ from swarmtui.commands.framework.output import Note, ProgressLine
 from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
-from swarmtui.commands.query.convergence import Convergence, convergence_of
+from swarmtui.commands.query.convergence import Convergence, compute_convergence
 from swarmtui.commands.query.port_notes import pending_ports, port_problems
 from swarmtui.commands.query.service_health import (
     Kind,
     Trouble,
+    diagnose_service,
     explain_delay,
     port_troubles,
     rolled_back_since,
-    trouble_of,
     worst_first,
 )
 from swarmtui.commands.query.views import Tables, fetch
@@ -105,7 +105,7 @@ def _service_state(
 ) -> _ServiceState:
     waits_for = next(filter(None, (why_not_running(task, known) for task in tasks)), "")
     return _ServiceState(
-        service, tasks, convergence_of(service, tasks, tables.nodes), waits_for, service.name in one_shots
+        service, tasks, compute_convergence(service, tasks, tables.nodes), waits_for, service.name in one_shots
     )
 
 
@@ -233,7 +233,7 @@ class HealthWait:
         self, states: Sequence[_ServiceState], tables: Tables, report: HostReport
     ) -> tuple[Trouble, ...]:
         now = self._context.wall()
-        found = [trouble_of(one.service, one.tasks, one.convergence, now) for one in states]
+        found = [diagnose_service(one.service, one.tasks, one.convergence, now) for one in states]
         self._exits = {
             one.service.name: {end.task_id: end.at for end in ends_of(one.service, one.tasks)} for one in states
         }
@@ -339,7 +339,7 @@ class HealthWait:
         connections.
         """
         now = self._context.wall()
-        troubles = [trouble_of(one.service, one.tasks, one.convergence, now) for one in others]
+        troubles = [diagnose_service(one.service, one.tasks, one.convergence, now) for one in others]
         coming = [next_run_text(one.service) for one in others if status_of(one.service).next_at]
         for text in [*map(str, filter(None, troubles)), *coming, *port_problems(report)]:
             self._context.out.show(Note(text))

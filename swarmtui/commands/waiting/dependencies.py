@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Progress
-from swarmtui.commands.query.convergence import convergence_of
-from swarmtui.commands.query.service_health import Kind, trouble_of
+from swarmtui.commands.query.convergence import compute_convergence
+from swarmtui.commands.query.service_health import Kind, diagnose_service
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
 from swarmtui.objects.crashing import EXITS_MIN
@@ -90,7 +90,7 @@ def _unmet_dependencies(service: Service, known: RecordLookup) -> list[Service]:
 def _raise_if_failed(services: Iterable[Service], tables: Tables, known: RecordLookup) -> None:
     for service in services:
         own = list(known.tasks(service.id))
-        trouble = trouble_of(service, own, convergence_of(service, own, tables.nodes), known.wall)
+        trouble = diagnose_service(service, own, compute_convergence(service, own, tables.nodes), known.wall)
         if trouble is not None and trouble.kind in _FATAL:
             raise CommandFailed(str(trouble))
 

@@ -14,7 +14,7 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Progress
-from swarmtui.commands.query.convergence import Convergence, convergence_of
+from swarmtui.commands.query.convergence import Convergence, compute_convergence
 from swarmtui.commands.query.port_notes import show_port_problems
 from swarmtui.commands.query.service_health import paused_update_trouble
 from swarmtui.commands.query.views import fetch
@@ -77,7 +77,7 @@ async def wait_for_service(
             return
         only = "" if service.spec.depends_on else service_id
         own = [task for task in tables.tasks if task.service_id == service_id]
-        standing = convergence_of(service, own, tables.nodes)
+        standing = compute_convergence(service, own, tables.nodes)
         outcome.observe(service, own, standing)
         wait.fail_if_tasks_failed(service, own, standing, context.wall())
         done = wait.is_done(service, standing, tables.stale)

@@ -14,7 +14,7 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
@@ -84,7 +84,7 @@ async def start_service(context: Context, service: Service, spec: ServiceSpec) -
 async def start_exited_replicas(context: Context, service: Service) -> bool:
     """Start the replicas that have exited for good and wait until they run. Return False if there are none."""
     tables = await fetch(context, "task", "node", service_id=service.id)
-    if service.is_job or not convergence_of(service, tables.tasks, tables.nodes).ended:
+    if service.is_job or not compute_convergence(service, tables.tasks, tables.nodes).ended:
         return False
     await wait_for_written(context, [await _change(context, service, lambda now: revived(now, tables.tasks))])
     return True
@@ -160,7 +160,7 @@ async def start_lost_services(context: Context, names: Collection[str]) -> set[s
         for one in tables.services
         if one.name in names
         and not (one.stopped or one.schedule)
-        and NODE_WAS_RESTARTED in convergence_of(one, tasks[one.id], tables.nodes).failures
+        and NODE_WAS_RESTARTED in compute_convergence(one, tasks[one.id], tables.nodes).failures
     }
     for group in topological_groups(lost, dependency_graph(one.spec for one in lost.values())):
         for name in group:

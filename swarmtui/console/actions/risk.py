@@ -12,7 +12,7 @@ import attrs
 from swarmtui.commands.framework.command import Command, Risk
 from swarmtui.commands.framework.effects import Effect, View
 from swarmtui.commands.logs.sources import with_stacks_expanded
-from swarmtui.commands.query.target_effects import effect_of
+from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.commands.query.targets import resolve
 from swarmtui.console.keys.commands import Invocation, Target
 from swarmtui.console.model.fold import Model
@@ -55,7 +55,7 @@ def predict(invocation: Invocation, model: Model, picture: Picture) -> Predictio
     command = parsed.command
     if command is None or parsed.help is not None:
         return None
-    return Prediction(command, effect_of(command, command_view(model, picture), parsed.arguments))
+    return Prediction(command, predict_effect(command, command_view(model, picture), parsed.arguments))
 
 
 def resolve_log_targets(words: Sequence[str], model: Model, picture: Picture) -> list[Target]:

@@ -11,7 +11,14 @@ from itertools import chain
 import attrs
 
 from swarmtui.commands.query.headline import Replicas
-from swarmtui.commands.query.service_health import Kind, Standing, Trouble, crash_loop_of, standings_of, troubles_of
+from swarmtui.commands.query.service_health import (
+    Kind,
+    Standing,
+    Trouble,
+    compute_standings,
+    diagnose_services,
+    find_crash_loop,
+)
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.services import (
     Outages,
@@ -59,7 +66,7 @@ class _Entry:
     @cached_property
     def _standing(self) -> Standing:
         assert self.service is not None
-        return standings_of([self.service], self.tasks, self.context.nodes)[0]
+        return compute_standings([self.service], self.tasks, self.context.nodes)[0]
 
     @cached_property
     def _ends(self) -> list[TaskExit]:
@@ -89,7 +96,7 @@ class _Entry:
         return self._checked_row(None, math.inf)
 
     def _checked_row(self, host: HostReport | None, now: float) -> ServiceRow:
-        worst = next(iter(troubles_of([self._standing], host, now)), None)
+        worst = next(iter(diagnose_services([self._standing], host, now)), None)
         return _with_trouble(self._base_row, *self._standing[:2], worst, now)
 
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
@@ -152,7 +159,7 @@ def _with_trouble(
             run = run_of(service, own)
             text = f"{run.error} ({describe_job(service, run)})"
         return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=shorten_error(text), trouble=trouble)
-    if row.wanted and (loop := crash_loop_of(service, own, now)):  # its tasks keep exiting with code 0
+    if row.wanted and (loop := find_crash_loop(service, own, now)):  # its tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
     return row
 

@@ -6,8 +6,8 @@ import attrs
 
 from swarmtui.commands.deploy.apply_file import ended_services
 from swarmtui.commands.framework.slot_progress import SlotMark
-from swarmtui.commands.query.convergence import convergence_of
-from swarmtui.commands.query.service_health import trouble_of
+from swarmtui.commands.query.convergence import compute_convergence
+from swarmtui.commands.query.service_health import diagnose_service
 from swarmtui.commands.query.views import Tables
 from swarmtui.commands.waiting.services import _progress
 from swarmtui.objects.counting import replica_counts
@@ -46,7 +46,7 @@ def task(slot: int, state: TaskState, *, node: str = "id1", desired: TaskState =
 
 
 def test_a_service_has_converged_when_all_slots_run():
-    standing = convergence_of(WEB, [task(1, TaskState.RUNNING), task(2, TaskState.RUNNING)], NODES)
+    standing = compute_convergence(WEB, [task(1, TaskState.RUNNING), task(2, TaskState.RUNNING)], NODES)
     assert standing.is_reached
     assert (standing.running, standing.wanted) == (2, 2)
 
@@ -58,8 +58,8 @@ def test_a_task_on_a_down_node_is_not_counted():
         task(1, TaskState.RUNNING, node="id2"),
         task(2, TaskState.RUNNING, node="id2"),
     ]
-    assert convergence_of(WEB, tasks, down).is_reached
-    assert convergence_of(WEB, tasks, NODES).surplus == 1
+    assert compute_convergence(WEB, tasks, down).is_reached
+    assert compute_convergence(WEB, tasks, NODES).surplus == 1
     assert replica_counts(WEB, tasks[:1], {"id1"}) == (0, 2)
 
 
@@ -67,13 +67,13 @@ def test_a_slot_that_waits_for_a_replacement_has_not_ended_with_an_earlier_task(
     down = [attrs.evolve(NODES[0], status=NodeStatus(NodeState.DOWN)), NODES[1]]
     earlier = task(1, TaskState.SHUTDOWN, node="id2", desired=TaskState.SHUTDOWN, spec_version=10)
     lost = task(1, TaskState.RUNNING, node="id1", spec_version=11)
-    standing = convergence_of(WEB, [earlier, lost, task(2, TaskState.RUNNING, node="id2")], down)
+    standing = compute_convergence(WEB, [earlier, lost, task(2, TaskState.RUNNING, node="id2")], down)
     assert (standing.running, standing.ended, standing.failures) == (1, 0, ())
 
 
 def test_outdated_tasks_do_not_count_as_converged():
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
-    standing = convergence_of(WEB, [task(1, TaskState.RUNNING, spec=old), task(2, TaskState.RUNNING)], NODES)
+    standing = compute_convergence(WEB, [task(1, TaskState.RUNNING, spec=old), task(2, TaskState.RUNNING)], NODES)
     assert standing.running == 1
     assert standing.slots[0].mark is SlotMark.MOVING
     assert not standing.is_settled
@@ -81,7 +81,9 @@ def test_outdated_tasks_do_not_count_as_converged():
 
 def test_a_change_of_constraints_alone_leaves_tasks_current():
     loose = attrs.evolve(TEMPLATE, placement=Placement(("node.role == worker",)))
-    assert convergence_of(WEB, [task(1, TaskState.RUNNING, spec=loose), task(2, TaskState.RUNNING)], NODES).is_reached
+    assert compute_convergence(
+        WEB, [task(1, TaskState.RUNNING, spec=loose), task(2, TaskState.RUNNING)], NODES
+    ).is_reached
 
 
 def test_a_task_that_violates_the_new_constraints_is_outdated():
@@ -89,16 +91,16 @@ def test_a_task_that_violates_the_new_constraints_is_outdated():
     template = attrs.evolve(TEMPLATE, placement=Placement(("node.hostname == n2",)))
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=template))
     before = [task(1, TaskState.RUNNING, node="id1"), task(2, TaskState.RUNNING, node="id2")]
-    standing = convergence_of(service, before, NODES)
+    standing = compute_convergence(service, before, NODES)
     assert (standing.running, standing.outdated, standing.is_reached) == (1, 1, False)
     assert [slot.mark for slot in standing.slots] == [SlotMark.MOVING, SlotMark.RUNNING]
     ended = [ended_task(1, TaskState.COMPLETE, node="id1"), ended_task(2, TaskState.COMPLETE, node="id2")]
-    assert [convergence_of(service, [each], NODES).ended for each in ended] == [0, 1]
+    assert [compute_convergence(service, [each], NODES).ended for each in ended] == [0, 1]
 
 
 def test_an_unplaceable_slot_settles_the_service_with_a_reason():
     pending = task(2, TaskState.PENDING, node="", status=TaskStatus(TaskState.PENDING, error="no suitable node (x)"))
-    standing = convergence_of(WEB, [task(1, TaskState.RUNNING), pending], NODES)
+    standing = compute_convergence(WEB, [task(1, TaskState.RUNNING), pending], NODES)
     assert not standing.is_reached
     assert standing.is_settled
     assert standing.stuck == ("no suitable node (x)",)
@@ -110,10 +112,10 @@ def test_an_update_blocked_by_an_unplaceable_slot_is_settled():
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     pending = task(1, TaskState.PENDING, node="", status=TaskStatus(TaskState.PENDING, error="no suitable node (x)"))
     behind = task(2, TaskState.RUNNING, spec=old)
-    standing = convergence_of(WEB, [pending, behind], NODES)
+    standing = compute_convergence(WEB, [pending, behind], NODES)
     assert (standing.running, standing.unplaceable, standing.outdated) == (0, 1, 1)
     assert standing.is_settled
-    assert not convergence_of(WEB, [task(1, TaskState.PREPARING), behind], NODES).is_settled
+    assert not compute_convergence(WEB, [task(1, TaskState.PREPARING), behind], NODES).is_settled
 
 
 def test_new_and_restarting_slots_are_marked_waiting_and_moving():
@@ -121,21 +123,21 @@ def test_new_and_restarting_slots_are_marked_waiting_and_moving():
         task(1, TaskState.NEW, node=""),
         task(2, TaskState.FAILED, status=TaskStatus(TaskState.FAILED, error="task: non-zero exit (1)")),
     ]
-    standing = convergence_of(WEB, tasks, NODES)
+    standing = compute_convergence(WEB, tasks, NODES)
     assert [slot.mark for slot in standing.slots] == [SlotMark.WAITING, SlotMark.MOVING]
     assert standing.slots[1].text == "failed: task: non-zero exit (1)"
 
 
 def test_a_global_service_has_one_slot_per_node():
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=GlobalMode()))
-    standing = convergence_of(service, [task(0, TaskState.RUNNING), task(0, TaskState.READY, node="id2")], NODES)
+    standing = compute_convergence(service, [task(0, TaskState.RUNNING), task(0, TaskState.READY, node="id2")], NODES)
     assert [slot.name for slot in standing.slots] == ["n1", "n2"]
     assert (standing.running, standing.wanted) == (1, 2)
 
 
 def test_zero_replicas_converge_at_once():
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(0)))
-    assert convergence_of(service, [], NODES).is_reached
+    assert compute_convergence(service, [], NODES).is_reached
 
 
 ONCE = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(2)))
@@ -147,7 +149,7 @@ def ended_task(slot: int, state: TaskState, error: str = "", **changes) -> Task:
 
 
 def test_a_completed_task_that_is_not_restarted_settles_the_service():
-    standing = convergence_of(ONCE, [ended_task(1, TaskState.COMPLETE), task(2, TaskState.RUNNING)], NODES)
+    standing = compute_convergence(ONCE, [ended_task(1, TaskState.COMPLETE), task(2, TaskState.RUNNING)], NODES)
     assert not standing.is_reached
     assert standing.is_settled
     assert standing.is_over
@@ -157,7 +159,7 @@ def test_a_completed_task_that_is_not_restarted_settles_the_service():
 
 def test_tasks_that_failed_for_good_report_their_error():
     failed = [ended_task(slot, TaskState.FAILED, "task: non-zero exit (3): no such table") for slot in (1, 2)]
-    standing = convergence_of(ONCE, failed, NODES)
+    standing = compute_convergence(ONCE, failed, NODES)
     assert standing.is_over
     assert standing.what_failed == (
         "2 of 2 tasks failed and will not be restarted: task: non-zero exit (3): no such table"
@@ -167,13 +169,15 @@ def test_tasks_that_failed_for_good_report_their_error():
 
 def test_a_completed_task_stays_completed_when_its_node_goes_down():
     down = [attrs.evolve(NODES[0], status=NodeStatus(NodeState.DOWN)), NODES[1]]
-    assert convergence_of(ONCE, [ended_task(1, TaskState.COMPLETE), ended_task(2, TaskState.COMPLETE)], down).is_over
+    assert compute_convergence(
+        ONCE, [ended_task(1, TaskState.COMPLETE), ended_task(2, TaskState.COMPLETE)], down
+    ).is_over
 
 
 def test_an_outdated_or_removed_task_does_not_count_as_ended():
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     leaving = task(2, TaskState.FAILED, desired=TaskState.REMOVE)
-    standing = convergence_of(ONCE, [ended_task(1, TaskState.COMPLETE, spec=old), leaving], NODES)
+    standing = compute_convergence(ONCE, [ended_task(1, TaskState.COMPLETE, spec=old), leaving], NODES)
     assert standing.ended == 0
     assert not standing.is_settled
 
@@ -183,7 +187,7 @@ def test_the_newest_task_is_chosen_by_log_index_not_by_time():
     old = ended_task(1, TaskState.FAILED, "old", created_at=5_000.0, spec_version=11)
     new = ended_task(1, TaskState.COMPLETE, created_at=1_400.0, spec_version=12)
     assert (
-        convergence_of(
+        compute_convergence(
             attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(1))), [old, new], NODES
         ).failures
         == ()
@@ -192,14 +196,14 @@ def test_the_newest_task_is_chosen_by_log_index_not_by_time():
 
 def test_a_failed_task_with_a_replacement_does_not_count_as_ended():
     waiting = task(1, TaskState.ASSIGNED, desired=TaskState.READY, spec_version=2)
-    standing = convergence_of(ONCE, [ended_task(1, TaskState.FAILED), waiting], NODES)
+    standing = compute_convergence(ONCE, [ended_task(1, TaskState.FAILED), waiting], NODES)
     assert standing.ended == 0
 
 
 def test_update_progress_shows_how_many_tasks_are_serving():
     """ "0 of 2 ready" would look like an outage."""
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
-    standing = convergence_of(WEB, [task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2)], NODES)
+    standing = compute_convergence(WEB, [task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2)], NODES)
     progress = _progress(WEB, standing, done=False, reached=False, stale=False, waits="")
     assert (progress.running, progress.wanted, progress.word, progress.text) == (0, 2, "updated", "2 serving")
 
@@ -207,7 +211,7 @@ def test_update_progress_shows_how_many_tasks_are_serving():
 def test_an_old_task_serves_while_its_successor_finds_no_node():
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     new = task(1, TaskState.PENDING, node="", status=TaskStatus(TaskState.PENDING, error="no suitable node"))
-    standing = convergence_of(WEB, [new, *(task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2))], NODES)
+    standing = compute_convergence(WEB, [new, *(task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2))], NODES)
     assert (standing.serving, standing.is_settled) == (2, True)
 
 
@@ -219,9 +223,11 @@ def test_a_task_that_is_never_restarted_has_failed_with_its_node():
     successor = task(1, TaskState.RUNNING, node="id2", spec=once)
     for node, state, why in ((down, TaskState.RUNNING, "n1 is down"), (drained, TaskState.SHUTDOWN, "n1 is drained")):
         lost = task(1, state, desired=TaskState.SHUTDOWN, spec=once)
-        assert convergence_of(web, [lost], [node]).failures == (why,)
-        assert trouble_of(web, [lost], convergence_of(web, [lost], [node]), 0).see.endswith("swarmtui start web")
-        assert convergence_of(web, [lost, successor], [node, NODES[1]]).failures == ()
+        assert compute_convergence(web, [lost], [node]).failures == (why,)
+        assert diagnose_service(web, [lost], compute_convergence(web, [lost], [node]), 0).see.endswith(
+            "swarmtui start web"
+        )
+        assert compute_convergence(web, [lost, successor], [node, NODES[1]]).failures == ()
 
 
 def test_up_restarts_a_service_with_a_task_that_failed_for_good():
@@ -245,7 +251,7 @@ def test_a_global_service_has_not_failed_on_a_node_where_it_is_not_to_run():
         "removed": [],
     }
     for case, other in others.items():
-        standing = convergence_of(service, tasks, [NODES[0], *other])
+        standing = compute_convergence(service, tasks, [NODES[0], *other])
         assert (standing.is_reached, standing.wanted, standing.what_failed) == (True, 1, ""), case
 
 
@@ -254,8 +260,8 @@ def test_a_global_task_that_waits_for_its_own_node_is_not_stuck():
     agent = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=GlobalMode()))
     waiting = task(0, TaskState.PENDING, status=TaskStatus(TaskState.PENDING, error="no suitable node"))
     stopping = attrs.evolve(NODES[0], status=NodeStatus(NodeState.DISCONNECTED))
-    assert convergence_of(agent, [waiting], [stopping]).stuck == ()
-    assert convergence_of(agent, [waiting], NODES).stuck == ("no suitable node",)
+    assert compute_convergence(agent, [waiting], [stopping]).stuck == ()
+    assert compute_convergence(agent, [waiting], NODES).stuck == ("no suitable node",)
 
 
 def test_a_task_that_is_still_starting_must_stop_before_a_scale_down_is_over():
@@ -264,7 +270,7 @@ def test_a_task_that_is_still_starting_must_stop_before_a_scale_down_is_over():
         task(2, TaskState.RUNNING),
         task(3, TaskState.STARTING, desired=TaskState.REMOVE),
     ]
-    assert not convergence_of(WEB, tasks, NODES).is_reached
+    assert not compute_convergence(WEB, tasks, NODES).is_reached
 
 
 def crashed(slot: int, **changes) -> Task:
@@ -274,12 +280,14 @@ def crashed(slot: int, **changes) -> Task:
 
 def test_failed_tasks_of_removed_slots_are_no_trouble():
     tasks = [task(1, TaskState.RUNNING), task(2, TaskState.RUNNING), crashed(3), crashed(4), crashed(5)]
-    standing = convergence_of(WEB, tasks, NODES)
-    assert (standing.is_reached, len(standing.slots), trouble_of(WEB, tasks, standing, 101.0)) == (True, 2, None)
+    standing = compute_convergence(WEB, tasks, NODES)
+    assert (standing.is_reached, len(standing.slots), diagnose_service(WEB, tasks, standing, 101.0)) == (True, 2, None)
 
 
 def test_a_removed_slot_has_not_failed_before_a_scale_up_fills_it():
-    standing = convergence_of(attrs.evolve(WEB, version=8), [task(1, TaskState.RUNNING), crashed(2, version=7)], NODES)
+    standing = compute_convergence(
+        attrs.evolve(WEB, version=8), [task(1, TaskState.RUNNING), crashed(2, version=7)], NODES
+    )
     assert (standing.is_settled, standing.failures) == (False, ())
 
 
@@ -287,4 +295,6 @@ def test_failures_are_reported_only_for_as_many_slots_as_are_missing():
     template = attrs.evolve(TEMPLATE, restart_policy=RestartPolicy(max_attempts=1))
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=template))
     ended = [crashed(slot, spec=template, spec_version=created) for slot, created in ((2, 9), (3, 5))]
-    assert convergence_of(service, [task(1, TaskState.RUNNING, spec=template), *ended], NODES).failures == ("slot 2",)
+    assert compute_convergence(service, [task(1, TaskState.RUNNING, spec=template), *ended], NODES).failures == (
+        "slot 2",
+    )

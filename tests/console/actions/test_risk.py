@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.framework.effects import Effect, Ending, View
-from swarmtui.commands.query.target_effects import effect_of
+from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create
@@ -53,7 +53,7 @@ async def view(tmp_path: Path) -> View:
 async def test_ending_the_last_task_of_a_service_is_predicted(view: View, line: str, endings) -> None:
     parsed = parse(split_line(line))
     assert parsed.command is not None
-    effect: Effect = effect_of(parsed.command, view, parsed.arguments)
+    effect: Effect = predict_effect(parsed.command, view, parsed.arguments)
     assert effect.endings == endings
     assert effect.needs_confirmation == bool(endings)
     assert ("until it is replaced" in effect.text) == any(ending.comes_back for ending in endings)
@@ -62,4 +62,4 @@ async def test_ending_the_last_task_of_a_service_is_predicted(view: View, line: 
 async def test_an_unknown_target_does_not_hide_a_quorum_loss(view: View) -> None:
     parsed = parse(split_line("kill n1 n2 nobody n3"))
     assert parsed.command is not None
-    assert effect_of(parsed.command, view, parsed.arguments).loses_quorum
+    assert predict_effect(parsed.command, view, parsed.arguments).loses_quorum

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import Dependency, UpdateConfig, with_tasks_anew
@@ -63,7 +63,7 @@ def test_a_permanently_failed_slot_blocks_the_restart_and_ends_the_wait(cluster:
     updated(cluster, restart=NEVER_RESTART)
     cluster.programs["web new"] = CRASHES
     change_service(cluster, restarted, 20.0)
-    standing = convergence_of(web(cluster), cluster.tasks(), cluster.store.all(Node))
+    standing = compute_convergence(web(cluster), cluster.tasks(), cluster.store.all(Node))
     assert (standing.outdated, len(standing.failures), standing.is_over) == (2, 1, True)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import attrs
 import pytest
 
-from swarmtui.commands.query.convergence import convergence_of
+from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY
 from swarmtui.objects.operations import Advance, Update
 from swarmtui.objects.quantities import SECOND_NS
@@ -175,7 +175,7 @@ def test_old_tasks_count_as_serving_at_every_step_of_a_failing_start_first_updat
     for _ in range(30):
         cluster.now += 0.1
         while cluster.round():
-            assert convergence_of(web(cluster), cluster.tasks(), cluster.store.all(Node)).serving == 3
+            assert compute_convergence(web(cluster), cluster.tasks(), cluster.store.all(Node)).serving == 3
 
 
 def test_a_task_lost_for_good_while_starting_does_not_hold_up_the_other_slots(cluster: MiniCluster) -> None:
