@@ -191,9 +191,13 @@ class Attachments:
         if running.input < 0:
             return
         running.pending_input = (running.pending_input + data)[:INPUT_BYTES_MAX]
-        with contextlib.suppress(BlockingIOError, BrokenPipeError):
+        try:
             while running.pending_input:
                 running.pending_input = running.pending_input[os.write(running.input, running.pending_input) :]
+        except BlockingIOError:
+            pass
+        except BrokenPipeError:  # The task has closed its stdin, so the descriptor would poll as ready forever.
+            running.pending_input = b""
         if running.pending_input and running.input not in self._inputs:
             self._inputs[running.input] = running
             self._poll.register(running.input, select.POLLOUT)

@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
+import psutil
 import pytest
 import trio
 
@@ -120,3 +121,17 @@ async def test_an_attach_socket_is_single_use_and_bad_frames_are_harmless(link: 
     with pytest.raises(LauncherRefused, match="is not running"):
         await link.enter("other", attach=False)
     assert link.running == {"t"}
+
+
+async def test_input_for_a_task_that_closed_stdin_does_not_keep_the_launcher_busy(
+    link: LauncherLink, tmp_path: Path
+) -> None:
+    await start(link, tmp_path, "import os, time; input(); os.close(0); print('closed'); time.sleep(600)", "pipe")
+    async with visit(link) as attachment:
+        await attachment.say(type="\n")
+        await attachment.until("closed")
+        await attachment.say(type="unread")
+        launcher = psutil.Process(link.pid)
+        before_s = sum(launcher.cpu_times()[:2])
+        await trio.sleep(0.5)
+        assert sum(launcher.cpu_times()[:2]) - before_s < 0.04
