@@ -5,25 +5,24 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Callable, Iterator
 
 import pytest
-import trio
 
-from swarmtui.agent.launcher.client import LauncherLink, start_launcher
-from tests.agent.helpers import Herd, VictimNode
-
-
-@pytest.fixture
-def herd() -> Iterator[Herd]:
-    herd = Herd()
-    yield herd
-    herd.kill()
+from swarmtui.agent.launcher.client import LauncherLink
+from tests.agent.helpers import NodeProcess, Sleepers, running_launcher
 
 
 @pytest.fixture
-def victim() -> Iterator[Callable[..., VictimNode]]:
-    nodes: list[VictimNode] = []
+def sleepers() -> Iterator[Sleepers]:
+    sleepers = Sleepers()
+    yield sleepers
+    sleepers.kill()
 
-    def start(cluster_id: str, *programs: str) -> VictimNode:
-        nodes.append(VictimNode(cluster_id, programs))
+
+@pytest.fixture
+def start_node() -> Iterator[Callable[..., NodeProcess]]:
+    nodes: list[NodeProcess] = []
+
+    def start(cluster_id: str, *programs: str) -> NodeProcess:
+        nodes.append(NodeProcess(cluster_id, programs))
         return nodes[-1]
 
     yield start
@@ -33,11 +32,5 @@ def victim() -> Iterator[Callable[..., VictimNode]]:
 
 @pytest.fixture
 async def link() -> AsyncIterator[LauncherLink]:
-    async def nothing() -> None:
-        return
-
-    link = start_launcher("test")
-    async with trio.open_nursery() as nursery:
-        await nursery.start(link.run, nothing)
+    async with running_launcher() as link:
         yield link
-        nursery.cancel_scope.cancel()

@@ -9,7 +9,7 @@ import attrs
 import trio
 
 from swarmtui.agent.session import SessionLost
-from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskRejected, ignore_progress
+from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, ignore_progress
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.dispatch import Assignment, DispatchMessage, Register, Registered, ReportReceived, StatusReport
 from swarmtui.objects.health import enabled_health_check
@@ -28,7 +28,7 @@ def make_task(
     return Task(id=id, status=TaskStatus(state), desired_state=desired, **fields)
 
 
-class Stories:
+class EventLog:
     """Collects the emitted events."""
 
     def __init__(self) -> None:
@@ -48,7 +48,7 @@ class FakeWorkload:
         self.check = enabled_health_check(task.spec.container_spec)
         self.container, self.image_id = ("", ""), ""
         self.volumes = executor.volumes
-        self.acts: list[str] = []
+        self.actions: list[str] = []
         self.released = False
         self._executor = executor
         self._ended = trio.Event()
@@ -59,28 +59,28 @@ class FakeWorkload:
         self._ended.set()
 
     async def start(self) -> int:
-        self.acts.append("start")
+        self.actions.append("start")
         if self._executor.start_error is not None:
             raise self._executor.start_error
         return 4242
 
     async def probe(self) -> str:
         await trio.lowlevel.checkpoint()
-        self.acts.append("probe")
-        return self._executor.sick
+        self.actions.append("probe")
+        return self._executor.probe_failure
 
     async def wait(self) -> Exit:
         await self._ended.wait()
         return self._exit
 
     async def stop(self) -> None:
-        self.acts.append("stop")
-        if not self._executor.stubborn:
+        self.actions.append("stop")
+        if not self._executor.ignores_stop:
             self.end(Exit(143))
         await self._ended.wait()
 
     async def apply_action(self, action: TaskAction) -> None:
-        self.acts.append(action.value)
+        self.actions.append(action.value)
         if action is TaskAction.KILL:
             self.end(Exit(137))
 
@@ -94,8 +94,8 @@ class FakeExecutor:
         self.removed: list[str] = []
         self.prepare_error: Exception | None = None
         self.start_error: Exception | None = None
-        self.stubborn = False
-        self.sick = ""
+        self.ignores_stop = False
+        self.probe_failure = ""
         self.notes: tuple[str, ...] = ()
         self.volumes: tuple[WritableVolume, ...] = ()
         self.gate: trio.Event | None = None
@@ -114,10 +114,6 @@ class FakeExecutor:
 
     async def remove(self, task_id: str) -> None:
         self.removed.append(task_id)
-
-
-def rejected(text: str) -> TaskRejected:
-    return TaskRejected(text)
 
 
 class FakeSession:
@@ -154,23 +150,23 @@ class FakeSession:
         self._from_agent_send.close()
 
     # The dispatcher's side.
-    def say(self, message: DispatchMessage) -> None:
+    def deliver(self, message: DispatchMessage) -> None:
         self._to_agent_send.send_nowait(message)
 
-    def break_off(self) -> None:
+    def disconnect(self) -> None:
         self._to_agent_send.close()
 
     async def accept(self, term: int = 1, heartbeat_s: float = 0.1, node_timeout_s: float = 0.5) -> Register:
         register = await self.sent.receive()
         assert isinstance(register, Register)
         self.name = register.session
-        self.say(Registered(register.session, term, heartbeat_s, node_timeout_s))
+        self.deliver(Registered(register.session, term, heartbeat_s, node_timeout_s))
         return register
 
-    async def order(
+    async def assign(
         self, *tasks: Task, term: int = 1, index: int = 1, complete: bool = False, removed: tuple[str, ...] = ()
     ) -> None:
-        self.say(Assignment(self.name, term, index, complete, tasks, removed, {"web": "127.0.0.1:8080"}))
+        self.deliver(Assignment(self.name, term, index, complete, tasks, removed, {"web": "127.0.0.1:8080"}))
 
     async def receive(self) -> DispatchMessage:
         message = await self.sent.receive()
@@ -178,7 +174,7 @@ class FakeSession:
         if isinstance(message, StatusReport):
             self.statuses.update(dict(message.statuses))
             if self.acknowledging:
-                self.say(ReportReceived(self.name, message.serial))
+                self.deliver(ReportReceived(self.name, message.serial))
         return message
 
     async def until_state(self, task_id: str, state: TaskState) -> TaskStatus:

@@ -7,12 +7,14 @@ import secrets
 import subprocess
 import sys
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 
 import psutil
 import trio
+
+from swarmtui.agent.launcher.client import LauncherLink, start_launcher
 
 ROOT = Path(__file__).parents[2]
 WAIT_LIMIT_S = 15.0
@@ -34,7 +36,18 @@ async def until(condition: Callable[[], object], what: str, limit_s: float = WAI
     raise AssertionError(f"after {limit_s} s still not: {what}")
 
 
-class Herd:
+@asynccontextmanager
+async def running_launcher(
+    on_lost: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint,
+) -> AsyncIterator[LauncherLink]:
+    link = start_launcher("test")
+    async with trio.open_nursery() as nursery:
+        await nursery.start(link.run, on_lost)
+        yield link
+        nursery.cancel_scope.cancel()
+
+
+class Sleepers:
     """All processes that have `token` among their arguments, whatever their parent or session."""
 
     def __init__(self) -> None:
@@ -81,15 +94,15 @@ trio.run(main)
 """
 
 
-class VictimNode:
+class NodeProcess:
     """A process that runs tasks through a launcher, as a node does, for a test to kill."""
 
     def __init__(self, cluster_id: str, programs: tuple[str, ...]) -> None:
         command = [sys.executable, "-c", NODE, str(ROOT), cluster_id, *programs]
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
         assert self.process.stdout is not None
-        said = json.loads(self.process.stdout.readline())
-        self.pid, self.launcher = int(said["node"]), int(said["launcher"])
+        output = json.loads(self.process.stdout.readline())
+        self.pid, self.launcher = int(output["node"]), int(output["launcher"])
         self._launcher = psutil.Process(self.launcher)
 
     def end(self) -> None:

@@ -13,27 +13,27 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
 from tests.agent.fakes import make_task
-from tests.agent.test_health import SICK, Watched
+from tests.agent.test_health import FAILURE, RunnerHarness
 
 
 @pytest.mark.parametrize("reason", ["shutdown", "remove", "stop", "unhealthy"])
 async def test_every_stop_waits_for_the_drain(autojump_clock, reason: str) -> None:
     async def drain(task: Task) -> None:
         await trio.sleep(1)
-        watched.executor.workloads["t1"].acts.append("drained")
+        harness.executor.workloads["t1"].actions.append("drained")
 
-    watched = Watched(drain=drain)
+    harness = RunnerHarness(drain=drain)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watched.runner.run)
+        nursery.start_soon(harness.runner.run)
         await trio.sleep(1)
         if reason == "stop":
-            await watched.runner.apply_action(TaskAction.STOP)
+            await harness.runner.apply_action(TaskAction.STOP)
         elif reason == "unhealthy":
-            watched.executor.sick = SICK
+            harness.executor.probe_failure = FAILURE
         else:
-            watched.runner.set_desired_state(TaskState[reason.upper()])
+            harness.runner.set_desired_state(TaskState[reason.upper()])
     assert [
-        apply_action for apply_action in watched.executor.workloads["t1"].acts if apply_action in ("drained", "stop")
+        apply_action for apply_action in harness.executor.workloads["t1"].actions if apply_action in ("drained", "stop")
     ] == ["drained", "stop"]
 
 
@@ -41,14 +41,14 @@ async def test_a_kill_ends_the_drain(autojump_clock) -> None:
     async def drain(task: Task) -> None:
         await trio.sleep(10)
 
-    watched = Watched(drain=drain)
+    harness = RunnerHarness(drain=drain)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watched.runner.run)
+        nursery.start_soon(harness.runner.run)
         await trio.sleep(1)
-        watched.runner.set_desired_state(TaskState.SHUTDOWN)
+        harness.runner.set_desired_state(TaskState.SHUTDOWN)
         await trio.sleep(0.5)
-        await watched.runner.apply_action(TaskAction.KILL)
-    assert (watched.state, trio.current_time()) == (TaskState.SHUTDOWN, 1.5)
+        await harness.runner.apply_action(TaskAction.KILL)
+    assert (harness.state, trio.current_time()) == (TaskState.SHUTDOWN, 1.5)
 
 
 async def test_draining_returns_at_once_without_a_host(autojump_clock, tmp_path: Path) -> None:

@@ -23,11 +23,11 @@ from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, RestartPolicy, TaskSpec
 from swarmtui.objects.states import RestartCondition, TaskState
 from tests.agent.fakes import FakeExecutor, make_task
-from tests.agent.helpers import Herd, until
+from tests.agent.helpers import Sleepers, until
 from tests.agent.processes.test_executor import executor, shell
 
 PACE = HealthTiming(interval_s=10, timeout_s=5, retries=3, start_period_s=0, start_interval_s=1)
-SICK = "nothing listens"
+FAILURE = "nothing listens"
 
 
 def feed(health: TaskHealth, now: float, failure: str, took_s: float = 0.0) -> HealthState:
@@ -39,37 +39,38 @@ def feed(health: TaskHealth, now: float, failure: str, took_s: float = 0.0) -> H
 
 
 def test_probes_of_a_starting_task_back_off_to_the_start_interval() -> None:
-    health, looks = TaskHealth(PACE, 0.0), []
-    while len(looks) < 6:
-        looks.append(round(health.next_probe_at, 1))
-        feed(health, health.next_probe_at, SICK)
-    assert looks == [0.0, 0.1, 0.3, 0.7, 1.5, 2.5]
+    health, probe_times = TaskHealth(PACE, 0.0), []
+    while len(probe_times) < 6:
+        probe_times.append(round(health.next_probe_at, 1))
+        feed(health, health.next_probe_at, FAILURE)
+    assert probe_times == [0.0, 0.1, 0.3, 0.7, 1.5, 2.5]
 
 
 def test_a_task_has_the_start_period_plus_its_retries_to_become_healthy() -> None:
     health = TaskHealth(attrs.evolve(PACE, start_period_s=60), 0.0)
-    assert feed(health, 89.0, SICK) is HealthState.STARTING  # 60 s plus three intervals
-    assert feed(health, 90.0, SICK) is HealthState.UNHEALTHY
-    assert health.failure == SICK
+    assert feed(health, 89.0, FAILURE) is HealthState.STARTING  # 60 s plus three intervals
+    assert feed(health, 90.0, FAILURE) is HealthState.UNHEALTHY
+    assert health.failure == FAILURE
 
 
 def test_only_consecutive_failures_make_a_task_unhealthy() -> None:
     health = TaskHealth(PACE, 0.0)
     assert feed(health, 1.0, "") is HealthState.HEALTHY
     assert [
-        feed(health, now, failure) for now, failure in ((11, SICK), (21, SICK), (31, ""), (41, SICK), (51, SICK))
+        feed(health, now, failure)
+        for now, failure in ((11, FAILURE), (21, FAILURE), (31, ""), (41, FAILURE), (51, FAILURE))
     ] == [HealthState.HEALTHY] * 5
     assert health.next_probe_at == 61
-    assert feed(health, 61, SICK) is HealthState.UNHEALTHY
+    assert feed(health, 61, FAILURE) is HealthState.UNHEALTHY
 
 
 def test_a_probe_that_spans_a_suspend_is_ignored() -> None:
     """The machine was suspended, or the node was paused."""
     health = TaskHealth(attrs.evolve(PACE, retries=1), 0.0)
-    assert feed(health, 3600.0, SICK, took_s=3600.0) is HealthState.STARTING
+    assert feed(health, 3600.0, FAILURE, took_s=3600.0) is HealthState.STARTING
     assert feed(health, 3601.0, "") is HealthState.HEALTHY
-    assert feed(health, 7200.0, SICK, took_s=3500.0) is HealthState.HEALTHY
-    assert feed(health, 7200.0, SICK) is HealthState.UNHEALTHY
+    assert feed(health, 7200.0, FAILURE, took_s=3500.0) is HealthState.HEALTHY
+    assert feed(health, 7200.0, FAILURE) is HealthState.UNHEALTHY
 
 
 def test_unset_timings_get_their_defaults() -> None:
@@ -81,7 +82,7 @@ def test_unset_timings_get_their_defaults() -> None:
 # ---- the runner ----
 
 
-class Watched:
+class RunnerHarness:
     """A task runner with a fake workload, and the statuses that it reported."""
 
     def __init__(self, drain: Any = None, **health: Any) -> None:
@@ -108,123 +109,123 @@ class Watched:
 
     @property
     def probes(self) -> int:
-        return self.executor.workloads["t1"].acts.count("probe")
+        return self.executor.workloads["t1"].actions.count("probe")
 
 
 async def test_a_task_is_starting_until_it_is_healthy(autojump_clock: trio.testing.MockClock) -> None:
-    watched = Watched()
-    watched.executor.sick = SICK
+    harness = RunnerHarness()
+    harness.executor.probe_failure = FAILURE
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watched.runner.run)
+        nursery.start_soon(harness.runner.run)
         await trio.sleep(3)
-        assert (watched.state, watched.reports[-1].pid) == (TaskState.STARTING, 4242)
-        watched.executor.sick = ""
+        assert (harness.state, harness.reports[-1].pid) == (TaskState.STARTING, 4242)
+        harness.executor.probe_failure = ""
         await trio.sleep(2)
-        assert (watched.state, watched.reports[-1].message) == (TaskState.RUNNING, "is healthy")
-        watched.runner.set_desired_state(TaskState.SHUTDOWN)
-    assert watched.state is TaskState.SHUTDOWN
+        assert (harness.state, harness.reports[-1].message) == (TaskState.RUNNING, "is healthy")
+        harness.runner.set_desired_state(TaskState.SHUTDOWN)
+    assert harness.state is TaskState.SHUTDOWN
 
 
 async def test_a_task_that_becomes_unhealthy_is_stopped_and_fails(autojump_clock: trio.testing.MockClock) -> None:
-    watched = Watched(interval_ns=1_000_000_000, retries=2)
+    harness = RunnerHarness(interval_ns=1_000_000_000, retries=2)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watched.runner.run)
+        nursery.start_soon(harness.runner.run)
         await trio.sleep(0.5)
-        assert watched.state is TaskState.RUNNING
-        watched.executor.sick = SICK
-    assert watched.executor.workloads["t1"].acts[-1] == "stop"
-    assert (watched.state, watched.reports[-1].error) == (TaskState.FAILED, "unhealthy: nothing listens")
-    assert watched.reports[-1].healthy_s == 0.0  # Only the first probe passed.
+        assert harness.state is TaskState.RUNNING
+        harness.executor.probe_failure = FAILURE
+    assert harness.executor.workloads["t1"].actions[-1] == "stop"
+    assert (harness.state, harness.reports[-1].error) == (TaskState.FAILED, "unhealthy: nothing listens")
+    assert harness.reports[-1].healthy_s == 0.0  # Only the first probe passed.
 
 
 async def test_how_long_a_task_had_been_healthy_is_known_when_it_ends(autojump_clock: trio.testing.MockClock) -> None:
-    watched = Watched()
-    plain = attrs.evolve(watched.task, spec=TaskSpec())
-    watched.runner = TaskRunner(
-        plain, watched.executor, dict, lambda _, status: watched.reports.append(status), watched._persist, print
+    harness = RunnerHarness()
+    plain = attrs.evolve(harness.task, spec=TaskSpec())
+    harness.runner = TaskRunner(
+        plain, harness.executor, dict, lambda _, status: harness.reports.append(status), harness._persist, print
     )
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watched.runner.run)
+        nursery.start_soon(harness.runner.run)
         await trio.sleep(5)
-        watched.executor.workloads["t1"].end(Exit(1))
-    assert watched.reports[-1].healthy_s == 4.0  # The first second does not count.
+        harness.executor.workloads["t1"].end(Exit(1))
+    assert harness.reports[-1].healthy_s == 4.0  # The first second does not count.
 
 
 async def test_an_unhealthy_task_without_a_restart_policy_keeps_running(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
     """Otherwise a brief failure would end a task without a restart policy for good."""
-    watched = Watched(interval_ns=1_000_000_000, retries=2)
-    never = attrs.evolve(watched.task.spec, restart_policy=RestartPolicy(RestartCondition.NONE))
-    watched.runner.task = attrs.evolve(watched.task, spec=never)
+    harness = RunnerHarness(interval_ns=1_000_000_000, retries=2)
+    never = attrs.evolve(harness.task.spec, restart_policy=RestartPolicy(RestartCondition.NONE))
+    harness.runner.task = attrs.evolve(harness.task, spec=never)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watched.runner.run)
+        nursery.start_soon(harness.runner.run)
         await trio.sleep(0.5)
-        watched.executor.sick = SICK
+        harness.executor.probe_failure = FAILURE
         await trio.sleep(10)
-        assert (watched.state, watched.reports[-1].error) == (TaskState.RUNNING, "unhealthy: nothing listens")
-        watched.executor.sick = ""
+        assert (harness.state, harness.reports[-1].error) == (TaskState.RUNNING, "unhealthy: nothing listens")
+        harness.executor.probe_failure = ""
         await trio.sleep(2)
-        assert (watched.state, watched.reports[-1].error) == (TaskState.RUNNING, "")
-        assert len([status for status in watched.reports if status.state is TaskState.RUNNING]) == 3
-        watched.runner.set_desired_state(TaskState.SHUTDOWN)
+        assert (harness.state, harness.reports[-1].error) == (TaskState.RUNNING, "")
+        assert len([status for status in harness.reports if status.state is TaskState.RUNNING]) == 3
+        harness.runner.set_desired_state(TaskState.SHUTDOWN)
 
 
-@pytest.mark.parametrize(("sick", "error"), [(SICK, "unhealthy: nothing listens"), ("", "")])
+@pytest.mark.parametrize(("probe_failure", "error"), [(FAILURE, "unhealthy: nothing listens"), ("", "")])
 async def test_a_stopped_task_keeps_its_health_check_error(
-    autojump_clock: trio.testing.MockClock, sick: str, error: str
+    autojump_clock: trio.testing.MockClock, probe_failure: str, error: str
 ) -> None:
     """After a rollback, `service ps` has to show which task failed."""
-    watched = Watched(interval_ns=1_000_000_000, retries=2)
-    never = attrs.evolve(watched.task.spec, restart_policy=RestartPolicy(RestartCondition.NONE))
-    watched.runner.task = attrs.evolve(watched.task, spec=never)
+    harness = RunnerHarness(interval_ns=1_000_000_000, retries=2)
+    never = attrs.evolve(harness.task.spec, restart_policy=RestartPolicy(RestartCondition.NONE))
+    harness.runner.task = attrs.evolve(harness.task, spec=never)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watched.runner.run)
+        nursery.start_soon(harness.runner.run)
         await trio.sleep(0.5)
-        watched.executor.sick = sick
+        harness.executor.probe_failure = probe_failure
         await trio.sleep(10)
-        watched.runner.set_desired_state(TaskState.SHUTDOWN)
-    assert (watched.state, watched.reports[-1].error) == (TaskState.SHUTDOWN, error)
+        harness.runner.set_desired_state(TaskState.SHUTDOWN)
+    assert (harness.state, harness.reports[-1].error) == (TaskState.SHUTDOWN, error)
 
 
 async def test_an_unhealthy_task_keeps_running_without_a_leader(autojump_clock: trio.testing.MockClock) -> None:
     """Without a leader, the task would not be replaced."""
-    watched = Watched(interval_ns=1_000_000_000, retries=2)
+    harness = RunnerHarness(interval_ns=1_000_000_000, retries=2)
     leaders: list[str] = []
-    watched.runner = TaskRunner(
-        watched.task,
-        watched.executor,
+    harness.runner = TaskRunner(
+        harness.task,
+        harness.executor,
         dict,
-        lambda _, status: watched.reports.append(status),
-        watched._persist,
+        lambda _, status: harness.reports.append(status),
+        harness._persist,
         print,
         lambda: bool(leaders),
     )
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watched.runner.run)
+        nursery.start_soon(harness.runner.run)
         await trio.sleep(0.5)
-        watched.executor.sick = SICK
+        harness.executor.probe_failure = FAILURE
         await trio.sleep(60)
-        assert (watched.state, watched.reports[-1].error) == (TaskState.RUNNING, "unhealthy: nothing listens")
+        assert (harness.state, harness.reports[-1].error) == (TaskState.RUNNING, "unhealthy: nothing listens")
         leaders.append("n2")
-    assert watched.state is TaskState.FAILED
+    assert harness.state is TaskState.FAILED
 
 
 async def test_a_paused_task_is_not_probed(autojump_clock: trio.testing.MockClock) -> None:
-    watched = Watched(interval_ns=1_000_000_000, retries=1)
+    harness = RunnerHarness(interval_ns=1_000_000_000, retries=1)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watched.runner.run)
+        nursery.start_soon(harness.runner.run)
         await trio.sleep(0.5)
-        await watched.runner.apply_action(TaskAction.PAUSE)
-        watched.executor.sick, before = SICK, watched.probes
+        await harness.runner.apply_action(TaskAction.PAUSE)
+        harness.executor.probe_failure, before = FAILURE, harness.probes
         await trio.sleep(3600)
-        assert (watched.state, watched.probes) == (TaskState.RUNNING, before)
-        await watched.runner.apply_action(TaskAction.RESUME)
-        watched.executor.sick = ""
+        assert (harness.state, harness.probes) == (TaskState.RUNNING, before)
+        await harness.runner.apply_action(TaskAction.RESUME)
+        harness.executor.probe_failure = ""
         await trio.sleep(3)
-        assert watched.state is TaskState.RUNNING
-        assert watched.probes > before
-        watched.runner.set_desired_state(TaskState.SHUTDOWN)
+        assert harness.state is TaskState.RUNNING
+        assert harness.probes > before
+        harness.runner.set_desired_state(TaskState.SHUTDOWN)
 
 
 # ---- the probes ----
@@ -281,28 +282,32 @@ async def test_an_output_check_passes_once_the_text_is_printed(tmp_path: Path) -
         await workload.start()
         assert await workload.probe() == "it has not printed 'ready' yet"
         (tmp_path / "go").write_text("on\n")
-        await until_well(workload.probe)
+        await wait_until_healthy(workload.probe)
         await workload.apply_action(TaskAction.KILL)
         await workload.wait()
 
 
 @pytest.mark.cluster
-async def test_a_check_command_has_the_tasks_environment_and_is_killed_on_cancel(tmp_path: Path, herd: Herd) -> None:
+async def test_a_check_command_has_the_tasks_environment_and_is_killed_on_cancel(
+    tmp_path: Path, sleepers: Sleepers
+) -> None:
     async with executor(tmp_path) as runner:
-        sick = with_check(shell("exec sleep 60"), ("CMD-SHELL", 'echo "port $PORT is sick" >&2; exit 3'))
-        workload = await runner.prepare(sick, {})
+        probe_failure = with_check(shell("exec sleep 60"), ("CMD-SHELL", 'echo "port $PORT is sick" >&2; exit 3'))
+        workload = await runner.prepare(probe_failure, {})
         await workload.start()
         assert await workload.probe() == f"port {workload.port} is sick"
         assert await workload.probe() == f"port {workload.port} is sick"
-        hanging = with_check(shell("exec sleep 60", id="t2"), ("CMD-SHELL", f"{herd.sleeper()} & {herd.sleeper()}"))
+        hanging = with_check(
+            shell("exec sleep 60", id="t2"), ("CMD-SHELL", f"{sleepers.sleeper()} & {sleepers.sleeper()}")
+        )
         other = await runner.prepare(hanging, {})
         await other.start()
         with trio.move_on_after(20):
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(other.probe)
-                await until(lambda: len(herd.pids()) == 2, "both to run")
+                await until(lambda: len(sleepers.pids()) == 2, "both to run")
                 nursery.cancel_scope.cancel()
-        assert herd.pids() == []
+        assert sleepers.pids() == []
         for each in (workload, other):  # The tasks themselves are still running.
             await each.apply_action(TaskAction.KILL)
             assert (await each.wait()).code == 137
@@ -313,7 +318,7 @@ def with_check(task: Task, test: tuple[str, ...]) -> Task:
     return attrs.evolve(task, spec=attrs.evolve(task.spec, container_spec=container))
 
 
-async def until_well(look: Callable[[], Awaitable[str]]) -> None:
+async def wait_until_healthy(probe_once: Callable[[], Awaitable[str]]) -> None:
     with trio.fail_after(10):
-        while await look():
+        while await probe_once():
             await trio.sleep(0.01)

@@ -20,7 +20,7 @@ from swarmtui.objects.states import PublishMode
 from tests.agent.fakes import make_task
 from tests.agent.helpers import until
 from tests.agent.processes.test_executor import executor, shell
-from tests.agent.test_health import server, until_well, with_check
+from tests.agent.test_health import server, wait_until_healthy, with_check
 from tests.ports import free_port, needs_ipv6
 
 pytestmark = pytest.mark.cluster
@@ -69,7 +69,7 @@ async def test_another_programs_answer_does_not_count(tmp_path: Path, test: tupl
 async def test_the_old_tasks_answer_does_not_count(tmp_path: Path) -> None:
     port = PortConfig(free_port(), free_port())
     async with running(tmp_path, f"{SERVE} 127.0.0.1 $PORT", ("HTTP", "/"), port) as old:
-        await until_well(old.probe)
+        await wait_until_healthy(old.probe)
         async with running(tmp_path, "true", ("HTTP", "/"), port, "t2") as new:
             assert await new.probe() == f"port {port.target_port} is in use by another process"
 
@@ -88,7 +88,7 @@ async def test_the_old_tasks_answer_does_not_count(tmp_path: Path) -> None:
 )
 async def test_the_tasks_own_answer_counts(tmp_path: Path, line: str, test: tuple[str, ...]) -> None:
     async with running(tmp_path, line, test, PortConfig(free_port())) as task:
-        await until_well(task.probe)
+        await wait_until_healthy(task.probe)
 
 
 async def test_a_check_of_the_published_port_goes_to_the_task(tmp_path: Path) -> None:
@@ -102,7 +102,7 @@ async def test_a_check_skips_another_program_on_the_other_loopback_address(tmp_p
         server(b"HTTP/1.1 500 Error\r\n\r\n") as port,
         running(tmp_path, f"{SERVE} ::1 $PORT", ("HTTP", "/"), PortConfig(port, port)) as task,
     ):
-        await until_well(task.probe)
+        await wait_until_healthy(task.probe)
 
 
 @needs_ipv6
@@ -137,7 +137,7 @@ async def test_a_containers_check_uses_only_ports_mapped_to_it(tmp_path: Path) -
 @pytest.mark.parametrize("test", [("TCP", "{{.Task.Port}}"), ("HTTP", "http://localhost:{{.Task.Port}}/")])
 async def test_a_check_may_name_its_port_with_a_template(tmp_path: Path, test: tuple[str, ...]) -> None:
     async with running(tmp_path, f"{SERVE} 127.0.0.1 $PORT", test, PortConfig(free_port())) as task:
-        await until_well(task.probe)
+        await wait_until_healthy(task.probe)
 
 
 @pytest.mark.parametrize("test", [("TCP", "x{{.Task.Slot}}"), ("HTTP", "http://localhost:x{{.Task.Slot}}/")])

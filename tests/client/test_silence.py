@@ -83,7 +83,7 @@ async def test_a_connected_client_waits_for_a_paused_leader_only_once(world, nam
             await cluster.kv.put("key", "value")
         asked = Counter(paused.calls)
         for name, call in calls(cluster, names):
-            with trio.move_on_after(LIMIT_S + call.patience_s) as waiting, contextlib.suppress(ClientError):
+            with trio.move_on_after(LIMIT_S + call.timeout_s) as waiting, contextlib.suppress(ClientError):
                 await call()
             assert not waiting.cancelled_caught, name
         again = set(paused.calls - asked) - {"GetStatus", "Observe"}

@@ -52,7 +52,7 @@ def wire_frames(data: bytes) -> None:
     source = Source(data)
     reader = FrameReader(FRAME_BODY_BYTES_MAX)
     with suppress(BadFrame):
-        while not source.is_spent:
+        while not source.is_exhausted:
             reader.feed(source.take(1 + source.below(256)))
             while (frame := reader.next_frame()) is not None:
                 assert len(frame[1]) <= FRAME_BODY_BYTES_MAX
@@ -125,7 +125,7 @@ def store_snapshot(data: bytes) -> None:
     store = _filled_store()
     before = store.digest()
     chunks = []
-    while not source.is_spent:
+    while not source.is_exhausted:
         chunks.append(source.take(1 + source.below(256)))
     try:
         store.restore(chunks)
@@ -174,7 +174,7 @@ def damaged_segment(data: bytes) -> None:
     source = Source(data)
     good, bodies = _segment()
     damaged = bytearray(good)
-    while not source.is_spent:
+    while not source.is_exhausted:
         damaged[source.below(len(good))] = source.below(256)
     with suppress(StorageError):
         found = tuple(body for _, body in read_segment(Path("00000001.log"), bytes(damaged), "a", 1).frames)
@@ -191,7 +191,7 @@ def launcher_frame(data: bytes) -> None:
     source = Source(data)
     reader = launcher_frames.FrameReader()
     with suppress(launcher_frames.BadFrame):
-        while not source.is_spent:
+        while not source.is_exhausted:
             for _ in reader.feed(source.take(1 + source.below(64))):
                 pass
 

@@ -58,7 +58,7 @@ def transactions(data: bytes) -> None:
     source = Source(data)
     one, two, restored = Store(), Store(), Store()
     index = 0
-    while not source.is_spent and index < STEPS_MAX:
+    while not source.is_exhausted and index < STEPS_MAX:
         index += 1
         transaction = Transaction(tuple(_operation(source) for _ in range(source.below(3))))
         try:
@@ -86,7 +86,7 @@ def _operation(source: Source) -> Operation:
     if kind == 0:
         return Put(source.choose(IDS), source.take(source.below(4)), source.choose((None, *NUMBERS)))
     if kind == 1:
-        status = None if source.often(2) else TaskStatus(source.choose(tuple(TaskState)), timestamp=source.below(9))
+        status = None if source.chance(2) else TaskStatus(source.choose(tuple(TaskState)), timestamp=source.below(9))
         desired = source.choose((None, *TaskState))
         return Advance(source.choose(IDS), status, desired, source.choose((None, *IDS)))
     if kind == 2:
@@ -122,18 +122,18 @@ def peer_messages(data: bytes) -> None:
     script = Script()
     script.do_cluster("3")
     script.paths = defaultdict(deque, script.paths)  # The node also replies to unknown peers.
-    if source.often(4):
+    if source.chance(4):
         script.do_lead("n1")
     core = script.core("n1")
     steps = 0
     with suppress(InvariantViolation):
-        while not source.is_spent and steps < STEPS_MAX:
+        while not source.is_exhausted and steps < STEPS_MAX:
             steps += 1
-            if source.often(2):
+            if source.chance(2):
                 script.do_pass(source.choose(("0.01", "0.3", "1.1")), "n1")
             else:
                 script.feed("n1", Received(_message(source, core)))
-            if source.often(4):
+            if source.chance(4):
                 script.do_sync("n1")
 
 
@@ -143,9 +143,9 @@ def _message(source: Source, core: RaftCore) -> AnyMessage:
     index = max(0, core.log.last + source.choose((0, 0, 1, -1, -2, 50, 1 << 60)))
     kind = source.below(9)
     if kind == 0:
-        return VoteRequest(**head, last_index=index, last_term=_term(source, core), pre=source.often(4))
+        return VoteRequest(**head, last_index=index, last_term=_term(source, core), pre=source.chance(4))
     if kind == 1:
-        return VoteReply(**head, granted=source.often(4), pre=source.often(4))
+        return VoteReply(**head, granted=source.chance(4), pre=source.chance(4))
     if kind == 2:
         entries = tuple(_entry(index + 1 + i, term) for i in range(source.below(3)))
         commit = max(0, index + source.choose((0, 1, -1, 1 << 40)))
@@ -162,7 +162,7 @@ def _message(source: Source, core: RaftCore) -> AnyMessage:
         return AppendReply(
             **head,
             session=source.below(3),
-            accepted=source.often(5),
+            accepted=source.chance(5),
             match=index,
             previous_index=index,
             conflict_index=source.below(9),
@@ -175,7 +175,7 @@ def _message(source: Source, core: RaftCore) -> AnyMessage:
             **head, session=source.below(3), mark=MARK, offset=source.below(600), data=piece, chunk_checksum=0
         )
     if kind == 5:
-        return SnapshotReply(**head, session=1, index=index, next_offset=source.below(600), installed=source.often(4))
+        return SnapshotReply(**head, session=1, index=index, next_offset=source.below(600), installed=source.chance(4))
     if kind == 6:
         return TimeoutNow(**head)
     if kind == 7:
@@ -203,7 +203,7 @@ def any_order(data: bytes) -> None:
     leaders: dict[int, str] = {}
     states: dict[int, int] = {}
     steps = 0
-    while not source.is_spent and steps < STEPS_MAX:
+    while not source.is_exhausted and steps < STEPS_MAX:
         steps += 1
         _step(source, script, steps)
         for id in script.up:

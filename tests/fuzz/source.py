@@ -16,7 +16,7 @@ class Source:
         self._position = 0
 
     @property
-    def is_spent(self) -> bool:
+    def is_exhausted(self) -> bool:
         return self._position >= len(self._data)
 
     def take(self, count: int) -> bytes:
@@ -32,6 +32,6 @@ class Source:
     def choose(self, choices: Sequence[T]) -> T:
         return choices[self.below(len(choices))]
 
-    def often(self, times_in_eight: int) -> bool:
+    def chance(self, times_in_eight: int) -> bool:
         """Return True with a probability of `times_in_eight` / 8."""
         return self.below(8) < times_in_eight

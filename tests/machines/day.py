@@ -50,12 +50,12 @@ def live(cluster: RealCluster, trouble: Callable[[RealCluster], Any] = lambda cl
 
 
 def running(cluster: RealCluster, count: int) -> None:
-    def look() -> bool:
+    def is_running() -> bool:
         tasks = cluster.run("service", "ps", "web", "--format", "json").json
         states = [task["CurrentState"].split()[0] for task in tasks if task["DesiredState"] == "Running"]
         return states == ["Running"] * count
 
-    wait_for(f"{count} running tasks", look)
+    wait_for(f"{count} running tasks", is_running)
 
 
 def _written(cluster: RealCluster, value: str) -> bool:

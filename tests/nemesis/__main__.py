@@ -35,21 +35,21 @@ def run(plan: StormPlan, directory: Path, quiet: bool = False, disk: Path | None
     real.make_restless()
     began = time.monotonic()
 
-    def say(what: str) -> None:
+    def log(what: str) -> None:
         if not quiet:
             print(f"{time.monotonic() - began:7.2f} s  {what}", flush=True)
 
-    async def weather() -> Summary:
+    async def run_storm() -> Summary:
         async with swarmtui.connect(directory) as cluster:
-            return await storm(cluster, machine, plan, say)
+            return await storm(cluster, machine, plan, log)
 
     with tempfile.TemporaryDirectory(prefix="swarmtui-machine-") as room:
         machine = Machine(real, Path(room), disk)
         for why in machine.lacking:
-            say(why)
+            log(why)
         try:
             real.up(plan.file)
-            summary = trio.run(weather)
+            summary = trio.run(run_storm)
             if ended_alone := ENDED_ALONE.findall((real.data / "host.log").read_text()):
                 raise Violation("\n".join(ended_alone))
             return summary
@@ -57,7 +57,7 @@ def run(plan: StormPlan, directory: Path, quiet: bool = False, disk: Path | None
             print("".join((real.data / "host.log").read_text().splitlines(keepends=True)[-LOG_LINES:]), file=sys.stderr)
             raise
         finally:
-            machine.mend()
+            machine.repair()
             ended(real)
 
 

@@ -15,27 +15,27 @@ from swarmtui.objects.states import NodeRole
 from tests.nemesis.machine import Machine
 
 FAULT_S = (1.0, 4.0)  # how long a fault lasts
-CALM_S = (0.5, 2.5)  # the pause between faults
+PAUSE_S = (0.5, 2.5)  # the pause between faults
 SECOND_FAULT_SHARE = 0.25  # the share of faults that a second one overlaps
 ROLE_S = 6.0  # how long to wait for a role change, which then continues in the background
 JOINED_MAX = 2  # additional managers at any one time
 SLOW_MS = (20.0, 150.0)
 LOSS = (0.05, 0.3)
 
-Say = Callable[[str], None]
+Log = Callable[[str], None]
 
 
 class Nemesis:
     """Injects faults through the host, as a user would, and through the `Machine`. `done` counts them by name."""
 
     def __init__(
-        self, cluster: swarmtui.Cluster, machine: Machine, rng: random.Random, say: Say, only: Sequence[str] = ()
+        self, cluster: swarmtui.Cluster, machine: Machine, rng: random.Random, log: Log, only: Sequence[str] = ()
     ) -> None:
         self.cluster = cluster
         self.machine = machine
         self.host = cluster.host
         self.rng = rng
-        self.say = say
+        self.log = log
         self.names = sorted(node.name for node in cluster.manifest.managers)
         self.done: Counter[str] = Counter()
         self.demoted: set[str] = set()  # managers that must be promoted again
@@ -59,7 +59,7 @@ class Nemesis:
             (3, "demote one", self._demote),
             (4, "join one", self._join),
             (3, "remove one", self._remove),
-            *(kind for kind in self._machine_kinds() if kind[1] in machine.troubles),
+            *(kind for kind in self._machine_kinds() if kind[1] in machine.available_faults),
         )
         self.kinds = [kind for kind in kinds if not only or kind[1] in only]
 
@@ -76,39 +76,39 @@ class Nemesis:
         try:
             while not until.is_set():
                 await self._round()
-                await trio.sleep(self.rng.uniform(*CALM_S))
+                await trio.sleep(self.rng.uniform(*PAUSE_S))
         finally:
             with trio.CancelScope(shield=True):
                 await self._heal()
 
     async def _heal(self) -> None:
         """Repair the machine first, because restarting nodes depends on it."""
-        await trio.to_thread.run_sync(self.machine.mend)
-        await self._order("heal", self.host.heal())
+        await trio.to_thread.run_sync(self.machine.repair)
+        await self._try_command("heal", self.host.heal())
 
     async def _round(self) -> None:
-        await self._strike()
+        await self._inject_fault()
         await trio.sleep(self.rng.uniform(*FAULT_S))
         if self.rng.random() < SECOND_FAULT_SHARE:
-            await self._strike()
+            await self._inject_fault()
             await trio.sleep(self.rng.uniform(*FAULT_S))
         await self._heal()
         for name in sorted(self.demoted):
             await self.promote(name)
 
-    async def _strike(self) -> None:
+    async def _inject_fault(self) -> None:
         weights = [weight for weight, _, _ in self.kinds]
-        _, name, strike = self.rng.choices(self.kinds, weights)[0]
+        _, name, inject = self.rng.choices(self.kinds, weights)[0]
         self.done[name] += 1
-        self.say(name)
-        await strike()
+        self.log(name)
+        await inject()
 
-    async def _order(self, what: str, order: Awaitable[object]) -> None:
+    async def _try_command(self, what: str, order: Awaitable[object]) -> None:
         """Await a command, and only log its failure, because the host may be slow on a busy machine."""
         try:
             await order
         except ClientError as error:
-            self.say(f"{what}: {error}")
+            self.log(f"{what}: {error}")
 
     async def leader(self) -> str:
         """Return the leader's name, or a random manager's if there is no leader."""
@@ -121,7 +121,7 @@ class Nemesis:
                 return status.leader
         return self.rng.choice(self.names)
 
-    def _some(self, least: int, most: int) -> list[str]:
+    def _sample_managers(self, least: int, most: int) -> list[str]:
         return self.rng.sample(self.names, self.rng.randint(least, most))
 
     # ---- power ----
@@ -129,44 +129,44 @@ class Nemesis:
     async def _power(self, action: str, names: Sequence[str]) -> None:
         async with trio.open_nursery() as nursery:
             for name in names:
-                nursery.start_soon(self._order, f"{action} {name}", self.host.power(name, action))
+                nursery.start_soon(self._try_command, f"{action} {name}", self.host.power(name, action))
 
     async def _kill_leader(self) -> None:
         await self._power("kill", [await self.leader()])
 
     async def _kill_minority(self) -> None:
-        await self._power("kill", self._some(1, (len(self.names) - 1) // 2))
+        await self._power("kill", self._sample_managers(1, (len(self.names) - 1) // 2))
 
     async def _kill_majority(self) -> None:
-        await self._power("kill", self._some(len(self.names) // 2 + 1, len(self.names) - 1))
+        await self._power("kill", self._sample_managers(len(self.names) // 2 + 1, len(self.names) - 1))
 
     async def _kill_all(self) -> None:
         await self._power("kill", self.names)
 
     async def _restart_one(self) -> None:
-        await self._power("restart", self._some(1, 1))
+        await self._power("restart", self._sample_managers(1, 1))
 
     async def _pause_leader(self) -> None:
         await self._power("pause", [await self.leader()])
 
     async def _pause_some(self) -> None:
-        await self._power("pause", self._some(1, 3))
+        await self._power("pause", self._sample_managers(1, 3))
 
     # ---- the machine ----
 
     async def _set_clock(self) -> None:
-        self.say(f"  by {self.machine.set_clock(self.rng)}")
+        self.log(f"  by {self.machine.set_clock(self.rng)}")
 
     async def _refuse_processes(self) -> None:
         self.machine.refuse_processes()
 
     async def _limit_open_files(self) -> None:
         """Exhaust the descriptors of some managers and, half of the time, of the host."""
-        names, host_too = self._some(1, len(self.names)), self.rng.random() < 0.5
+        names, host_too = self._sample_managers(1, len(self.names)), self.rng.random() < 0.5
         try:
             report = await self.host.report()
         except ClientError as error:
-            self.say(f"open files: {error}")
+            self.log(f"open files: {error}")
             return
         pids = [node.pid for node in report.nodes if node.pid and node.name in names]
         self.machine.limit_open_files([*pids, *([report.pid] if host_too else [])])
@@ -180,14 +180,14 @@ class Nemesis:
         """Demote a manager. The request may be refused for lack of a quorum."""
         name = await self.leader() if self.rng.random() < 0.5 else self.rng.choice(self.names)
         self.demoted.add(name)
-        await self._order(f"demote {name}", self.cluster.nodes.demote(name, timeout_s=ROLE_S))
+        await self._try_command(f"demote {name}", self.cluster.nodes.demote(name, timeout_s=ROLE_S))
 
     async def promote(self, name: str) -> bool:
         """Promote a node, and return whether it is a voter again."""
         try:
             await self.cluster.nodes.promote(name, timeout_s=ROLE_S)
         except ClientError as error:
-            self.say(f"promote {name}: {error}")
+            self.log(f"promote {name}: {error}")
             return False
         self.demoted.discard(name)
         return True
@@ -200,7 +200,9 @@ class Nemesis:
         self.newcomers += 1
         name = f"late{self.newcomers}"
         self.joined.append(name)
-        await self._order(f"join {name}", self.cluster.nodes.join(name=name, role=NodeRole.MANAGER, timeout_s=ROLE_S))
+        await self._try_command(
+            f"join {name}", self.cluster.nodes.join(name=name, role=NodeRole.MANAGER, timeout_s=ROLE_S)
+        )
         if self.cluster.manifest.node(name) is not None:
             self.names.append(name)
 
@@ -226,7 +228,7 @@ class Nemesis:
             await nodes.remove(name, force=True, timeout_s=ROLE_S)
         except ClientError as error:
             if not (isinstance(error, Refused) and error.rule == "absent"):
-                self.say(f"rm {name}: {error}")
+                self.log(f"rm {name}: {error}")
                 return
         self.leaving.discard(name)
         for names in (self.joined, self.names):
@@ -245,23 +247,23 @@ class Nemesis:
     # ---- links ----
 
     async def _halves(self) -> None:
-        some = self._some(1, len(self.names) - 1)
+        some = self._sample_managers(1, len(self.names) - 1)
         rest = [name for name in self.names if name not in some]
-        await self._order("partition", self.host.partition([some, rest]))
+        await self._try_command("partition", self.host.partition([some, rest]))
 
     async def _leader_alone(self) -> None:
         leader = await self.leader()
         rest = [name for name in self.names if name != leader]
-        await self._order("partition", self.host.partition([[leader], rest]))
+        await self._try_command("partition", self.host.partition([[leader], rest]))
 
     async def _ring(self) -> None:
         """Cut links so that each manager reaches a different majority."""
-        ring = self._some(len(self.names), len(self.names))
+        ring = self._sample_managers(len(self.names), len(self.names))
         reach = len(ring) // 2 // 2  # neighbours on each side
         for (at, one), (other_at, other) in combinations(enumerate(ring), 2):
             apart = min(other_at - at, len(ring) - (other_at - at))
             if apart > reach:
-                await self._order("cut", self.host.link(one, other, cut=True))
+                await self._try_command("cut", self.host.link(one, other, cut=True))
 
     async def _one_way(self) -> None:
         """Cut one node's links in one direction. The worst case is a leader that can send but not receive."""
@@ -270,17 +272,17 @@ class Nemesis:
         for other in self.names:
             if other != one:
                 source, target = (one, other) if outward else (other, one)
-                await self._order("cut", self.host.link(source, target, one_way=True, cut=True))
+                await self._try_command("cut", self.host.link(source, target, one_way=True, cut=True))
 
     async def _slow(self) -> None:
         delay_ms = self.rng.uniform(*SLOW_MS)
         for one, other in self._pairs():
-            await self._order("link", self.host.link(one, other, delay_ms=delay_ms, jitter_ms=delay_ms / 2))
+            await self._try_command("link", self.host.link(one, other, delay_ms=delay_ms, jitter_ms=delay_ms / 2))
 
     async def _lossy(self) -> None:
         loss = self.rng.uniform(*LOSS)
         for one, other in self._pairs():
-            await self._order("link", self.host.link(one, other, loss=loss))
+            await self._try_command("link", self.host.link(one, other, loss=loss))
 
     def _pairs(self) -> list[tuple[str, str]]:
         """Return the links of one random node, or all links."""

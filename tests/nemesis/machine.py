@@ -23,24 +23,22 @@ PIECE_BYTES = 64 * 1024
 
 
 class Machine:
-    """The machine of a cluster that has not started yet. `troubles` lists the available faults; `lacking` explains
-    gaps.
-    """
+    """The machine of a cluster that has not started yet. `lacking` explains why some faults are unavailable."""
 
     def __init__(self, real: RealCluster, room: Path, disk: Path | None = None) -> None:
         """`room` is a scratch directory, and `disk` a small file system that only the cluster uses."""
         self._ballast = None if disk is None else disk / "ballast"
         self._limited: dict[psutil.Process, tuple[int, int]] = {}
         self._controls: Controls | None = None
-        self.troubles: list[str] = ["open files"] if sys.platform.startswith("linux") else []
+        self.available_faults: list[str] = ["open files"] if sys.platform.startswith("linux") else []
         self.lacking: list[str] = []
         try:
             self._controls = Controls(real, room)
-            self.troubles += ["clock", "processes"]
+            self.available_faults += ["clock", "processes"]
         except Skipped as why:
             self.lacking.append(f"no clock is set and no process refused: {why}")
         if self._ballast is not None:
-            self.troubles.append("disk")
+            self.available_faults.append("disk")
         else:
             self.lacking.append("no disk is filled: it needs root, Linux, and no --keep")
 
@@ -70,7 +68,7 @@ class Machine:
             while True:
                 file.write(bytes(PIECE_BYTES))
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         """Undo all faults."""
         if self._controls is not None:
             self._controls.set_clock(0)

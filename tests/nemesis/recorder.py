@@ -20,7 +20,7 @@ from swarmtui.sim.history import Ending, Kind, Operation
 from swarmtui.wire.node_calls import Fate, GetKey, Outcome, Propose, Proposed, Records
 from swarmtui.wire.rpc import FAILED_RULES
 
-PATIENCE_S = 4.0  # per operation; a write's outcome is unknown after this
+TIMEOUT_S = 4.0  # per operation; a write's outcome is unknown after this
 THINK_S = 0.03  # the mean pause between a client's operations
 REFUSED_S = 0.1  # the pause after a refusal, so as not to flood a cluster without a leader
 KINDS = (Kind.GET, Kind.GET, Kind.GET, Kind.PUT, Kind.PUT, Kind.CAS, Kind.CAS, Kind.DELETE)
@@ -60,28 +60,30 @@ class Client:
 
     async def run(self, until: trio.Event) -> None:
         while not until.is_set():
-            refused = await self.once()
+            refused = await self.run_once()
             await trio.sleep(REFUSED_S if refused else self.rng.expovariate(1 / THINK_S))
 
-    async def once(self) -> bool:
+    async def run_once(self) -> bool:
         """Run and record one operation. Return True if it was refused."""
-        asked = self._next()
+        request = self._next()
         manager = self.rng.choice(self.managers) if self.rng.random() < 0.5 else ""
-        told: Operation | None = attrs.evolve(asked)  # The outcome is unknown until there is a response.
-        with trio.move_on_after(PATIENCE_S + 1.0):
+        observed: Operation | None = attrs.evolve(request)  # The outcome is unknown until there is a response.
+        with trio.move_on_after(TIMEOUT_S + 1.0):
             try:
-                told = await (self._get(asked, manager) if asked.kind is Kind.GET else self._write(asked, manager))
+                observed = await (
+                    self._get(request, manager) if request.kind is Kind.GET else self._write(request, manager)
+                )
             except Conflict as error:
-                told = self._ended(asked, Ending.CONFLICT, version=error.found)
+                observed = self._ended(request, Ending.CONFLICT, version=error.found)
             except Unknown:
                 pass
             except Refused as error:
-                told = self._refused(asked, error.rule)
+                observed = self._refused(request, error.rule)
             except ClientError as error:
-                told = self._refused(asked, type(error).__name__)
-        if told is not None:
-            self._remember(told)
-        return told is None
+                observed = self._refused(request, type(error).__name__)
+        if observed is not None:
+            self._record_result(observed)
+        return observed is None
 
     def _next(self) -> Operation:
         self.turn += 1
@@ -99,71 +101,71 @@ class Client:
 
     # ---- requests ----
 
-    async def _get(self, asked: Operation, manager: str) -> Operation | None:
+    async def _get(self, request: Operation, manager: str) -> Operation | None:
         if manager and self.turn % 2:
-            answer = await self.cluster.ask(manager, GetKey(asked.key, timeout_s=PATIENCE_S), PATIENCE_S)
+            answer = await self.cluster.ask(manager, GetKey(request.key, timeout_s=TIMEOUT_S), TIMEOUT_S)
             if not isinstance(answer, Records) or answer.refused or answer.stale:
-                return self._refused(asked, "read")
+                return self._refused(request, "read")
             found = next(iter(answer.records), None)
         else:
-            found = await self.cluster.kv.get(asked.key, manager=manager)
+            found = await self.cluster.kv.get(request.key, manager=manager)
         assert found is None or isinstance(found, KeyValue)
         return self._ended(
-            asked,
+            request,
             Ending.DONE,
             value=None if found is None else found.value,
             version=0 if found is None else found.version,
         )
 
-    async def _write(self, asked: Operation, manager: str) -> Operation | None:
-        transaction = transaction_of(asked)
+    async def _write(self, request: Operation, manager: str) -> Operation | None:
+        transaction = transaction_of(request)
         if not manager:
-            result = await self.cluster.transact(transaction, timeout_s=PATIENCE_S)
-            return self._ended(asked, Ending.DONE, version=result.index)
-        answer = await self.cluster.ask(manager, Propose.of(transaction, timeout_s=PATIENCE_S), PATIENCE_S)
+            result = await self.cluster.transact(transaction, timeout_s=TIMEOUT_S)
+            return self._ended(request, Ending.DONE, version=result.index)
+        answer = await self.cluster.ask(manager, Propose.of(transaction, timeout_s=TIMEOUT_S), TIMEOUT_S)
         assert isinstance(answer, Proposed)
-        return self._outcome(asked, answer.outcomes[0])
+        return self._outcome(request, answer.outcomes[0])
 
-    def _outcome(self, asked: Operation, outcome: Outcome) -> Operation | None:
+    def _outcome(self, request: Operation, outcome: Outcome) -> Operation | None:
         result = outcome.result
         if outcome.fate is Fate.UNKNOWN:
-            return asked
+            return request
         if outcome.fate is Fate.DONE and result is not None:
-            return self._ended(asked, Ending.DONE, version=result.index)
+            return self._ended(request, Ending.DONE, version=result.index)
         if result is not None and result.verdict is Verdict.CONFLICT:
-            return self._ended(asked, Ending.CONFLICT, version=result.found)
-        return self._refused(asked, outcome.rule)
+            return self._ended(request, Ending.CONFLICT, version=result.found)
+        return self._refused(request, outcome.rule)
 
     # ---- recording ----
 
-    def _ended(self, asked: Operation, ending: Ending, **told: object) -> Operation:
-        return attrs.evolve(asked, ended=trio.current_time(), ending=ending, **told)
+    def _ended(self, request: Operation, ending: Ending, **observed: object) -> Operation:
+        return attrs.evolve(request, ended=trio.current_time(), ending=ending, **observed)
 
-    def _refused(self, asked: Operation, rule: str) -> Operation | None:
+    def _refused(self, request: Operation, rule: str) -> Operation | None:
         """Return the operation to record for a refusal, or None if it certainly had no effect."""
-        if rule in FAILED_RULES and asked.kind is not Kind.GET:
-            return asked
+        if rule in FAILED_RULES and request.kind is not Kind.GET:
+            return request
         if rule == Verdict.ABSENT:
-            return self._ended(asked, Ending.ABSENT)
+            return self._ended(request, Ending.ABSENT)
         self.record.refusals[rule] += 1
-        if asked.key.startswith(CREATED):
-            self.record.refused_keys.add(asked.key)
+        if request.key.startswith(CREATED):
+            self.record.refused_keys.add(request.key)
         return None
 
-    def _remember(self, told: Operation) -> None:
+    def _record_result(self, observed: Operation) -> None:
         record = self.record
-        record.counts[f"{told.kind} {told.ending}"] += 1
-        if told.kind is Kind.GET and told.is_open:
+        record.counts[f"{observed.kind} {observed.ending}"] += 1
+        if observed.kind is Kind.GET and observed.is_open:
             return
-        record.history.append(told)
-        if told.kind is not Kind.GET and told.ending is Ending.DONE:
-            record.answered_at.append(told.ended)
-        if told.version is not None:
-            self.seen[told.key] = 0 if told.kind is Kind.DELETE else told.version
+        record.history.append(observed)
+        if observed.kind is not Kind.GET and observed.ending is Ending.DONE:
+            record.answered_at.append(observed.ended)
+        if observed.version is not None:
+            self.seen[observed.key] = 0 if observed.kind is Kind.DELETE else observed.version
 
 
-def transaction_of(asked: Operation) -> Transaction:
-    if asked.kind is Kind.DELETE:
-        return Transaction((Remove(KeyValue.TABLE, asked.key, version=asked.expected),))
-    assert asked.value is not None
-    return Transaction((Put(asked.key, asked.value, asked.expected),))
+def transaction_of(request: Operation) -> Transaction:
+    if request.kind is Kind.DELETE:
+        return Transaction((Remove(KeyValue.TABLE, request.key, version=request.expected),))
+    assert request.value is not None
+    return Transaction((Put(request.key, request.value, request.expected),))

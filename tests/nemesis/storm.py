@@ -26,12 +26,12 @@ from swarmtui.sim.explanation import explain
 from swarmtui.sim.history import Ending, Kind, Operation
 from swarmtui.sim.linearizability import Verdict, check_versions, judge
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
-from tests.nemesis.faults import Nemesis, Say
+from tests.nemesis.faults import Log, Nemesis
 from tests.nemesis.machine import Machine
 from tests.nemesis.recorder import CREATED, Client, Record
 
-WHOLE_S = 120.0  # how long a healed cluster may take to converge on a slow machine
-LOOK_S = 0.1
+CONVERGE_TIMEOUT_S = 120.0  # how long a healed cluster may take to converge on a slow machine
+POLL_INTERVAL_S = 0.1
 
 FILE = """
 [cluster]
@@ -93,14 +93,14 @@ class Summary:
         )
 
 
-async def storm(cluster: swarmtui.Cluster, machine: Machine, plan: StormPlan, say: Say) -> Summary:
+async def storm(cluster: swarmtui.Cluster, machine: Machine, plan: StormPlan, log: Log) -> Summary:
     """Run the clients and the nemesis, heal the cluster and check the results. Raises Violation."""
     record = Record()
     rng = random.Random(f"nemesis {plan.seed}")
-    nemesis = Nemesis(cluster, machine, random.Random(f"faults {plan.seed}"), say, plan.only)
+    nemesis = Nemesis(cluster, machine, random.Random(f"faults {plan.seed}"), log, plan.only)
     keys = [f"key-{n}" for n in range(1, plan.keys + 1)]
     clients = [Client(cluster, record, f"c{n}", random.Random(rng.random()), keys) for n in range(1, plan.clients + 1)]
-    await whole(cluster)
+    await wait_until_converged(cluster)
     enough = trio.Event()
     async with trio.open_nursery() as nursery:
         for client in clients:
@@ -108,12 +108,12 @@ async def storm(cluster: swarmtui.Cluster, machine: Machine, plan: StormPlan, sa
         nursery.start_soon(nemesis.run, enough)
         await trio.sleep(plan.seconds)
         enough.set()
-    say("healed; waiting until the cluster is whole")
+    log("healed; waiting until the cluster is whole")
     await until("everybody is a manager again who is to be one", nemesis.restore)
-    await whole(cluster)
-    await until("the tasks are as wanted", lambda: tasks_as_wanted(cluster))
+    await wait_until_converged(cluster)
+    await until("the tasks are as wanted", lambda: check_tasks(cluster))
     await final_reads(cluster, record, keys)
-    same_everywhere(await contents(cluster), record)
+    check_replicas_agree(await contents(cluster), record)
     began = time.perf_counter()
     judged = judge_history(record.history)
     return Summary(plan, record, dict(nemesis.done), judged, time.perf_counter() - began)
@@ -122,24 +122,24 @@ async def storm(cluster: swarmtui.Cluster, machine: Machine, plan: StormPlan, sa
 # ---- afterwards ----
 
 
-async def until(what: str, look: Callable[[], Awaitable[object]], patience_s: float = WHOLE_S) -> None:
+async def until(what: str, check: Callable[[], Awaitable[object]], timeout_s: float = CONVERGE_TIMEOUT_S) -> None:
     seen: object = None
-    with trio.move_on_after(patience_s):
+    with trio.move_on_after(timeout_s):
         while True:
             try:
-                seen = await look()
+                seen = await check()
             except ClientError as error:
                 seen = error
             if seen is True:
                 return
-            await trio.sleep(LOOK_S)
-    raise Violation(f"{what}: not within {patience_s:g} s; last seen {seen}")
+            await trio.sleep(POLL_INTERVAL_S)
+    raise Violation(f"{what}: not within {timeout_s:g} s; last seen {seen}")
 
 
-async def whole(cluster: swarmtui.Cluster) -> None:
+async def wait_until_converged(cluster: swarmtui.Cluster) -> None:
     """Wait until all managers respond, one of them leads, and all have applied the same entries."""
 
-    async def look() -> object:
+    async def check() -> object:
         reports: list[NodeReport] = []
         for node in cluster.manifest.managers:
             report = await cluster.ask(node.name, GetStatus())
@@ -155,10 +155,10 @@ async def whole(cluster: swarmtui.Cluster) -> None:
             for one in reports
         ]
 
-    await until("the cluster is whole", look)
+    await until("the cluster is whole", check)
 
 
-async def tasks_as_wanted(cluster: swarmtui.Cluster) -> object:
+async def check_tasks(cluster: swarmtui.Cluster) -> object:
     """Return True if exactly the desired tasks have a process, or else a description of the difference."""
     records = (await cluster.records(Task.TABLE)).records
     wanted = [task for task in records if isinstance(task, Task) and task.desired_state is TaskState.RUNNING]
@@ -206,7 +206,7 @@ async def contents(cluster: swarmtui.Cluster) -> dict[str, dict[str, tuple[int, 
     return found
 
 
-def same_everywhere(found: dict[str, dict[str, tuple[int, bytes]]], record: Record) -> None:
+def check_replicas_agree(found: dict[str, dict[str, tuple[int, bytes]]], record: Record) -> None:
     (first, kept), *others = found.items()
     for name, other in others:
         if other != kept:

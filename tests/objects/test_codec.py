@@ -87,13 +87,13 @@ def test_a_key_is_encoded_as_a_map_alone_and_as_an_array_in_bulk(key: KeyValue) 
     [{}, {"id": 7}, {"id": "a", "version": "7"}, {"id": "a", "value": 5}, {"id": "a", "created_at": "now"}, ["a"]],
 )
 def test_a_key_whose_fields_are_of_another_type_is_refused(fields: Any) -> None:
-    said = {"is": "KeyValue", **fields} if isinstance(fields, dict) else fields
+    encoded_value = {"is": "KeyValue", **fields} if isinstance(fields, dict) else fields
     with pytest.raises(MalformedObject, match=r"^not a "):
-        codec.decode(msgspec.msgpack.encode(said), AnyRecord)
+        codec.decode(msgspec.msgpack.encode(encoded_value), AnyRecord)
 
 
 @pytest.mark.parametrize(
-    ("body", "sentence"),
+    ("body", "message"),
     [
         ({}, "'operations' is missing"),
         ({"operations": {}}, "list expected, not dict"),
@@ -111,8 +111,8 @@ def test_a_key_whose_fields_are_of_another_type_is_refused(fields: Any) -> None:
         (None, "not a Transaction"),
     ],
 )
-def test_a_decoding_error_names_its_path(body: object, sentence: str) -> None:
-    with pytest.raises(MalformedObject, match=sentence):
+def test_a_decoding_error_names_its_path(body: object, message: str) -> None:
+    with pytest.raises(MalformedObject, match=message):
         codec.decode(msgspec.msgpack.encode(body), Transaction)
 
 
@@ -183,7 +183,7 @@ def test_other_transactions_are_encoded_as_maps(operations: tuple[Operation, ...
 
 
 @pytest.mark.parametrize(
-    "said",
+    "encoded_value",
     [
         [5, b"", None, 0, 0, 0, 0],
         ["a", "text", None, 0, 0, 0, 0],
@@ -197,8 +197,8 @@ def test_other_transactions_are_encoded_as_maps(operations: tuple[Operation, ...
         [["a", b""]],
     ],
 )
-def test_an_invalid_one_put_array_is_rejected(said: list[object]) -> None:
-    data = msgspec.msgpack.encode(said)
+def test_an_invalid_one_put_array_is_rejected(encoded_value: list[object]) -> None:
+    data = msgspec.msgpack.encode(encoded_value)
     assert codec.decode_one_put(data) is None
     assert Bundle.of([codec.encode(Transaction((Put("a", b""),))), data]).puts() is None
     with pytest.raises(MalformedObject):
@@ -206,10 +206,10 @@ def test_an_invalid_one_put_array_is_rejected(said: list[object]) -> None:
 
 
 @given(st.binary(max_size=64))
-def test_random_bytes_decode_or_raise_malformed_object(rubbish: bytes) -> None:
+def test_random_bytes_decode_or_raise_malformed_object(noise: bytes) -> None:
     for cls in (Transaction, AnyRecord, DispatchMessage):
         try:
-            codec.decode(rubbish, cls)
+            codec.decode(noise, cls)
         except MalformedObject:
             continue
 

@@ -46,7 +46,7 @@ def task(state: TaskState, age_s: float = 10.0, slot: int = 1, **more: Any) -> T
     return Task(slot=slot, status=status, **fields)
 
 
-def known(service: Service | None, *tasks: Task, node: NodeState = NodeState.READY) -> RecordLookup:
+def lookup(service: Service | None, *tasks: Task, node: NodeState = NodeState.READY) -> RecordLookup:
     there = Node(id="n1", spec=NodeSpec(), status=NodeStatus(node))
     return RecordLookup(lambda name: service, lambda id: tasks, lambda id: there, NOW)
 
@@ -68,54 +68,54 @@ def known(service: Service | None, *tasks: Task, node: NodeState = NodeState.REA
     ],
 )
 def test_each_condition_is_met_by_its_own_states(condition: Any, state: TaskState, expected: float) -> None:
-    assert seconds_until_met(Dependency("db", condition), known(db(), task(state))) == expected
+    assert seconds_until_met(Dependency("db", condition), lookup(db(), task(state))) == expected
 
 
 def test_without_a_health_check_a_task_is_healthy_once_it_has_run_for_a_second() -> None:
     healthy = Dependency("db", HEALTHY)
-    assert seconds_until_met(healthy, known(db(), task(TaskState.RUNNING, 0.25))) == 0.75
-    assert seconds_until_met(healthy, known(db(), task(TaskState.RUNNING, -3600.0))) == 0  # The clock was set back.
+    assert seconds_until_met(healthy, lookup(db(), task(TaskState.RUNNING, 0.25))) == 0.75
+    assert seconds_until_met(healthy, lookup(db(), task(TaskState.RUNNING, -3600.0))) == 0  # The clock was set back.
     checked = task(TaskState.RUNNING, 0.25, spec=CHECKED)
-    assert seconds_until_met(healthy, known(db(template=CHECKED), checked)) == 0
+    assert seconds_until_met(healthy, lookup(db(template=CHECKED), checked)) == 0
 
 
 def test_a_lost_or_stopping_task_meets_no_condition() -> None:
     healthy = Dependency("db", HEALTHY)
-    assert seconds_until_met(healthy, known(db(), task(TaskState.RUNNING), node=NodeState.DOWN)) == math.inf
+    assert seconds_until_met(healthy, lookup(db(), task(TaskState.RUNNING), node=NodeState.DOWN)) == math.inf
     assert (
-        seconds_until_met(healthy, known(db(), task(TaskState.RUNNING, desired_state=TaskState.SHUTDOWN))) == math.inf
+        seconds_until_met(healthy, lookup(db(), task(TaskState.RUNNING, desired_state=TaskState.SHUTDOWN))) == math.inf
     )
     lost = task(TaskState.FAILED, error=NODE_WAS_RESTARTED)
-    assert seconds_until_met(Dependency("db", STARTED), known(db(), lost)) == math.inf
+    assert seconds_until_met(Dependency("db", STARTED), lookup(db(), lost)) == math.inf
 
 
 def test_tasks_of_an_older_spec_do_not_count() -> None:
     old = task(TaskState.RUNNING, service_spec_version=1)
-    assert seconds_until_met(Dependency("db", HEALTHY), known(db(template=CHECKED), old)) == math.inf
+    assert seconds_until_met(Dependency("db", HEALTHY), lookup(db(template=CHECKED), old)) == math.inf
 
 
 def test_a_job_of_several_tasks_is_complete_when_all_are() -> None:
     completed, first, second = Dependency("db", COMPLETED), task(TaskState.COMPLETE), task(TaskState.COMPLETE, slot=2)
-    assert seconds_until_met(completed, known(db(2), first)) == math.inf
-    assert seconds_until_met(completed, known(db(2), first, second)) == 0
+    assert seconds_until_met(completed, lookup(db(2), first)) == math.inf
+    assert seconds_until_met(completed, lookup(db(2), first, second)) == 0
 
 
 def test_a_missing_or_scaled_to_0_dependency_counts_as_met() -> None:
-    assert seconds_until_met(Dependency("db", HEALTHY), known(None)) == 0
-    assert seconds_until_met(Dependency("db", HEALTHY), known(db(0))) == 0
+    assert seconds_until_met(Dependency("db", HEALTHY), lookup(None)) == 0
+    assert seconds_until_met(Dependency("db", HEALTHY), lookup(db(0))) == 0
 
 
 def test_an_optional_dependency_counts_as_met_once_it_fails() -> None:
     failed = task(TaskState.FAILED)
-    assert seconds_until_met(Dependency("db", HEALTHY, required=False), known(db(), failed)) == 0
+    assert seconds_until_met(Dependency("db", HEALTHY, required=False), lookup(db(), failed)) == 0
     assert (
-        seconds_until_met(Dependency("db", HEALTHY, required=False), known(db(), task(TaskState.STARTING))) == math.inf
+        seconds_until_met(Dependency("db", HEALTHY, required=False), lookup(db(), task(TaskState.STARTING))) == math.inf
     )
 
 
 def test_a_waiting_task_gets_a_readable_reason() -> None:
     missing = unmet_dependencies(
-        (Dependency("db", HEALTHY), Dependency("migrate", COMPLETED)), known(db(), task(TaskState.READY))
+        (Dependency("db", HEALTHY), Dependency("migrate", COMPLETED)), lookup(db(), task(TaskState.READY))
     )
     assert describe_waiting(missing) == "waits for db to be healthy and migrate to complete"
     web = Service(id="s2", spec=ServiceSpec("web", depends_on=(Dependency("db", HEALTHY),)))

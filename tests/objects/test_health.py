@@ -59,7 +59,7 @@ def test_health_check_timings_are_parsed() -> None:
 
 
 @pytest.mark.parametrize(
-    ("body", "said"),
+    ("body", "message"),
     [
         ("{}", "has no test"),
         ('{ tcp = true, http = "/" }', "has http and tcp; keep one"),
@@ -77,8 +77,8 @@ def test_health_check_timings_are_parsed() -> None:
         ("{ tpc = true }", "did you mean tcp?"),
     ],
 )
-def test_an_invalid_health_check_is_rejected_with_a_hint(body: str, said: str) -> None:
-    assert said in refusal(f'[services.web]\ncommand = "app"\nports = ["8080:auto"]\nhealthcheck = {body}\n')
+def test_an_invalid_health_check_is_rejected_with_a_hint(body: str, message: str) -> None:
+    assert message in refusal(f'[services.web]\ncommand = "app"\nports = ["8080:auto"]\nhealthcheck = {body}\n')
 
 
 def test_a_check_of_the_tasks_port_is_rejected_without_a_port() -> None:
@@ -109,11 +109,11 @@ def test_a_service_that_must_complete_restarts_only_on_failure() -> None:
 
 
 def test_unknown_services_and_cycles_are_reported_together() -> None:
-    said = refusal(
+    message = refusal(
         f'{DB}depends_on = ["web"]\n[services.web]\ncommand = "app"\ndepends_on = ["cache", "db"]\n'
         '[services.cash]\ncommand = "redis"\ndepends_on.nobody = { required = false }\n'
     )
-    assert said.splitlines() == [
+    assert message.splitlines() == [
         "line 3: services.db.depends_on: dependency cycle: db -> web -> db",
         "line 6: services.web.depends_on: no such service: cache; did you mean cash? valid: db, web, cash",
     ]

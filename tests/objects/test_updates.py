@@ -13,7 +13,7 @@ from swarmtui.objects.specs import ContainerSpec, ReplicatedMode, ServiceSpec, T
 from swarmtui.objects.states import Runtime, UpdateState
 from swarmtui.objects.updates import Phase, phase_of, tasks_digest
 
-Order = Callable[[Service], Service]
+Command = Callable[[Service], Service]
 
 
 def written(before: Service, after: Service) -> Service:
@@ -24,29 +24,29 @@ def written(before: Service, after: Service) -> Service:
     )
 
 
-def give(service: Service, *orders: Order) -> Service:
-    for order in orders:
-        service = written(service, order(service))
+def apply(service: Service, *commands: Command) -> Service:
+    for command in commands:
+        service = written(service, command(service))
     return service
 
 
-def update(version: str, image: str = "app") -> Order:
-    def order(service: Service) -> Service:
+def update(version: str, image: str = "app") -> Command:
+    def command(service: Service) -> Service:
         template = attrs.evolve(service.spec.task_template, container_spec=ContainerSpec(image, (version,)))
         return updates.respecified(service, attrs.evolve(service.spec, task_template=template))
 
-    return order
+    return command
 
 
-def scale(replicas: int) -> Order:
+def scale(replicas: int) -> Command:
     return lambda service: updates.respecified(service, attrs.evolve(service.spec, mode=ReplicatedMode(replicas)))
 
 
-def leader_says(state: UpdateState) -> Order:
+def set_state(state: UpdateState) -> Command:
     return lambda one: attrs.evolve(one, update_status=UpdateStatus(state, tasks=tasks_digest(one.spec), slots=1))
 
 
-def pin(image_id: str) -> Order:
+def pin(image_id: str) -> Command:
     return lambda service: attrs.evolve(service, image_id=image_id)
 
 
@@ -66,16 +66,16 @@ def version(spec: ServiceSpec | None) -> str:
 V1 = Service(
     id="web", spec=ServiceSpec("web", task_template=TaskSpec(ContainerSpec("app", ("v1",)), runtime=Runtime.CONTAINER))
 )
-V2 = give(V1, update("v2"), leader_says(UpdateState.COMPLETED))
+V2 = apply(V1, update("v2"), set_state(UpdateState.COMPLETED))
 IN_PHASE = {
     Phase.SETTLED: V2,
-    Phase.PENDING: give(V2, update("v3")),
-    Phase.UPDATING: give(V2, update("v3"), leader_says(UpdateState.UPDATING)),
-    Phase.PAUSED: give(V2, update("v3"), leader_says(UpdateState.PAUSED)),
-    Phase.ROLLING_BACK: give(V2, roll_back),
-    Phase.ROLLBACK_PAUSED: give(V2, roll_back, leader_says(UpdateState.ROLLBACK_PAUSED)),
+    Phase.PENDING: apply(V2, update("v3")),
+    Phase.UPDATING: apply(V2, update("v3"), set_state(UpdateState.UPDATING)),
+    Phase.PAUSED: apply(V2, update("v3"), set_state(UpdateState.PAUSED)),
+    Phase.ROLLING_BACK: apply(V2, roll_back),
+    Phase.ROLLBACK_PAUSED: apply(V2, roll_back, set_state(UpdateState.ROLLBACK_PAUSED)),
 }
-ORDERS: dict[str, dict[str, Order]] = {
+COMMANDS: dict[str, dict[str, Command]] = {
     "update": {"update": update("v4")},
     "resume": {"resume": updates.resumed},
     "rollback": {"rollback": roll_back},
@@ -84,29 +84,29 @@ ORDERS: dict[str, dict[str, Order]] = {
         "restart": updates.restarted,
         "restart by spec": lambda service: updates.respecified(service, with_tasks_anew(service.spec)),
     },
-    "start": {"start": updates.started, "stop and start": lambda one: updates.started(give(one, updates.stopped))},
+    "start": {"start": updates.started, "stop and start": lambda one: updates.started(apply(one, updates.stopped))},
     "stop": {"stop": updates.stopped},
     "scale": {"scale": scale(5), "scale to 0": scale(0)},
 }
 HEADINGS, *ROWS = (line.split() for line in (updates.__doc__ or "").splitlines() if line.startswith("    "))
 CELLS = [
-    pytest.param(row, order, Phase[before.upper()], Phase[after.upper()], id=f"{name} when {before}")
+    pytest.param(row, command, Phase[before.upper()], Phase[after.upper()], id=f"{name} when {before}")
     for row, *cells in ROWS
-    for name, order in ORDERS[row].items()
+    for name, command in COMMANDS[row].items()
     for before, after in zip(HEADINGS[1:], cells, strict=True)
 ]
 
 
 def test_the_table_has_every_command_and_phase() -> None:
-    assert [row[0] for row in ROWS] == list(ORDERS)
+    assert [row[0] for row in ROWS] == list(COMMANDS)
     assert HEADINGS[1:] == [phase.name.lower() for phase in Phase]
     assert all(phase_of(service) is phase for phase, service in IN_PHASE.items())
 
 
-@pytest.mark.parametrize(("row", "order", "before", "after"), CELLS)
-def test_a_command_leads_to_the_phase_in_the_table(row: str, order: Order, before: Phase, after: Phase) -> None:
+@pytest.mark.parametrize(("row", "command", "before", "after"), CELLS)
+def test_a_command_leads_to_the_phase_in_the_table(row: str, command: Command, before: Phase, after: Phase) -> None:
     service = IN_PHASE[before]
-    changed = order(service)
+    changed = command(service)
     changed = service if changed == service else written(service, changed)
     assert phase_of(changed) is after
     expected = {"update": "v4", "rollback": version(service.previous_spec)}.get(row, version(service.spec))
@@ -115,29 +115,29 @@ def test_a_command_leads_to_the_phase_in_the_table(row: str, order: Order, befor
         assert version(changed.previous_spec) == "v2"  # the last version that completed
 
 
-@pytest.mark.parametrize("order", [updates.restarted, updates.started, force])
-def test_a_restart_does_not_change_the_rollback_target(order: Order) -> None:
-    assert version(give(V2, order, roll_back).spec) == "v1"
-    assert version(give(V2, order, update("v3"), roll_back).spec) == "v2"
+@pytest.mark.parametrize("command", [updates.restarted, updates.started, force])
+def test_a_restart_does_not_change_the_rollback_target(command: Command) -> None:
+    assert version(apply(V2, command, roll_back).spec) == "v1"
+    assert version(apply(V2, command, update("v3"), roll_back).spec) == "v2"
 
 
 def test_undoing_a_scale_after_a_restart_replaces_no_task() -> None:
-    service = give(V2, scale(3), updates.restarted)
-    back = give(service, roll_back)
+    service = apply(V2, scale(3), updates.restarted)
+    back = apply(service, roll_back)
     assert (back.spec.mode, back.spec.task_template) == (ReplicatedMode(1), service.spec.task_template)
 
 
 def test_undoing_a_scale_from_0_leaves_no_rollback_open() -> None:
-    assert phase_of(give(V2, scale(0), scale(3), roll_back)) is Phase.SETTLED
+    assert phase_of(apply(V2, scale(0), scale(3), roll_back)) is Phase.SETTLED
 
 
 def test_a_start_that_0_6_0_stored_is_no_pending_update() -> None:
-    started = give(V2, lambda one: attrs.evolve(one, spec=with_tasks_anew(one.spec), update_status=None))
+    started = apply(V2, lambda one: attrs.evolve(one, spec=with_tasks_anew(one.spec), update_status=None))
     assert phase_of(started) is Phase.SETTLED
 
 
 @pytest.mark.parametrize(
-    ("orders", "image_id"),
+    ("commands", "image_id"),
     [
         ((updates.restarted, updates.stopped, updates.started, scale(0), scale(2)), "A"),
         ((update("v3"),), "A"),
@@ -150,5 +150,5 @@ def test_a_start_that_0_6_0_stored_is_no_pending_update() -> None:
         ((lambda one: updates.with_newer_image(one, "B", one.spec), updates.restarted, roll_back), "A"),
     ],
 )
-def test_the_pinned_image_follows_the_spec(orders: tuple[Order, ...], image_id: str) -> None:
-    assert give(V2, pin("A"), *(orders[:1]), updates.with_pending_status, *orders[1:]).image_id == image_id
+def test_the_pinned_image_follows_the_spec(commands: tuple[Command, ...], image_id: str) -> None:
+    assert apply(V2, pin("A"), *(commands[:1]), updates.with_pending_status, *commands[1:]).image_id == image_id

@@ -20,7 +20,7 @@ import trio
 import swarmtui
 from swarmtui.client import ClientError, Cluster
 from tests.cluster.conftest import RealCluster
-from tests.silence.orders import ENDS_THE_TROUBLE, Names, asked_of_nodes, calls, execute
+from tests.silence.orders import HEALING_COMMANDS, Names, asked_of_nodes, calls, execute
 
 FILE = """
 [cluster]
@@ -62,16 +62,16 @@ class Judge:
     async def time(self, what: str, do: Callable[[], Awaitable[Any]], limit_s: float = 0.0) -> None:
         limit_s = limit_s or self.limit_s
         began = time.monotonic()
-        said: Any = "given up"
+        result: Any = "given up"
         with trio.move_on_after(GIVE_UP_S):
             try:
-                said = await do()
+                result = await do()
             except ClientError as error:
-                said = f"{type(error).__name__}: {error}"
+                result = f"{type(error).__name__}: {error}"
         took_s = time.monotonic() - began
         if took_s > limit_s:
             self.late.append(what)
-            print(f"  {took_s:5.1f} s  {what}  {said if isinstance(said, str) else ''}", flush=True)
+            print(f"  {took_s:5.1f} s  {what}  {result if isinstance(result, str) else ''}", flush=True)
 
 
 async def settled(cluster: Cluster) -> str:
@@ -96,11 +96,11 @@ async def try_one(directory: Path, judge: Judge, trouble: str, whom: str) -> Non
         for name, call in calls(cluster, names):
             await judge.time(name, call)
         for name, call in calls(cluster, names):
-            await judge.time(f"{name}, again", call, AGAIN_S + call.patience_s)
+            await judge.time(f"{name}, again", call, AGAIN_S + call.timeout_s)
     for command in asked_of_nodes():
         words = names.words(command)
         await judge.time(" ".join(words), partial(execute, words, directory))
-        if command.name in ENDS_THE_TROUBLE:
+        if command.name in HEALING_COMMANDS:
             async with swarmtui.connect(directory) as cluster:
                 await TROUBLES[trouble](cluster, victim)
     await execute(["heal"], directory)

@@ -25,7 +25,7 @@ from swarmtui.util.exception_groups import leading_error
 from swarmtui.wire.node_calls import GetKey, GetStatus
 
 FOLLOWS = {("kv", "watch")}  # These never return.
-ENDS_THE_TROUBLE = {("heal",), ("undo",)}
+HEALING_COMMANDS = {("heal",), ("undo",)}
 GOES_ON = {("up",), ("down",), ("console",), ("swarm", "init")}  # These do more than send requests to nodes.
 
 
@@ -95,7 +95,7 @@ class Names:
 def asked_of_nodes() -> list[Command]:
     """Return the commands that need a cluster, with those that change its nodes or heal it last."""
     wanted = [one for one in REGISTRY.values() if one.needs is Needs.CLUSTER and one.name not in FOLLOWS]
-    return sorted(wanted, key=lambda one: (one.name in ENDS_THE_TROUBLE, one.name[0] in ("swarm", "node")))
+    return sorted(wanted, key=lambda one: (one.name in HEALING_COMMANDS, one.name[0] in ("swarm", "node")))
 
 
 async def execute(words: list[str], directory: Path) -> str:
@@ -162,7 +162,7 @@ def calls(cluster: Cluster, names: Names) -> Iterator[tuple[str, _Call]]:
     for room in (cluster, cluster.kv, cluster.services, cluster.nodes, cluster.secrets, cluster.tasks):
         for method, function in inspect.getmembers(type(room), inspect.isfunction):
             name = f"{type(room).__name__}.{method}"
-            if method.startswith("_") or name in NOT_TRIED or not _asks(function):
+            if method.startswith("_") or name in NOT_TRIED or not _sends_request(function):
                 continue
             known = samples | by_name.get(name, {})
             given, several = {}, []
@@ -178,7 +178,7 @@ def calls(cluster: Cluster, names: Names) -> Iterator[tuple[str, _Call]]:
             yield name, _Call(getattr(room, method), several, given)
 
 
-def _asks(function: Callable[..., Any]) -> bool:
+def _sends_request(function: Callable[..., Any]) -> bool:
     returns = str(inspect.signature(function).return_annotation)
     return inspect.iscoroutinefunction(function) or returns.startswith(("Coroutine", "AsyncIterator"))
 
@@ -190,7 +190,7 @@ class _Call:
     given: dict[str, Any]
 
     @property
-    def patience_s(self) -> float:
+    def timeout_s(self) -> float:
         """The call's own timeout, for which it may legitimately wait."""
         return float(self.given.get("timeout_s", 0))
 

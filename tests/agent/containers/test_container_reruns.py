@@ -12,7 +12,7 @@ from swarmtui.agent.task.executor import ignore_progress
 from swarmtui.engine.api import Engine, EngineAway
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
-from tests.agent.containers.test_containers import container, engine, executor  # noqa: F401  (a fixture)
+from tests.agent.containers.test_containers import container, executor
 from tests.container_engine import OwnEngine, why_unavailable
 
 pytestmark = [
@@ -25,7 +25,7 @@ pytestmark = [
 @pytest.mark.parametrize("lost", ["start", "wait", "signals"])
 async def test_a_migration_runs_once_with_a_late_engine_clock_and_a_lost_answer(
     tmp_path: Path,
-    engine: OwnEngine,  # noqa: F811
+    engine: OwnEngine,
     monkeypatch: pytest.MonkeyPatch,
     lost: str,
 ) -> None:

@@ -14,7 +14,6 @@ import pytest
 import trio
 
 from swarmtui.agent.containers.executor import ContainerExecutor
-from swarmtui.agent.launcher.client import start_launcher
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, ignore_progress
 from swarmtui.agent.task.output import OutputReader
@@ -33,7 +32,7 @@ from swarmtui.objects.specs import (
 )
 from swarmtui.objects.states import MountType, PublishMode, Runtime
 from tests.agent.fakes import NODE, make_task
-from tests.agent.helpers import until
+from tests.agent.helpers import running_launcher, until
 from tests.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.container_registry import own_registry
 from tests.objects.project_files import project
@@ -41,7 +40,7 @@ from tests.objects.project_files import project
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
 
 
-class Told:
+class ProgressLog:
     """Records the progress messages of an executor."""
 
     def __init__(self) -> None:
@@ -55,18 +54,12 @@ class Told:
 
 @asynccontextmanager
 async def executor(root: Path, engine: OwnEngine) -> AsyncIterator[ContainerExecutor]:
-    async def nothing() -> None:
-        return
-
     directory = root / ".swarmtui" / "nodes" / NODE.name
     directory.mkdir(parents=True, exist_ok=True)
     manifest = Manifest(id=f"{zlib.crc32(bytes(root)):08x}", name="dev", profile="fast", created_at=0.0, nodes=(NODE,))
     task_env = TaskEnvironment(manifest, NODE, directory, {**os.environ, "DOCKER_HOST": engine.address})
-    link = start_launcher("test")
-    async with trio.open_nursery() as nursery:
-        await nursery.start(link.run, nothing)
+    async with running_launcher() as link:
         yield ContainerExecutor(task_env, link, Ports(*manifest.task_ports))
-        nursery.cancel_scope.cancel()
     if not engine.names(f"label=swarmtui.cluster={manifest.id}"):
         await remove_all_containers([directory], manifest.id, print)
         assert (
@@ -79,7 +72,7 @@ def container(program: str, *, id: str = "t1", ports: tuple[PortConfig, ...] = (
     return make_task(id, spec=TaskSpec(container_spec=spec, runtime=Runtime.CONTAINER), ports=ports)
 
 
-def written(root: Path, id: str = "t1") -> list[tuple[str, str]]:
+def stored_lines(root: Path, id: str = "t1") -> list[tuple[str, str]]:
     reader = OutputReader(root / ".swarmtui/nodes/n1/tasks" / id / "output.jsonl")
     reader.seek_tail(1000)
     return [(line.stream, line.text) for line in reader.read_chunk()[0]]
@@ -100,7 +93,7 @@ async def test_a_container_runs_with_its_spec_and_is_removed_on_exit(tmp_path: P
         await workload.start()
         assert await workload.wait() == Exit(7, "oops")
         assert engine.names() == []
-    lines = written(tmp_path)
+    lines = stored_lines(tmp_path)
     assert [text for stream, text in lines if stream == "stdout"] == ["from here", "1 ", "/tmp", "12"]
     assert not (tmp_path / "data" / "x").exists()
 
@@ -134,12 +127,12 @@ async def test_stop_sends_the_stop_signal_and_kills_after_the_grace_period(tmp_p
             async with trio.open_nursery() as nursery:
 
                 async def stop() -> None:
-                    await until(lambda: ("stdout", "up") in written(tmp_path, task.id), "it to be up")  # noqa: B023
+                    await until(lambda: ("stdout", "up") in stored_lines(tmp_path, task.id), "it to be up")  # noqa: B023
                     await workload.stop()  # noqa: B023
 
                 nursery.start_soon(stop)
                 assert (await workload.wait()).code == code
-    assert ("stdout", "bye") in written(tmp_path)
+    assert ("stdout", "bye") in stored_lines(tmp_path)
 
 
 async def test_host_ports_are_mapped_to_container_ports(tmp_path: Path, engine: OwnEngine) -> None:
@@ -156,11 +149,11 @@ async def test_host_ports_are_mapped_to_container_ports(tmp_path: Path, engine: 
         await workload.start()
         nursery.start_soon(workload.wait)
         for port, word in zip(workload.ports, (b"zero\n", b"one\n"), strict=True):
-            said = b""
+            received = b""
             with trio.fail_after(10):
-                while said != word:
+                while received != word:
                     async with await trio.open_tcp_stream("127.0.0.1", port.published_port) as stream:
-                        said = await stream.receive_some(100)
+                        received = await stream.receive_some(100)
         with trio.fail_after(10):
             while await workload.probe() != f"nothing listens on port {workload.ports[1].published_port}":
                 await trio.sleep(0.01)
@@ -190,55 +183,59 @@ async def test_a_container_is_restarted_after_its_engine_restarts(
     tmp_path: Path, engine: OwnEngine, killed: bool
 ) -> None:
     """A stopped engine stops its containers. A killed one leaves them running and stops them when it restarts."""
-    told = Told()
+    progress = ProgressLog()
     program = "echo up >> /tmp/log; cat /tmp/log; trap 'exit 0' TERM; while :; do sleep 0.05; done"
     async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
-        workload = await runner.prepare(container(program), {}, told)
+        workload = await runner.prepare(container(program), {}, progress)
         await workload.start()
         nursery.start_soon(workload.wait)
-        await until(lambda: len(written(tmp_path)) == 1, "it to be up")
+        await until(lambda: len(stored_lines(tmp_path)) == 1, "it to be up")
         await trio.to_thread.run_sync(engine.kill if killed else engine.stop)
-        await until(lambda: "the container engine is unreachable" in told.trouble, "its engine's absence to be told")
+        await until(
+            lambda: "the container engine is unreachable" in progress.trouble, "its engine's absence to be told"
+        )
         await trio.to_thread.run_sync(engine.start)
-        await until(lambda: told.texts[-1] == "reconnected to the container engine" and not told.trouble, "its return")
-        await until(lambda: len(written(tmp_path)) == 3, "it to be up again, with what it had written")
+        await until(
+            lambda: progress.texts[-1] == "reconnected to the container engine" and not progress.trouble, "its return"
+        )
+        await until(lambda: len(stored_lines(tmp_path)) == 3, "it to be up again, with what it had written")
         await workload.stop()
     assert engine.names() == []
 
 
 async def test_a_task_waits_for_an_unreachable_engine(tmp_path: Path, engine: OwnEngine) -> None:
-    told = Told()
+    progress = ProgressLog()
     await trio.to_thread.run_sync(engine.stop)
     async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
 
         async def run() -> None:
-            workload = await runner.prepare(container("exit 4"), {}, told)
+            workload = await runner.prepare(container("exit 4"), {}, progress)
             await workload.start()
             assert (await workload.wait()).code == 4
 
         nursery.start_soon(run)
-        await until(lambda: "start it" in told.trouble, "it to be told")
+        await until(lambda: "start it" in progress.trouble, "it to be told")
         await trio.to_thread.run_sync(engine.start)
 
 
 async def test_an_image_that_is_missing_is_pulled(tmp_path: Path, engine: OwnEngine) -> None:
-    told = Told()
+    progress = ProgressLog()
     with own_registry() as image:
         async with executor(tmp_path, engine) as runner:
             spec = TaskSpec(container_spec=ContainerSpec(image=image), runtime=Runtime.CONTAINER)
-            workload = await runner.prepare(make_task("t1", spec=spec), {}, told)
+            workload = await runner.prepare(make_task("t1", spec=spec), {}, progress)
             workload.release()
-        assert told.texts[0] == f"pulling {image}"
+        assert progress.texts[0] == f"pulling {image}"
         assert engine.docker("image", "inspect", "--format", "{{.Config.Cmd}}", image).stdout == b"[/word]\n"
 
 
 async def test_an_image_that_cannot_be_pulled_rejects_the_task(tmp_path: Path, engine: OwnEngine) -> None:
     spec = TaskSpec(container_spec=ContainerSpec(image="nosuch:1"), runtime=Runtime.CONTAINER)
-    told = Told()
+    progress = ProgressLog()
     async with executor(tmp_path, engine) as runner:
         with pytest.raises(TaskRejected, match=r"cannot pull image nosuch:1: .*no test pulls anything"):
-            await runner.prepare(make_task("t1", spec=spec), {}, told)
-    assert told.texts == ["pulling nosuch:1"]
+            await runner.prepare(make_task("t1", spec=spec), {}, progress)
+    assert progress.texts == ["pulling nosuch:1"]
 
 
 async def test_a_missing_executable_fails_the_task_and_removes_the_container(tmp_path: Path, engine: OwnEngine) -> None:
@@ -310,7 +307,7 @@ async def test_an_images_stop_signal_is_used_and_its_entrypoint_can_be_cleared(
         await workload.start()
 
         async def stop() -> None:
-            await until(lambda: ("stdout", "up") in written(tmp_path), "it to be up")
+            await until(lambda: ("stdout", "up") in stored_lines(tmp_path), "it to be up")
             await workload.stop()
 
         nursery.start_soon(stop)

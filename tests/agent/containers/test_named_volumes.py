@@ -43,7 +43,7 @@ COMPOSES = {COMPOSE_PROJECT: "shop"}
 OTHERS = {CLUSTER: OTHER.id, **COMPOSES}
 
 
-class Engine:
+class FakeVolumeEngine:
     """Volumes and networks as in Docker 20.10: creating an existing volume succeeds, and a network may be
     duplicated.
     """
@@ -118,35 +118,35 @@ async def mounted(
 async def test_labels_decide_which_volume_is_mounted_and_deleted(
     tmp_path: Path, manifest: Manifest, labels: Mapping[str, str] | None, expected: str, is_deleted: bool
 ) -> None:
-    engine: Any = Engine() if labels is None else Engine(shop_data=labels)
+    engine: Any = FakeVolumeEngine() if labels is None else FakeVolumeEngine(shop_data=labels)
     assert await mounted(engine, tmp_path, manifest) == await mounted(engine, tmp_path, manifest) == expected
     assert await _own_volumes(engine, tmp_path, manifest.id) == ([expected] if is_deleted else [])
     assert await compose_volumes(engine, manifest) == ([USUAL] if labels == COMPOSES else [])
 
 
 async def test_a_cluster_keeps_its_volume_when_the_usual_name_becomes_free(tmp_path: Path) -> None:
-    engine = Engine(shop_data=OTHERS)
+    engine = FakeVolumeEngine(shop_data=OTHERS)
     await mounted(engine, tmp_path, NEW)
     del engine.labels[USUAL]
     assert await mounted(engine, tmp_path, NEW) == WITH_ID
 
 
 async def test_a_volume_that_another_cluster_creates_under_a_used_name_is_not_mounted(tmp_path: Path) -> None:
-    engine = Engine()
+    engine = FakeVolumeEngine()
     with pytest.raises(EngineRefused, match="shop_data was replaced"):
         await mounted(engine, tmp_path, NEW, meanwhile=lambda: engine.labels.update(shop_data=OTHERS))
     assert await mounted(engine, tmp_path, NEW) == WITH_ID
 
 
 async def test_a_volume_that_becomes_external_is_no_longer_deleted(tmp_path: Path) -> None:
-    engine: Any = Engine()
+    engine: Any = FakeVolumeEngine()
     await mounted(engine, tmp_path, NEW)
     await mounted(engine, tmp_path, NEW, attrs.evolve(DATA, source=USUAL, external=True))
     assert await _own_volumes(engine, tmp_path / NEW.id, NEW.id) == []
 
 
 async def test_two_clusters_that_start_together_share_neither_volume_nor_network(tmp_path: Path) -> None:
-    engine: Any = Engine()
+    engine: Any = FakeVolumeEngine()
     networks = {}
 
     async def mount(manifest: Manifest) -> None:
@@ -169,7 +169,7 @@ async def test_two_clusters_that_start_together_share_neither_volume_nor_network
     [(NEW, "", "shop_default"), (NEW, "blog", "shop-aaaaaaaa_blog_default"), (OF_0_6_0, "", "shop-aaaaaaaa_default")],
 )
 async def test_only_a_new_projects_own_network_gets_composes_name(manifest: Manifest, stack: str, name: str) -> None:
-    engine: Any = Engine()
+    engine: Any = FakeVolumeEngine()
     for _ in range(2):
         assert (await ensure_network(engine, NetworkSpec(), manifest, stack))["Name"] == name
     assert len(engine.created_networks) == 1

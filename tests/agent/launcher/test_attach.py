@@ -20,10 +20,10 @@ from swarmtui.agent.launcher.frames import FrameReader, pack
 pytestmark = pytest.mark.cluster
 
 
-async def start(link: LauncherLink, directory: Path, program: str, entry: str) -> Child:
+async def start(link: LauncherLink, directory: Path, program: str, stdin_kind: str) -> Child:
     env = {"PATH": os.environ["PATH"], "SWARMTUI_TASK": "c/n/t", "COLOR": "grün"}
     argv = [sys.executable, "-S", "-u", "-c", program]
-    return await link.spawn("t", argv, env, str(directory), str(directory), entry)
+    return await link.spawn("t", argv, env, str(directory), str(directory), stdin_kind)
 
 
 class Attachment:
@@ -32,7 +32,7 @@ class Attachment:
         self.seen = ""
         self.status: int | None = None
 
-    async def say(self, **frame: object) -> None:
+    async def send(self, **frame: object) -> None:
         await self.stream.send_all(pack(frame))
 
     async def until(self, text: str = "\0") -> None:
@@ -48,7 +48,7 @@ class Attachment:
 
 
 @asynccontextmanager
-async def visit(link: LauncherLink) -> AsyncIterator[Attachment]:
+async def attach_client(link: LauncherLink) -> AsyncIterator[Attachment]:
     found = await link.enter("t", attach=True)
     async with await trio.open_unix_socket(found.socket) as stream:
         yield Attachment(stream)
@@ -66,12 +66,12 @@ signal.sigwait([signal.SIGINT])
 sys.exit(3)
 """
     child = await start(link, tmp_path, program, "terminal")
-    async with visit(link) as attachment:
+    async with attach_client(link) as attachment:
         await attachment.until("name? ")
-        await attachment.say(size=[33, 99])
-        await attachment.say(type="web\r")
+        await attachment.send(size=[33, 99])
+        await attachment.send(type="web\r")
         await attachment.until("web 99 33\r\n")
-        await attachment.say(type="\x03")
+        await attachment.send(type="\x03")
         await attachment.until()
         assert attachment.status == 3
     assert (await child.ended()).status == 3
@@ -82,10 +82,10 @@ sys.exit(3)
 
 async def test_a_task_with_a_pipe_receives_all_input_and_eof(link: LauncherLink, tmp_path: Path) -> None:
     await start(link, tmp_path, "import sys; sys.stdout.write(sys.stdin.read().upper())", "pipe")
-    async with visit(link) as attachment:
-        await attachment.say(type="häl".encode().decode("latin-1"))
-        await attachment.say(type="lo" * 100_000)
-        await attachment.say(eof=True)
+    async with attach_client(link) as attachment:
+        await attachment.send(type="häl".encode().decode("latin-1"))
+        await attachment.send(type="lo" * 100_000)
+        await attachment.send(eof=True)
         await attachment.until()
     assert attachment.seen.encode("latin-1").decode() == "HÄL" + "LO" * 100_000
 
@@ -95,12 +95,12 @@ async def test_a_stalled_or_closed_client_does_not_block_the_task(link: Launcher
         f"import sys\nsys.stdin.readline(); print('x' * {3 * UNREAD_BYTES_MAX}); print('done'); sys.stdin.readline()"
     )
     await start(link, tmp_path, program, "pipe")
-    async with visit(link) as silent, visit(link) as reader:
-        async with visit(link):
+    async with attach_client(link) as silent, attach_client(link) as reader:
+        async with attach_client(link):
             pass
-        await silent.say(type="\n")
+        await silent.send(type="\n")
         await reader.until("done")
-        await reader.say(type="\n")
+        await reader.send(type="\n")
         await reader.until()
         assert reader.status == 0
 
@@ -127,10 +127,10 @@ async def test_input_for_a_task_that_closed_stdin_does_not_keep_the_launcher_bus
     link: LauncherLink, tmp_path: Path
 ) -> None:
     await start(link, tmp_path, "import os, time; input(); os.close(0); print('closed'); time.sleep(600)", "pipe")
-    async with visit(link) as attachment:
-        await attachment.say(type="\n")
+    async with attach_client(link) as attachment:
+        await attachment.send(type="\n")
         await attachment.until("closed")
-        await attachment.say(type="unread")
+        await attachment.send(type="unread")
         launcher = psutil.Process(link.pid)
         before_s = sum(launcher.cpu_times()[:2])
         await trio.sleep(0.5)

@@ -14,8 +14,6 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from pathlib import Path
 
 import psutil
@@ -23,28 +21,15 @@ import pytest
 import trio
 
 from swarmtui.agent.launcher.bundle import launcher_program
-from swarmtui.agent.launcher.client import LauncherLink, LauncherRefused, ProcessExit, start_launcher
+from swarmtui.agent.launcher.client import LauncherLink, LauncherRefused, ProcessExit
 from swarmtui.agent.launcher.frames import FRAME_BYTES_MAX, FrameReader, pack
 from swarmtui.agent.launcher.trees import kill, send
 from swarmtui.agent.task.sweep import find_marked, kill_marked, kill_marked_blocking
 from swarmtui.platforms.processes import read_process
-from tests.agent.helpers import ROOT, Herd, is_gone, until, wait_until
+from tests.agent.helpers import ROOT, Sleepers, is_gone, running_launcher, until, wait_until
 from tests.tiers import linux_only
 
 pytestmark = pytest.mark.cluster
-
-
-async def _nothing() -> None:
-    return
-
-
-@asynccontextmanager
-async def launcher(on_lost=_nothing) -> AsyncIterator[LauncherLink]:
-    link = start_launcher("test")
-    async with trio.open_nursery() as nursery:
-        await nursery.start(link.run, on_lost)
-        yield link
-        nursery.cancel_scope.cancel()
 
 
 async def spawn(link: LauncherLink, directory: Path, program: str, task: str = "task1", cluster: str = "c"):
@@ -52,38 +37,38 @@ async def spawn(link: LauncherLink, directory: Path, program: str, task: str = "
     return await link.spawn(task, ["/bin/sh", "-c", program], env, str(directory), str(directory))
 
 
-def hidden(herd: Herd) -> str:
+def detached_sleepers(sleepers: Sleepers) -> str:
     """Return a script that starts five sleepers: as a child, in a new session, by double fork and without
     environment.
     """
-    sleeper = herd.sleeper()
+    sleeper = sleepers.sleeper()
     if sys.platform != "linux":  # There is no setsid command, and an orphan is found only by session or environment.
         daemon = sleeper.replace("import time;", "import os, time; os.setsid();")
         return f"{sleeper} & {daemon} & ({daemon} &) ; (env -i {sleeper} &) ; ( ({sleeper} &) &) ; "
     return f"{sleeper} & setsid {sleeper} & (setsid {sleeper} &) ; (env -i setsid {sleeper} &) ; (({sleeper} &) &) ; "
 
 
-HIDDEN = 5
+DETACHED_COUNT = 5
 
 
 async def test_an_exit_reports_the_status_and_the_last_line_of_stderr(tmp_path: Path) -> None:
-    async with launcher() as link:
-        end = await spawn(link, tmp_path, "echo out; echo first >&2; echo '  why ' >&2; echo >&2; exit 7")
-        assert await end.ended() == ProcessExit(7, "why")
+    async with running_launcher() as link:
+        child = await spawn(link, tmp_path, "echo out; echo first >&2; echo '  why ' >&2; echo >&2; exit 7")
+        assert await child.ended() == ProcessExit(7, "why")
     lines = [json.loads(line) for line in (tmp_path / "output.jsonl").read_text().splitlines()]
     assert [line["text"] for line in lines if line["stream"] == "stdout"] == ["out"]
     assert [line["text"] for line in lines if line["stream"] == "stderr"] == ["first", "  why ", ""]
 
 
 async def test_death_by_signal_is_reported_as_a_negative_status(tmp_path: Path) -> None:
-    async with launcher() as link:
-        end = await spawn(link, tmp_path, "kill -KILL $$")
-        assert (await end.ended()).status == -signal.SIGKILL
+    async with running_launcher() as link:
+        child = await spawn(link, tmp_path, "kill -KILL $$")
+        assert (await child.ended()).status == -signal.SIGKILL
 
 
 async def test_tasks_start_with_default_signals_and_their_own_session(tmp_path: Path) -> None:
     program = "import signal, os; print(signal.getsignal(15) == signal.SIG_DFL, os.getsid(0) == os.getpid())"
-    async with launcher() as link:
+    async with running_launcher() as link:
         await (await spawn(link, tmp_path, f"exec {sys.executable} -S -E -c '{program}'")).ended()
     # The launcher ignores SIGTERM; a task that inherited that could not be stopped.
     assert json.loads((tmp_path / "output.jsonl").read_text())["text"] == "True True"
@@ -92,7 +77,7 @@ async def test_tasks_start_with_default_signals_and_their_own_session(tmp_path: 
 async def test_a_task_does_not_inherit_the_output_pipes_of_a_container(tmp_path: Path) -> None:
     program = "import os; print([n for n in range(3, 64) if os.path.exists(f'/dev/fd/{n}')])"
     ends = (*os.pipe(), *os.pipe())
-    async with launcher() as link:
+    async with running_launcher() as link:
         await link.record("container", str(tmp_path), (ends[0], ends[2]))
         await (await spawn(link, tmp_path, f"exec {sys.executable} -S -E -c {shlex.quote(program)}")).ended()
     for descriptor in ends:
@@ -131,8 +116,8 @@ def run_inherited(directory: Path, program: str, **environment: str) -> None:
 @linux_only("/proc")
 def test_a_task_ignores_and_blocks_no_signal_whatever_its_node_inherited(tmp_path: Path) -> None:
     run_inherited(tmp_path, "exec grep -E '^Sig(Blk|Ign)' /proc/self/status")
-    said = [json.loads(line)["text"].split() for line in (tmp_path / "output.jsonl").read_text().splitlines()]
-    assert [(name, int(signals, 16)) for name, signals in said] == [("SigBlk:", 0), ("SigIgn:", 0)]
+    output = [json.loads(line)["text"].split() for line in (tmp_path / "output.jsonl").read_text().splitlines()]
+    assert [(name, int(signals, 16)) for name, signals in output] == [("SigBlk:", 0), ("SigIgn:", 0)]
 
 
 @pytest.mark.parametrize(
@@ -145,76 +130,80 @@ def test_a_task_is_given_the_same_bytes_in_every_locale(tmp_path: Path, locale: 
     assert (directory / "bytes").read_bytes() == "€|€|".encode() + b"\xff"
 
 
-async def test_leftover_processes_are_killed_before_the_exit_is_reported(tmp_path: Path, herd: Herd) -> None:
-    async with launcher() as link:
-        end = await spawn(link, tmp_path, hidden(herd) + f"while [ ! -e {tmp_path}/go ]; do sleep 0.01; done; exit 0")
-        await until(lambda: len(herd.pids()) == HIDDEN, "all of them to run")
+async def test_leftover_processes_are_killed_before_the_exit_is_reported(tmp_path: Path, sleepers: Sleepers) -> None:
+    async with running_launcher() as link:
+        child = await spawn(
+            link, tmp_path, detached_sleepers(sleepers) + f"while [ ! -e {tmp_path}/go ]; do sleep 0.01; done; exit 0"
+        )
+        await until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
         (tmp_path / "go").touch()
-        assert (await end.ended()).status == 0
-        assert herd.pids() == []
+        assert (await child.ended()).status == 0
+        assert sleepers.pids() == []
 
 
 @linux_only("the setsid command")
-async def test_a_program_that_daemonizes_gets_a_hint_in_its_exit_reason(tmp_path: Path, herd: Herd) -> None:
-    daemon = f"setsid {herd.sleeper()} </dev/null >/dev/null 2>&1 & "
-    async with launcher() as link:
-        end = await spawn(link, tmp_path, daemon + f"while [ ! -e {tmp_path}/go ]; do sleep 0.01; done; exit 0")
-        await until(lambda: bool(herd.pids()), "the daemon to run")
-        (pid,) = herd.pids()
+async def test_a_program_that_daemonizes_gets_a_hint_in_its_exit_reason(tmp_path: Path, sleepers: Sleepers) -> None:
+    daemon = f"setsid {sleepers.sleeper()} </dev/null >/dev/null 2>&1 & "
+    async with running_launcher() as link:
+        child = await spawn(link, tmp_path, daemon + f"while [ ! -e {tmp_path}/go ]; do sleep 0.01; done; exit 0")
+        await until(lambda: bool(sleepers.pids()), "the daemon to run")
+        (pid,) = sleepers.pids()
         (tmp_path / "go").touch()
-        assert (await end.ended()).reason == (
+        assert (await child.ended()).reason == (
             f"process {pid} went into the background and stopped with the task; run the program in the foreground"
         )
         (tmp_path / "b").mkdir()
-        end = await spawn(link, tmp_path / "b", "sleep 600 & exit 0", "task2")  # A background job is not a daemon.
-        assert (await end.ended()).reason == ""
+        child = await spawn(link, tmp_path / "b", "sleep 600 & exit 0", "task2")  # A background job is not a daemon.
+        assert (await child.ended()).reason == ""
 
 
-async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path: Path, herd: Herd) -> None:
-    other = Herd()
+async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path: Path, sleepers: Sleepers) -> None:
+    other = Sleepers()
     (tmp_path / "a").mkdir()
     (tmp_path / "b").mkdir()
     try:
-        async with launcher() as link:
+        async with running_launcher() as link:
             # The other task starts first, so that an unmarked orphan could belong to it.
-            await spawn(link, tmp_path / "b", hidden(other) + "wait; sleep 600", "task2")
-            await until(lambda: len(other.pids()) == HIDDEN, "the other's processes to run")
+            await spawn(link, tmp_path / "b", detached_sleepers(other) + "wait; sleep 600", "task2")
+            await until(lambda: len(other.pids()) == DETACHED_COUNT, "the other's processes to run")
             go = tmp_path / "go"
-            end = await spawn(link, tmp_path / "a", hidden(herd) + f"while [ ! -e {go} ]; do sleep 0.01; done", "task1")
-            await until(lambda: len(herd.pids()) == HIDDEN, "its processes to run")
+            child = await spawn(
+                link, tmp_path / "a", detached_sleepers(sleepers) + f"while [ ! -e {go} ]; do sleep 0.01; done", "task1"
+            )
+            await until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "its processes to run")
             go.touch()
-            await end.ended()
-            assert len(other.pids()) == HIDDEN
-            assert len(herd.pids()) <= 1  # The orphan without an environment may be attributed to either task.
-        wait_until(lambda: not herd.pids() + other.pids(), "the launcher's end to take all of them")
+            await child.ended()
+            assert len(other.pids()) == DETACHED_COUNT
+            assert len(sleepers.pids()) <= 1  # The orphan without an environment may be attributed to either task.
+        wait_until(lambda: not sleepers.pids() + other.pids(), "the launcher's end to take all of them")
     finally:
         other.kill()
 
 
-async def test_kill_reaches_the_whole_tree(tmp_path: Path, herd: Herd) -> None:
-    async with launcher() as link:
-        end = await spawn(link, tmp_path, hidden(herd) + "wait")
-        await until(lambda: len(herd.pids()) == HIDDEN, "all of them to run")
+async def test_kill_reaches_the_whole_tree(tmp_path: Path, sleepers: Sleepers) -> None:
+    async with running_launcher() as link:
+        child = await spawn(link, tmp_path, detached_sleepers(sleepers) + "wait")
+        await until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
         await link.kill("task1")
-        assert (await end.ended()).status == -signal.SIGKILL
-        assert herd.pids() == []
+        assert (await child.ended()).status == -signal.SIGKILL
+        assert sleepers.pids() == []
 
 
-async def test_freeze_and_thaw_reach_the_whole_tree(tmp_path: Path, herd: Herd) -> None:
+async def test_freeze_and_thaw_reach_the_whole_tree(tmp_path: Path, sleepers: Sleepers) -> None:
     def states() -> set[str]:
-        return {psutil.Process(pid).status() for pid in herd.pids()}
+        return {psutil.Process(pid).status() for pid in sleepers.pids()}
 
-    async with launcher() as link:
-        end = await spawn(link, tmp_path, hidden(herd) + "wait")
-        await until(lambda: len(herd.pids()) == HIDDEN, "all of them to run")
+    async with running_launcher() as link:
+        child = await spawn(link, tmp_path, detached_sleepers(sleepers) + "wait")
+        await until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
         await link.freeze("task1")
         await until(lambda: states() == {psutil.STATUS_STOPPED}, "all of them to stop")
         await link.thaw("task1")
         await until(lambda: states() == {psutil.STATUS_SLEEPING}, "all of them to go on")
         await link.freeze("task1")
         await link.kill("task1")
-        await end.ended()
-        assert herd.pids() == []
+        await child.ended()
+        assert sleepers.pids() == []
 
 
 HOP = """
@@ -257,7 +246,7 @@ class Hoppers:
 
 async def test_a_small_fork_bomb_is_killed_to_the_last_process(tmp_path: Path) -> None:
     hoppers = Hoppers(tmp_path)
-    async with launcher() as link:
+    async with running_launcher() as link:
         env = {"SWARMTUI_TASK": "c/n/bomb"}
         child = await link.spawn("bomb", hoppers.argv(4, setsid=False), env, "/", str(tmp_path))
         with trio.fail_after(20):
@@ -266,7 +255,7 @@ async def test_a_small_fork_bomb_is_killed_to_the_last_process(tmp_path: Path) -
 
 
 async def test_a_failed_spawn_reports_the_step_that_failed(tmp_path: Path) -> None:
-    async with launcher() as link:
+    async with running_launcher() as link:
         for argv, cwd, step in [
             (["/no/such/program"], "/", "exec"),
             (["/usr/bin/true"], "/no/such/directory", "chdir"),
@@ -295,7 +284,7 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
             process = subprocess.Popen([*command, "test"], stdin=theirs.fileno(), pass_fds=descriptors)
         reader = FrameReader()
 
-        def ask(data: bytes) -> dict:
+        def send_request(data: bytes) -> dict:
             ours.sendall(data)
             while True:
                 for frame in reader.feed(ours.recv(65536)):
@@ -305,9 +294,9 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
         def raw(data: bytes) -> bytes:
             return len(data).to_bytes(4, "big") + data
 
-        assert "error" in ask(raw(b"no json"))
-        assert "error" in ask(raw(b"[1]"))
-        assert "error" in ask(raw(b"[" * 100_000))
+        assert "error" in send_request(raw(b"no json"))
+        assert "error" in send_request(raw(b"[1]"))
+        assert "error" in send_request(raw(b"[" * 100_000))
         whole = {"n": 1, "do": "spawn", "task": "t", "argv": ["/usr/bin/true"], "env": {}, "cwd": "/", "output": "/"}
         for request in [
             {"n": 1},
@@ -319,9 +308,9 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
             {"n": 1, "do": "signal", "task": "t", "signal": "15"},
             {"n": 1, "do": "kill", "task": 5},
         ]:
-            answer = ask(pack(request))
-            assert answer["n"] == 1, answer
-            assert answer["error"], answer
+            response = send_request(pack(request))
+            assert response["n"] == 1, response
+            assert response["error"], response
         ours.sendall((FRAME_BYTES_MAX + 1).to_bytes(4, "big"))
         assert ours.recv(100) == b""  # An oversized frame ends the connection and the launcher.
         assert process.wait(10) == 0
@@ -329,32 +318,32 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
 async def test_a_launcher_ignores_sigterm_sigint_and_sighup(tmp_path: Path, number: signal.Signals) -> None:
-    async with launcher() as link:
+    async with running_launcher() as link:
         await (await spawn(link, tmp_path, "exit 4")).ended()
         os.kill(link.pid, number)
         assert (await (await spawn(link, tmp_path, "exit 4")).ended()).status == 4
 
 
-def test_killing_a_node_kills_all_its_processes(herd: Herd, victim) -> None:
-    node = victim("c", hidden(herd) + "wait", hidden(herd) + "wait")
-    wait_until(lambda: len(herd.pids()) == 2 * HIDDEN, "all of them to run")
+def test_killing_a_node_kills_all_its_processes(sleepers: Sleepers, start_node) -> None:
+    node = start_node("c", detached_sleepers(sleepers) + "wait", detached_sleepers(sleepers) + "wait")
+    wait_until(lambda: len(sleepers.pids()) == 2 * DETACHED_COUNT, "all of them to run")
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: not herd.pids(), "all of them to be gone")
+    wait_until(lambda: not sleepers.pids(), "all of them to be gone")
 
 
-def test_killing_a_node_kills_processes_that_are_stopped_or_ignore_signals(herd: Herd, victim) -> None:
-    node = victim("c", f"trap '' TERM HUP INT; {hidden(herd)} wait")
-    wait_until(lambda: len(herd.pids()) == HIDDEN, "all of them to run")
-    for pid in herd.pids():
+def test_killing_a_node_kills_processes_that_are_stopped_or_ignore_signals(sleepers: Sleepers, start_node) -> None:
+    node = start_node("c", f"trap '' TERM HUP INT; {detached_sleepers(sleepers)} wait")
+    wait_until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
+    for pid in sleepers.pids():
         os.kill(pid, signal.SIGSTOP)
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: not herd.pids(), "all of them to be gone")
+    wait_until(lambda: not sleepers.pids(), "all of them to be gone")
 
 
 @linux_only("a subreaper")
-def test_killing_a_node_kills_processes_that_keep_changing_sessions(tmp_path: Path, victim) -> None:
+def test_killing_a_node_kills_processes_that_keep_changing_sessions(tmp_path: Path, start_node) -> None:
     hoppers = Hoppers(tmp_path)
-    node = victim("c", f"env -i {shlex.join(hoppers.argv(0, setsid=True))} & sleep 600")
+    node = start_node("c", f"env -i {shlex.join(hoppers.argv(0, setsid=True))} & sleep 600")
     wait_until(lambda: hoppers.count() > 10, "it to hop")
     os.kill(node.pid, signal.SIGKILL)
     wait_until(lambda: is_gone(node.launcher), "the launcher to find nothing any more")
@@ -362,30 +351,30 @@ def test_killing_a_node_kills_processes_that_keep_changing_sessions(tmp_path: Pa
 
 
 @linux_only("a subreaper")
-def test_killing_a_paused_node_with_a_paused_launcher_kills_all_its_processes(herd: Herd, victim) -> None:
-    node = victim("c", hidden(herd) + "wait")
-    wait_until(lambda: len(herd.pids()) == HIDDEN, "all of them to run")
-    for pid in (node.pid, node.launcher, *herd.pids()):
+def test_killing_a_paused_node_with_a_paused_launcher_kills_all_its_processes(sleepers: Sleepers, start_node) -> None:
+    node = start_node("c", detached_sleepers(sleepers) + "wait")
+    wait_until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
+    for pid in (node.pid, node.launcher, *sleepers.pids()):
         os.kill(pid, signal.SIGSTOP)
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: not herd.pids(), "all of them to be gone")
+    wait_until(lambda: not sleepers.pids(), "all of them to be gone")
 
 
 @linux_only("the setsid command")
-def test_when_launcher_and_node_are_killed_at_once_the_sweep_finds_the_rest(herd: Herd, victim) -> None:
+def test_when_launcher_and_node_are_killed_at_once_the_sweep_finds_the_rest(sleepers: Sleepers, start_node) -> None:
     cluster = "cluster" + secrets.token_hex(4)
-    sleeper = herd.sleeper()
-    node = victim(cluster, f"setsid {sleeper} & (setsid {sleeper} &) ; exec {sleeper}")
-    wait_until(lambda: len(herd.pids()) == 3, "all of them to run")
+    sleeper = sleepers.sleeper()
+    node = start_node(cluster, f"setsid {sleeper} & (setsid {sleeper} &) ; exec {sleeper}")
+    wait_until(lambda: len(sleepers.pids()) == 3, "all of them to run")
     os.kill(node.pid, signal.SIGSTOP)  # Keep the node from cleaning up in between.
     os.kill(node.launcher, signal.SIGKILL)
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: len(herd.pids()) == 2, "the kernel to kill the first process")
+    wait_until(lambda: len(sleepers.pids()) == 2, "the kernel to kill the first process")
     assert find_marked(cluster, "another node") == []
     assert find_marked("another cluster") == []
-    assert sorted(process.pid for process in find_marked(cluster, "node")) == sorted(herd.pids())
+    assert sorted(process.pid for process in find_marked(cluster, "node")) == sorted(sleepers.pids())
     assert len(kill_marked_blocking(cluster)) == 2
-    assert herd.pids() == []
+    assert sleepers.pids() == []
 
 
 WIPED = """
@@ -407,12 +396,12 @@ def environment_of(pid: int) -> bytes | None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="labels are Linux's")
-def test_the_sweep_finds_processes_that_overwrote_their_environment(herd: Herd, victim) -> None:
+def test_the_sweep_finds_processes_that_overwrote_their_environment(sleepers: Sleepers, start_node) -> None:
     """nginx, PostgreSQL and other callers of setproctitle do this."""
     cluster = "cluster" + secrets.token_hex(4)
-    wiped = f"{sys.executable} -S -E -c {shlex.quote(WIPED)} {herd.token}"
-    node = victim(cluster, f"{wiped}; setsid {wiped}; exec sleep 600")
-    wait_until(lambda: [environment_of(pid) for pid in herd.pids()] == [b"", b""], "both to run and have none left")
+    wiped = f"{sys.executable} -S -E -c {shlex.quote(WIPED)} {sleepers.token}"
+    node = start_node(cluster, f"{wiped}; setsid {wiped}; exec sleep 600")
+    wait_until(lambda: [environment_of(pid) for pid in sleepers.pids()] == [b"", b""], "both to run and have none left")
     os.kill(node.pid, signal.SIGSTOP)
     os.kill(node.launcher, signal.SIGKILL)
     os.kill(node.pid, signal.SIGKILL)
@@ -420,7 +409,7 @@ def test_the_sweep_finds_processes_that_overwrote_their_environment(herd: Herd, 
     assert find_marked("another cluster") == []
     wait_until(lambda: len(find_marked(cluster, "node")) == 2, "the first process to be gone")
     assert len(kill_marked_blocking(cluster)) == 2
-    assert herd.pids() == []
+    assert sleepers.pids() == []
 
 
 def test_a_reused_pid_is_not_signalled() -> None:
@@ -439,22 +428,22 @@ def test_a_reused_pid_is_not_signalled() -> None:
 
 
 @linux_only("a subreaper")
-async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path: Path, herd: Herd) -> None:
+async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path: Path, sleepers: Sleepers) -> None:
     cluster = "cluster" + secrets.token_hex(4)
     lost: list[list[int]] = []
 
     async def on_lost() -> None:
-        assert herd.pids() == []  # The node had adopted and killed them.
+        assert sleepers.pids() == []  # The node had adopted and killed them.
         lost.append(await kill_marked(cluster))
 
-    async with launcher(on_lost) as link:
+    async with running_launcher(on_lost) as link:
         first = link.pid
-        end = await spawn(link, tmp_path, hidden(herd) + "wait", cluster=cluster)
-        await until(lambda: len(herd.pids()) == HIDDEN, "all of them to run")
+        child = await spawn(link, tmp_path, detached_sleepers(sleepers) + "wait", cluster=cluster)
+        await until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
         os.kill(first, signal.SIGKILL)
-        ended = await end.ended()
+        ended = await child.ended()
         assert ended.lost
-        assert herd.pids() == []
+        assert sleepers.pids() == []
         assert lost == [[]]
         assert (await (await spawn(link, tmp_path, "exit 5", cluster=cluster)).ended()).status == 5
         assert link.pid != first
@@ -462,7 +451,7 @@ async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path:
 
 @linux_only("a launcher without psutil")
 async def test_a_launcher_has_one_thread_and_uses_under_20_mb(tmp_path: Path) -> None:
-    async with launcher() as link:
+    async with running_launcher() as link:
         await (await spawn(link, tmp_path, "true")).ended()
         assert psutil.Process(link.pid).memory_info().rss < 20 * 1024 * 1024
         assert psutil.Process(link.pid).num_threads() == 1
@@ -492,5 +481,5 @@ except ChildProcessError:
 @pytest.mark.skipif(sys.platform != "linux", reason="the kernel lists children on Linux only")
 def test_kill_all_does_not_scan_the_process_table() -> None:
     """A full scan would take CPU time from the election that the node's death causes."""
-    said = subprocess.run([sys.executable, "-c", NO_SCAN], capture_output=True, text=True, timeout=20)
-    assert said.stdout == "no child is left\n", said.stderr
+    output = subprocess.run([sys.executable, "-c", NO_SCAN], capture_output=True, text=True, timeout=20)
+    assert output.stdout == "no child is left\n", output.stderr

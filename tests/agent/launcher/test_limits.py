@@ -28,8 +28,8 @@ from swarmtui.agent.launcher import spawn as launcher_spawn
 from swarmtui.agent.launcher import trees
 from swarmtui.agent.launcher.shortage import RETRY_INTERVAL_S, SUSPECT_THREADS_MIN, Shortage, is_culprit
 from swarmtui.util.descriptors import WANTED
-from tests.agent.helpers import ROOT
-from tests.agent.launcher.test_launcher import launcher, spawn
+from tests.agent.helpers import ROOT, running_launcher
+from tests.agent.launcher.test_launcher import spawn
 from tests.tiers import slow
 
 pytestmark = pytest.mark.cluster
@@ -117,10 +117,10 @@ def test_a_fork_bomb_is_killed_and_other_tasks_survive(what: str, own_directory:
         check=False,
     )
     assert process.stdout, process.stderr
-    said = json.loads(process.stdout)
-    assert said["refused"] == ["fork", errno.EAGAIN]
-    assert (said["status"], said["after"], said["running"]) == (-9, 0, ["quiet"])
-    assert "processes and threads in a minute and reached the system limit" in said["reason"]
+    result = json.loads(process.stdout)
+    assert result["refused"] == ["fork", errno.EAGAIN]
+    assert (result["status"], result["after"], result["running"]) == (-9, 0, ["quiet"])
+    assert "processes and threads in a minute and reached the system limit" in result["reason"]
 
 
 def refuse(number: int) -> Callable[..., int]:
@@ -181,14 +181,14 @@ async def test_tasks_have_the_users_own_limit_of_open_files(tmp_path: Path) -> N
     given, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (600, most))
     try:
-        async with launcher() as link:
+        async with running_launcher() as link:
             await (await spawn(link, tmp_path, "ulimit -Sn; ulimit -Hn")).ended()
             if sys.platform == "linux":
                 assert psutil.Process(link.pid).rlimit(psutil.RLIMIT_NOFILE) == (min(most, WANTED), most)
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (given, most))
-    said = [json.loads(line)["text"] for line in (tmp_path / "output.jsonl").read_text().splitlines()]
-    assert said == ["600", str(most)]
+    result = [json.loads(line)["text"] for line in (tmp_path / "output.jsonl").read_text().splitlines()]
+    assert result == ["600", str(most)]
 
 
 SUDO = """
@@ -206,13 +206,13 @@ async def test_a_task_that_became_root_is_reported_as_unkillable(own_directory: 
     node = [*as_own_user(own_directory, "setuid", "setgid"), sys.executable, "-c", BEYOND, str(ROOT), SUDO]
     process = await trio.run_process(node, cwd=own_directory, capture_stdout=True, capture_stderr=True, check=False)
     assert process.stdout, process.stderr.decode()
-    said = json.loads(process.stdout)
-    pid = said["pid"]
+    result = json.loads(process.stdout)
+    pid = result["pid"]
     try:
-        assert said["reason"] == (
+        assert result["reason"] == (
             f"process {pid} runs as another user now (sudo?) and cannot be killed by swarmtui; run: sudo kill {pid}"
         )
-        assert said["next"] == [0, ""]  # The next task is not blamed for the survivor.
+        assert result["next"] == [0, ""]  # The next task is not blamed for the survivor.
         assert f"launcher: process {pid} runs as another user" in process.stderr.decode()
     finally:
         os.kill(pid, 9)
@@ -246,15 +246,15 @@ async def test_a_failed_launcher_restart_is_retried(tmp_path: Path, monkeypatch)
     """The launcher dies while the system is out of processes, and the node survives that."""
     start, refusals = launcher_module._start, [1, 2, 3]
 
-    def sometimes(node_name: str) -> tuple[subprocess.Popen[bytes], socket.socket]:
+    def flaky_start(node_name: str) -> tuple[subprocess.Popen[bytes], socket.socket]:
         if refusals:
             refusals.pop()
             raise BlockingIOError(errno.EAGAIN, "Resource temporarily unavailable")
         return start(node_name)
 
-    async with launcher() as link:
+    async with running_launcher() as link:
         child = await spawn(link, tmp_path, "exec sleep 600")
-        monkeypatch.setattr(launcher_module, "_start", sometimes)
+        monkeypatch.setattr(launcher_module, "_start", flaky_start)
         os.kill(link.pid, signal.SIGKILL)
         assert (await child.ended()).lost
         with trio.fail_after(15):

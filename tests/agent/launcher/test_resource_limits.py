@@ -19,8 +19,7 @@ from swarmtui.agent.launcher import cgroups
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
 from swarmtui.agent.launcher.limits import CpuBudget
 from swarmtui.agent.task.sweep import kill_marked
-from tests.agent.helpers import until
-from tests.agent.launcher.test_launcher import launcher
+from tests.agent.helpers import running_launcher, until
 from tests.tiers import linux_only
 
 pytestmark = pytest.mark.cluster
@@ -29,14 +28,14 @@ MB = 1024**2
 CLUSTER = f"limits{os.getpid()}"
 OUT_OF_MEMORY = "non-zero exit (137): out of memory (limit 64 MB)"
 by_cgroup = pytest.mark.parametrize("link", ["cgroup"], indirect=True)
-by_watching = pytest.mark.parametrize("link", ["watching"], indirect=True)
+by_polling = pytest.mark.parametrize("link", ["watching"], indirect=True)
 
 
-def holding(megabytes: int, then: str = "") -> str:
+def allocate_command(megabytes: int, then: str = "") -> str:
     return f"{sys.executable} -SI -c 'import os, time; held = b\"x\" * {megabytes * MB}; {then}time.sleep(600)'"
 
 
-def made() -> list[Path]:
+def existing_cgroups() -> list[Path]:
     parents = set(cgroups.find_parents().values())
     return [path for _, parent in parents for path in Path(parent).glob(f"swarmtui.{CLUSTER}.*")]
 
@@ -47,9 +46,9 @@ async def link(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) 
         monkeypatch.setenv(cgroups.SWITCH, "off")
     elif cgroups.WATCHING in cgroups.enforcement().values():
         pytest.skip("this user may make no cgroups here")
-    async with launcher(lambda: kill_marked(CLUSTER)) as link:
+    async with running_launcher(lambda: kill_marked(CLUSTER)) as link:
         yield link
-    assert made() == [], "they go with the node"
+    assert existing_cgroups() == [], "they go with the node"
 
 
 async def start(link: LauncherLink, directory: Path, program: str, task: str = "task", **limits: int) -> Child:
@@ -57,33 +56,36 @@ async def start(link: LauncherLink, directory: Path, program: str, task: str = "
     return await link.spawn(task, ["/bin/sh", "-c", program], env, str(directory), str(directory), limits=limits)
 
 
-async def some_looks(link: LauncherLink, directory: Path) -> None:
+async def wait_for_polls(link: LauncherLink, directory: Path) -> None:
     """Wait until the launcher has polled often enough to kill another task that exceeds its limit."""
-    assert (await (await start(link, directory, holding(20), "other", memory=8 * MB)).ended()).status == -9
+    assert (await (await start(link, directory, allocate_command(20), "other", memory=8 * MB)).ended()).status == -9
 
 
 @pytest.mark.parametrize(
     "program",
-    [f"{holding(80)}; true", f"({holding(40, 'os.setsid(); ')} &); {holding(40)} & sleep 600"],
+    [
+        f"{allocate_command(80)}; true",
+        f"({allocate_command(40, 'os.setsid(); ')} &); {allocate_command(40)} & sleep 600",
+    ],
     ids=["a child", "two together, one an orphan"],
 )
 async def test_too_much_memory_ends_the_whole_task(link: LauncherLink, tmp_path: Path, program: str) -> None:
     ended = await (await start(link, tmp_path, program, memory=64 * MB)).ended()
     assert (ended.status, ended.reason) == (-9, OUT_OF_MEMORY)
-    assert made() == []
+    assert existing_cgroups() == []
 
 
 @linux_only("proportional memory")
 async def test_memory_that_workers_share_counts_once(link: LauncherLink, tmp_path: Path) -> None:
-    child = await start(link, tmp_path, "exec " + holding(30, "os.fork(); os.fork(); "), memory=64 * MB)
+    child = await start(link, tmp_path, "exec " + allocate_command(30, "os.fork(); os.fork(); "), memory=64 * MB)
     await until(lambda: len(psutil.Process(child.pid).children(recursive=True)) == 3, "the workers")
-    await some_looks(link, tmp_path)
+    await wait_for_polls(link, tmp_path)
     await link.kill("task")
     assert (await child.ended()).reason == "", "and not every SIGKILL is for memory"
 
 
 async def test_processes_are_limited(link: LauncherLink, tmp_path: Path) -> None:
-    program = "exec " + holding(0, "[os.fork() or time.sleep(600) for _ in range(19)]; ")
+    program = "exec " + allocate_command(0, "[os.fork() or time.sleep(600) for _ in range(19)]; ")
     ended = await (await start(link, tmp_path, program, pids=5)).ended()
     if cgroups.find_parents():
         assert ended.last_line.startswith("BlockingIOError")
@@ -94,25 +96,25 @@ async def test_processes_are_limited(link: LauncherLink, tmp_path: Path) -> None
 @by_cgroup
 async def test_the_kernel_throttles_a_busy_task(link: LauncherLink, tmp_path: Path) -> None:
     await start(link, tmp_path, "while :; do :; done", cpu=20_000_000)
-    (group,) = made()
+    (group,) = existing_cgroups()
     await until(lambda: "nr_throttled 0\n" not in (group / "cpu.stat").read_text(), "it is throttled")
 
 
-@by_watching
+@by_polling
 async def test_a_throttled_task_stays_frozen_and_handles_its_stop_signal(link: LauncherLink, tmp_path: Path) -> None:
     child = await start(link, tmp_path, "trap 'exit 7' TERM; : > began; while :; do :; done", cpu=1_000_000)
     process = psutil.Process(child.pid)
     await until(lambda: (tmp_path / "began").exists() and process.status() == psutil.STATUS_STOPPED, "it is throttled")
     await link.freeze("task")
     await link.signal("task", signal.SIGWINCH)  # This ends the throttling, but not the task.
-    await some_looks(link, tmp_path)
+    await wait_for_polls(link, tmp_path)
     assert process.status() == psutil.STATUS_STOPPED
     await link.thaw("task")
     await link.signal("task", signal.SIGTERM)
     assert (await child.ended()).status == 7
 
 
-@by_watching
+@by_polling
 async def test_a_stop_signal_resumes_a_throttled_task(link: LauncherLink, tmp_path: Path) -> None:
     child = await start(link, tmp_path, "trap 'exit 7' CONT; while :; do :; done", cpu=1_000_000)
     await until(lambda: psutil.Process(child.pid).status() == psutil.STATUS_STOPPED, "it is throttled")
@@ -123,8 +125,8 @@ async def test_a_stop_signal_resumes_a_throttled_task(link: LauncherLink, tmp_pa
 @pytest.mark.parametrize(("cpus", "busy"), [(0.05, 1), (0.5, 1), (0.9, 1), (1.5, 4), (2, 1)])
 def test_the_cpu_budget_grants_its_share_and_does_not_accumulate(cpus: float, busy: int) -> None:
     budget, used_s = CpuBudget(cpus, -1000.0, 4), 0.0
-    for look in range(1000):
-        used_s += 0 if budget.is_exceeded(used_s, look / 10) else busy / 10
+    for poll in range(1000):
+        used_s += 0 if budget.is_exceeded(used_s, poll / 10) else busy / 10
     assert used_s / 100 == pytest.approx(min(cpus, busy), rel=0.03)
 
 
@@ -132,22 +134,22 @@ def test_the_cpu_budget_grants_its_share_and_does_not_accumulate(cpus: float, bu
 async def test_no_cgroup_is_left_by_a_failed_start_or_a_killed_launcher(link: LauncherLink, tmp_path: Path) -> None:
     with pytest.raises(LauncherRefused):
         await start(link, tmp_path / "missing", "true", pids=5)
-    assert made() == []
+    assert existing_cgroups() == []
     child = await start(link, tmp_path, "sleep 600", pids=5)
-    assert made()
+    assert existing_cgroups()
     os.kill(link.pid, signal.SIGKILL)
     assert (await child.ended()).lost
-    assert made() == []
+    assert existing_cgroups() == []
 
 
 @by_cgroup
 async def test_limits_are_polled_when_the_cgroup_cannot_be_created(link: LauncherLink, tmp_path: Path) -> None:
-    child = await start(link, tmp_path, holding(80), "no\nname for a cgroup", memory=64 * MB)
-    assert made() == []
+    child = await start(link, tmp_path, allocate_command(80), "no\nname for a cgroup", memory=64 * MB)
+    assert existing_cgroups() == []
     assert (await child.ended()).reason == OUT_OF_MEMORY
 
 
-def machine(top: Path, own: str, root: str, filesystem: str, files: dict[str, str]) -> cgroups.Parents:
+def find_fake_parents(top: Path, own: str, root: str, filesystem: str, files: dict[str, str]) -> cgroups.Parents:
     mounts = f"1 0 0:1 / / rw - ext4 /dev/a rw\n2 1 0:2 {root} {top} rw shared:9 - {filesystem}\n"
     for name, text in {"cgroup": own, "mountinfo": mounts, **files}.items():
         (top / name).parent.mkdir(parents=True, exist_ok=True)
@@ -179,11 +181,13 @@ def test_the_parent_cgroup_is_chosen_from_the_mount_layout(
     tmp_path: Path, own, root, filesystem, files, expected
 ) -> None:
     wanted = {name: (version, str(tmp_path / path)) for name, (version, path) in expected.items()}
-    assert machine(tmp_path, own, root, filesystem, files) == wanted
+    assert find_fake_parents(tmp_path, own, root, filesystem, files) == wanted
 
 
 def test_cgroup_v2_limits_are_written_and_oom_kills_detected(tmp_path: Path) -> None:
-    group = cgroups.Cgroup("c/n/t", machine(tmp_path, "0::/", "/", V2, {"cgroup.subtree_control": "cpu memory pids"}))
+    group = cgroups.Cgroup(
+        "c/n/t", find_fake_parents(tmp_path, "0::/", "/", V2, {"cgroup.subtree_control": "cpu memory pids"})
+    )
     for resource, amount in {"memory": 4096, "cpu": 500_000_000, "pids": 9}.items():
         group.enter(resource, 77)
         group.limit(resource, amount)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import trio
 
-from tests.agent.helpers import Herd, until
+from tests.agent.helpers import Sleepers, until
 from tests.agent.processes.test_executor import _output, executor, shell
 
 pytestmark = pytest.mark.cluster
@@ -44,13 +44,13 @@ async def test_a_shells_command_is_stopped_gracefully(program: str, tmp_path: Pa
     assert "never" not in _output(tmp_path)
 
 
-async def test_a_shells_orphans_are_killed_after_the_grace_period(tmp_path: Path, herd: Herd) -> None:
+async def test_a_shells_orphans_are_killed_after_the_grace_period(tmp_path: Path, sleepers: Sleepers) -> None:
     async with executor(tmp_path) as runner:
-        deaf = f"sh -c \"trap '' TERM; echo up; {herd.sleeper().replace(chr(39), chr(92) + chr(34))}\"; true"
+        deaf = f"sh -c \"trap '' TERM; echo up; {sleepers.sleeper().replace(chr(39), chr(92) + chr(34))}\"; true"
         workload = await runner.prepare(shell(deaf, grace_s=0.3), {})
         await workload.start()
-        await until(lambda: "up" in _output(tmp_path) and herd.pids(), "it to run")
+        await until(lambda: "up" in _output(tmp_path) and sleepers.pids(), "it to run")
         with trio.fail_after(5):
             await workload.stop()
         await workload.wait()
-        assert herd.pids() == []
+        assert sleepers.pids() == []

@@ -23,14 +23,14 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
 from swarmtui.objects.states import TaskState
-from tests.agent.fakes import NODE, FakeConnector, FakeSession, Stories, make_task
-from tests.agent.helpers import Herd, until
+from tests.agent.fakes import NODE, EventLog, FakeConnector, FakeSession, make_task
+from tests.agent.helpers import Sleepers, running_launcher, until
 from tests.tiers import linux_only
 
 pytestmark = pytest.mark.cluster
 
 
-def surroundings(root: Path) -> TaskEnvironment:
+def task_environment(root: Path) -> TaskEnvironment:
     directory = root / ".swarmtui" / "nodes" / NODE.name
     directory.mkdir(parents=True, exist_ok=True)
     manifest = Manifest(id=f"c{root.name}", name="dev", profile="fast", created_at=0.0, nodes=(NODE,))
@@ -44,14 +44,8 @@ def shell(program: str, id: str = "t1", grace_s: float = 10.0, desired: TaskStat
 
 @asynccontextmanager
 async def executor(root: Path) -> AsyncIterator[ProcessExecutor]:
-    async def nothing() -> None:
-        return
-
-    link = start_launcher("test")
-    async with trio.open_nursery() as nursery:
-        await nursery.start(link.run, nothing)
-        yield ProcessExecutor(surroundings(root), link)
-        nursery.cancel_scope.cancel()
+    async with running_launcher() as link:
+        yield ProcessExecutor(task_environment(root), link)
 
 
 async def test_a_task_runs_in_the_project_directory_and_has_a_private_one(tmp_path: Path) -> None:
@@ -74,7 +68,7 @@ async def test_a_task_gets_a_free_port_unless_all_its_target_ports_are_fixed(tmp
     async with executor(tmp_path) as runner:
         assert (await runner.prepare(attrs.evolve(shell("true"), ports=fixed), {})).port == 80
         mixed = await runner.prepare(attrs.evolve(shell("true"), ports=(*fixed, PortConfig(7070))), {})
-    first, last = surroundings(tmp_path).manifest.task_ports
+    first, last = task_environment(tmp_path).manifest.task_ports
     assert first <= mixed.port <= last
 
 
@@ -87,22 +81,22 @@ async def test_a_stop_signal_that_this_machine_does_not_know_rejects_the_task(tm
 
 
 @linux_only("the setsid command")
-async def test_stop_sends_the_stop_signal_and_kills_after_the_grace_period(tmp_path: Path, herd: Herd) -> None:
+async def test_stop_sends_the_stop_signal_and_kills_after_the_grace_period(tmp_path: Path, sleepers: Sleepers) -> None:
     async with executor(tmp_path) as runner:
         polite = await runner.prepare(shell("trap 'exit 0' TERM; echo up; while :; do sleep 0.01; done"), {})
         await polite.start()
         await until(lambda: "up" in _output(tmp_path), "it to listen for the signal")
         await polite.stop()
         assert (await polite.wait()).code == 0
-        stubborn = await runner.prepare(
-            shell(f"trap '' TERM; setsid {herd.sleeper()} & {herd.sleeper()}", "t2", grace_s=0.1), {}
+        ignores_stop = await runner.prepare(
+            shell(f"trap '' TERM; setsid {sleepers.sleeper()} & {sleepers.sleeper()}", "t2", grace_s=0.1), {}
         )
-        await stubborn.start()
-        await until(lambda: len(herd.pids()) == 2, "both to run")
+        await ignores_stop.start()
+        await until(lambda: len(sleepers.pids()) == 2, "both to run")
         with trio.fail_after(10):
-            await stubborn.stop()
-        assert (await stubborn.wait()).code == 128 + signal.SIGKILL
-        assert herd.pids() == []
+            await ignores_stop.stop()
+        assert (await ignores_stop.wait()).code == 128 + signal.SIGKILL
+        assert sleepers.pids() == []
 
 
 def _output(root: Path, task: str = "t1") -> str:
@@ -153,7 +147,7 @@ async def test_a_fixed_target_port_is_the_tasks_port(tmp_path: Path) -> None:
 @asynccontextmanager
 async def node(root: Path) -> AsyncIterator[tuple[Agent, LauncherLink, FakeSession]]:
     """Run an agent with a real launcher. The test plays the leader."""
-    task_env, connector = surroundings(root), FakeConnector()
+    task_env, connector = task_environment(root), FakeConnector()
     link = start_launcher("test")
     agent = Agent(
         node=NODE,
@@ -161,7 +155,7 @@ async def node(root: Path) -> AsyncIterator[tuple[Agent, LauncherLink, FakeSessi
         directory=task_env.directory,
         executor=ProcessExecutor(task_env, link),
         connect=connector,
-        narrate=Stories(),
+        narrate=EventLog(),
         launcher=link,
     )
     async with trio.open_nursery() as nursery:
@@ -174,7 +168,7 @@ async def node(root: Path) -> AsyncIterator[tuple[Agent, LauncherLink, FakeSessi
 
 async def test_an_agent_runs_a_real_task_streams_its_output_and_stops_it(tmp_path: Path) -> None:
     async with node(tmp_path) as (agent, _, session):
-        await session.order(shell("for i in 1 2 3; do echo line $i; done; exec sleep 600"), complete=True)
+        await session.assign(shell("for i in 1 2 3; do echo line $i; done; exec sleep 600"), complete=True)
         status = await session.until_state("t1", TaskState.RUNNING)
         assert agent.pids() == {"t1": status.pid}
         assert 20_000 <= status.port <= 29_999
@@ -183,7 +177,7 @@ async def test_an_agent_runs_a_real_task_streams_its_output_and_stops_it(tmp_pat
             async for chunk in agent.output("t1", follow=True):
                 lines += [line.text for line in chunk.lines]
                 if len(lines) == 3 and session.statuses["t1"].state is TaskState.RUNNING:
-                    await session.order(shell("", desired=TaskState.SHUTDOWN), index=2)
+                    await session.assign(shell("", desired=TaskState.SHUTDOWN), index=2)
                     await session.until_state("t1", TaskState.SHUTDOWN)
         assert lines == ["line 1", "line 2", "line 3"]
         with pytest.raises(ProcessLookupError):
@@ -192,7 +186,7 @@ async def test_an_agent_runs_a_real_task_streams_its_output_and_stops_it(tmp_pat
 
 async def test_a_failed_tasks_error_includes_its_last_line_of_stderr(tmp_path: Path) -> None:
     async with node(tmp_path) as (_, _, session):
-        await session.order(shell("echo 'cannot reach the database' >&2; exit 3"))
+        await session.assign(shell("echo 'cannot reach the database' >&2; exit 3"))
         status = await session.until_state("t1", TaskState.FAILED)
         assert status.error == "task: non-zero exit (3): cannot reach the database"
         assert status.exit_code == 3
@@ -200,26 +194,26 @@ async def test_a_failed_tasks_error_includes_its_last_line_of_stderr(tmp_path: P
 
 async def test_lost_output_is_reported_once(tmp_path: Path) -> None:
     async with node(tmp_path) as (agent, _, session):
-        stories = agent._narrate
+        events = agent._narrate
         output = tmp_path / ".swarmtui/nodes/n1/tasks/t1/output.jsonl"
         (output / "in the way").mkdir(parents=True)
-        await session.order(shell("for i in 1 2 3; do echo $i; sleep 0.05; done; exec sleep 600"))
+        await session.assign(shell("for i in 1 2 3; do echo $i; sleep 0.05; done; exec sleep 600"))
         await session.until_state("t1", TaskState.RUNNING)
-        await until(lambda: [text for text in stories.of("task") if "lost" in text], "the event")
+        await until(lambda: [text for text in events.of("task") if "lost" in text], "the event")
         await trio.sleep(0.2)
-        told = [text for text in stories.of("task") if "lost" in text]
-        assert told == ["output of web.1 is lost on n1: Is a directory"]
+        messages = [text for text in events.of("task") if "lost" in text]
+        assert messages == ["output of web.1 is lost on n1: Is a directory"]
 
 
 @linux_only("the setsid command")
-async def test_a_killed_launcher_fails_the_tasks_and_the_next_ones_start(tmp_path: Path, herd: Herd) -> None:
+async def test_a_killed_launcher_fails_the_tasks_and_the_next_ones_start(tmp_path: Path, sleepers: Sleepers) -> None:
     async with node(tmp_path) as (_, link, session):
-        await session.order(shell(f"setsid {herd.sleeper()} & exec sleep 600"))
+        await session.assign(shell(f"setsid {sleepers.sleeper()} & exec sleep 600"))
         await session.until_state("t1", TaskState.RUNNING)
-        await until(herd.pids, "its child to run")
+        await until(sleepers.pids, "its child to run")
         os.kill(link.pid, signal.SIGKILL)
         status = await session.until_state("t1", TaskState.FAILED)
         assert "launcher of its node was killed" in status.error
-        assert herd.pids() == []
-        await session.order(shell("exec sleep 600", "t2"), index=2)
+        assert sleepers.pids() == []
+        await session.assign(shell("exec sleep 600", "t2"), index=2)
         await session.until_state("t2", TaskState.RUNNING)

@@ -33,9 +33,9 @@ def test_usage_includes_all_processes_of_a_task() -> None:
         assert task.stdin is not None
         assert task.stdout is not None
         try:
-            said = b""
-            while len(said) < 3:
-                said += task.stdout.read(1)
+            output = b""
+            while len(output) < 3:
+                output += task.stdout.read(1)
             usage = measure_usage([task.pid, 2**22 + 1])
             assert set(usage) == {task.pid}
             (used,) = usage.values()

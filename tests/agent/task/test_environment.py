@@ -22,7 +22,7 @@ from tests.agent.fakes import NODE, make_task
 from tests.ports import free_ports
 
 
-def surroundings(root: Path, **environment: str) -> TaskEnvironment:
+def task_environment(root: Path, **environment: str) -> TaskEnvironment:
     directory = root / ".swarmtui" / "nodes" / NODE.name
     directory.mkdir(parents=True, exist_ok=True)
     manifest = Manifest(id="c1", name="dev", profile="fast", created_at=0.0, nodes=(NODE,), cluster_file="cluster.toml")
@@ -40,7 +40,7 @@ def make(task: Task, task_env: TaskEnvironment, port: int = 0, addresses: dict[s
 
 def test_variables_from_later_sources_override_earlier_ones(tmp_path: Path) -> None:
     (tmp_path / ".env").write_text("A=env file\nB=env file\nPORT=1\n")
-    task_env = surroundings(tmp_path, A="shell", B="shell", C="shell", PORT="0", SWARMTUI_SLOT="9")
+    task_env = task_environment(tmp_path, A="shell", B="shell", C="shell", PORT="0", SWARMTUI_SLOT="9")
     env = make(task_of(env=("B=service", "GREETING=slot {{.Task.Slot}}")), task_env, port=20_001).env
     assert (env["A"], env["B"], env["C"]) == ("env file", "service", "shell")
     assert (env["PORT"], env["SWARMTUI_SLOT"], env["GREETING"]) == ("20001", "1", "slot 1")
@@ -48,7 +48,7 @@ def test_variables_from_later_sources_override_earlier_ones(tmp_path: Path) -> N
 
 
 def test_swarmtui_sets_its_own_variables_and_drops_inherited_ones(tmp_path: Path) -> None:
-    task_env = surroundings(tmp_path, SWARMTUI_TASK="outer", SWARMTUI_OLD_ADDR="outer")
+    task_env = task_environment(tmp_path, SWARMTUI_TASK="outer", SWARMTUI_OLD_ADDR="outer")
     task = task_of(ports=(PortConfig(8080),))
     env = make(task, task_env, addresses={"web": "127.0.0.1:8080", "my-api": "127.0.0.1:9090"}).env
     own = {key: value for key, value in env.items() if key.startswith("SWARMTUI_")}
@@ -68,14 +68,14 @@ def test_swarmtui_sets_its_own_variables_and_drops_inherited_ones(tmp_path: Path
 
 
 def test_nothing_overrides_the_mark_by_which_processes_are_found(tmp_path: Path) -> None:
-    program = make(task_of(env=("SWARMTUI_TASK=hidden",)), surroundings(tmp_path))
+    program = make(task_of(env=("SWARMTUI_TASK=hidden",)), task_environment(tmp_path))
     assert program.env["SWARMTUI_TASK"] == "c1/node1/t1"
 
 
 def test_the_interpreters_directory_comes_last_in_path(tmp_path: Path) -> None:
     own = os.path.dirname(sys.executable)
-    assert make(task_of(), surroundings(tmp_path, PATH="/usr/bin:/bin")).env["PATH"] == f"/usr/bin:/bin:{own}"
-    assert make(task_of(env=("PATH=/bin",)), surroundings(tmp_path)).env["PATH"] == f"/bin:{own}"
+    assert make(task_of(), task_environment(tmp_path, PATH="/usr/bin:/bin")).env["PATH"] == f"/usr/bin:/bin:{own}"
+    assert make(task_of(env=("PATH=/bin",)), task_environment(tmp_path)).env["PATH"] == f"/bin:{own}"
 
 
 def test_templates_are_filled_in_as_docker_does(tmp_path: Path) -> None:
@@ -83,20 +83,20 @@ def test_templates_are_filled_in_as_docker_does(tmp_path: Path) -> None:
         "{{.Service.ID}} {{.Service.Name}} {{.Node.ID}} {{ .Node.Hostname }} {{.Task.ID}} {{.Task.Name}} "
         '{{.Task.Slot}} {{.Task.Port}} {{index .Service.Labels "tier"}} {{add 4999 .Task.Slot}} {{"{{"}}.Task.Slot}}'
     )
-    argv = make(task_of("echo", text, labels={"tier": "front"}), surroundings(tmp_path), port=20_001).argv
+    argv = make(task_of("echo", text, labels={"tier": "front"}), task_environment(tmp_path), port=20_001).argv
     assert argv[1] == "s1 web node1 n1 t1 web.1.t1 1 20001 front 5000 {{.Task.Slot}}"
-    assert make(task_of("echo", "{{.Task.Slot}}", slot=0), surroundings(tmp_path)).argv[1] == "node1"
+    assert make(task_of("echo", "{{.Task.Slot}}", slot=0), task_environment(tmp_path)).argv[1] == "node1"
 
 
 @pytest.mark.parametrize("text", ["{{.Task.Slto}}", "{{.Secret}}", "{{"])
 def test_an_unknown_template_is_refused(tmp_path: Path, text: str) -> None:
     for task in (task_of("echo", text), task_of(env=(f"A={text}",)), task_of(dir=text)):
         with pytest.raises(TaskRejected, match=r"unknown template|template is missing its closing"):
-            make(task, surroundings(tmp_path))
+            make(task, task_environment(tmp_path))
 
 
 def test_programs_are_found_in_the_tasks_own_path_and_directory(tmp_path: Path) -> None:
-    task_env = surroundings(tmp_path)
+    task_env = task_environment(tmp_path)
     tool = tmp_path / "bin" / "tool"
     tool.parent.mkdir()
     tool.write_text("#!/bin/sh\n")
@@ -122,12 +122,12 @@ def test_programs_are_found_in_the_tasks_own_path_and_directory(tmp_path: Path) 
 )
 def test_an_invalid_command_or_directory_rejects_the_task(tmp_path: Path, task: Task, reason: str) -> None:
     with pytest.raises(TaskRejected, match=reason.replace("$", r"\$")):
-        make(task, surroundings(tmp_path))
+        make(task, task_environment(tmp_path))
 
 
 def test_an_invalid_dotenv_line_is_skipped_with_a_warning(tmp_path: Path) -> None:
     (tmp_path / ".env").write_bytes(b'\xef\xbb\xbfA=1\r\nwhat is this\r\nB="$A and ${HOME}" # na\xefve\r\n')
-    program = make(task_of(), surroundings(tmp_path, HOME="/home/me"))
+    program = make(task_of(), task_environment(tmp_path, HOME="/home/me"))
     assert (program.env["A"], program.env["B"]) == ("1", "1 and /home/me")
     (note,) = program.notes
     assert note.startswith(f"{tmp_path / '.env'}: line 2")
@@ -135,7 +135,7 @@ def test_an_invalid_dotenv_line_is_skipped_with_a_warning(tmp_path: Path) -> Non
 
 
 def test_programs_of_swarmtui_run_under_its_own_interpreter(tmp_path: Path) -> None:
-    task_env = surroundings(tmp_path)
+    task_env = task_environment(tmp_path)
     program = make(task_of("python", "-m", "swarmtui.demo.web"), task_env)
     assert program.argv == (
         sys.executable,
@@ -173,7 +173,7 @@ def test_the_slots_last_port_is_taken_again_if_it_is_free() -> None:
 
 
 def test_a_volume_is_created_when_a_service_mentions_it(tmp_path: Path) -> None:
-    task_env = surroundings(tmp_path)
+    task_env = task_environment(tmp_path)
     volumes = tmp_path / ".swarmtui" / "volumes"
     program = make(task_of("true", '--data={{.Volume "pg-data"}}', env=("LOGS=$SWARMTUI_VOLUME_LOGS",)), task_env)
     assert program.argv[1] == f"--data={volumes}/pg-data"
@@ -188,22 +188,22 @@ def test_a_volume_is_created_when_a_service_mentions_it(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", ["../x", "", ".hidden", "a/b"])
 def test_a_volume_name_cannot_escape_the_volumes_directory(tmp_path: Path, name: str) -> None:
     with pytest.raises(TaskRejected, match="unknown template"):
-        make(task_of("true", f'{{{{.Volume "{name}"}}}}'), surroundings(tmp_path))
+        make(task_of("true", f'{{{{.Volume "{name}"}}}}'), task_environment(tmp_path))
 
 
 def test_a_compose_volume_of_a_process_gets_a_variable(tmp_path: Path) -> None:
     container = ContainerSpec(args=("true",), mounts=(Mount(MountType.VOLUME, "pgdata", "/var/lib/postgresql/data"),))
-    program = make(make_task("t1", spec=TaskSpec(container)), surroundings(tmp_path))
+    program = make(make_task("t1", spec=TaskSpec(container)), task_environment(tmp_path))
     assert program.env["SWARMTUI_VOLUME_PGDATA"] == str(tmp_path / ".swarmtui/volumes/pgdata")
 
 
 def test_a_task_runs_as_another_user_only_for_root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     task = make_task("t1", spec=TaskSpec(ContainerSpec(args=("true",), user="nobody")))
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
-    program = make(task, surroundings(tmp_path))
+    program = make(task, task_environment(tmp_path))
     assert program.argv[0].endswith("/true")
     assert program.notes == ("user nobody is ignored: swarmtui must run as root to run tasks as another user",)
     monkeypatch.setattr(os, "geteuid", lambda: 0)
-    program = make(task, surroundings(tmp_path))
+    program = make(task, task_environment(tmp_path))
     assert program.argv[0].endswith("/setpriv")
     assert (program.env["USER"], program.notes) == ("nobody", ())

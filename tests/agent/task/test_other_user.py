@@ -22,11 +22,11 @@ def test_users_are_parsed_in_dockers_notation() -> None:
     assert find_account("nobody:0").gid == 0
     assert find_account("54321") == Account(54321, 54321)
     assert account_variables(nobody)["USER"] == "nobody"
-    for text, said in (
+    for text, message in (
         ("no-such-user", "user 'no-such-user' does not"),
         ("nobody:no-such", "group 'no-such' does not"),
     ):
-        with pytest.raises(TaskRejected, match=said):
+        with pytest.raises(TaskRejected, match=message):
             find_account(text)
 
 

@@ -23,7 +23,7 @@ from swarmtui.agent.task import output
 from swarmtui.agent.task.output import OutputReader, read_output
 
 
-def read_on(reader: OutputReader, *seek_tail: float) -> list[str]:
+def read_available(reader: OutputReader, *seek_tail: float) -> list[str]:
     """Read all available lines, after calling `reader.seek_tail(*seek_tail)` if arguments are given."""
     if seek_tail:
         reader.seek_tail(*seek_tail)
@@ -141,8 +141,8 @@ def test_a_long_line_is_split_into_partial_pieces_at_character_boundaries(tmp_pa
     assert all(line.partial for line in pieces)
     assert not any(line.partial for line in (last, short, whole))
     assert (short.text, whole.text) == ("short", "z" * LINE_BYTES_MAX)
-    assert read_on(reader, 2) == ["short", "z" * LINE_BYTES_MAX]
-    assert "".join(read_on(reader, 3)).startswith("ä€😀x")  # A split line counts as one.
+    assert read_available(reader, 2) == ["short", "z" * LINE_BYTES_MAX]
+    assert "".join(read_available(reader, 3)).startswith("ä€😀x")  # A split line counts as one.
     reader.close()
 
 
@@ -163,7 +163,7 @@ def test_a_line_truncated_by_a_full_disk_does_not_corrupt_the_next(tmp_path: Pat
     pipes.close()
     assert (tmp_path / "output.jsonl").stat().st_size > size + 30
     reader = OutputReader(tmp_path / "output.jsonl")
-    assert read_on(reader, 100) == ["first", "next", "and on"]
+    assert read_available(reader, 100) == ["first", "next", "and on"]
     reader.close()
 
 
@@ -206,7 +206,7 @@ def test_the_tail_reaches_over_rotated_files(tmp_path: Path, pipes: Pipes) -> No
         pipes.write(f"line {number}\n".encode())
     assert (tmp_path / "output.jsonl.1").exists()
     reader = OutputReader(tmp_path / "output.jsonl")
-    assert read_on(reader, 50) == [f"line {number}" for number in range(10, 60)]
+    assert read_available(reader, 50) == [f"line {number}" for number in range(10, 60)]
     pipes.write(b"next\n")
     assert [line.text for line in reader.read_chunk()[0]] == ["next"]
     reader.close()
@@ -219,7 +219,7 @@ def test_a_tail_returns_the_last_lines_for_any_count(tmp_path: Path, pipes: Pipe
     files = [tmp_path / f"output.jsonl{suffix}" for suffix in (".2", ".1", "")]
     kept = [text for file in files if file.exists() for text in texts(file)]
     reader = OutputReader(tmp_path / "output.jsonl")
-    assert read_on(reader, count) == (kept[-count:] if count else [])
+    assert read_available(reader, count) == (kept[-count:] if count else [])
     pipes.write(b"next\n")
     assert [line.text for line in reader.read_chunk()[0]] == ["next"]
     reader.close()
@@ -240,24 +240,24 @@ def test_a_tail_parses_only_the_lines_that_it_returns(tmp_path: Path, monkeypatc
 
     monkeypatch.setattr(output, "_parse", counting)
     reader = OutputReader(tmp_path / "output.jsonl")
-    assert len(read_on(reader, 200)) == 200
+    assert len(read_available(reader, 200)) == 200
     assert parsed == 200
     reader.close()
 
 
 def test_a_tail_counts_long_lines_once_wherever_a_block_ends(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    dice = random.Random(3)
+    rng = random.Random(3)
     path = tmp_path / "output.jsonl"
     for _ in range(60):
-        ends = [dice.random() < 0.5 for _ in range(30)] + [True]
+        ends = [rng.random() < 0.5 for _ in range(30)] + [True]
         head = '{"time":1.5,"stream":"stdout","text":'
         path.write_text("".join(f'{head}"{n}"{"" if end else PARTIAL}}}\n' for n, end in enumerate(ends)))
-        monkeypatch.setattr(output, "LOOK_BACK_BYTES", dice.randint(60, 300))
-        wanted = dice.randint(0, 12)
+        monkeypatch.setattr(output, "LOOK_BACK_BYTES", rng.randint(60, 300))
+        wanted = rng.randint(0, 12)
         starts = [0, *(number + 1 for number, end in enumerate(ends) if end)]
         seek_tail = starts[max(0, len(starts) - 1 - wanted)]
         reader = OutputReader(path)
-        assert read_on(reader, wanted) == [str(number) for number in range(seek_tail, len(ends))]
+        assert read_available(reader, wanted) == [str(number) for number in range(seek_tail, len(ends))]
         reader.close()
 
 
@@ -270,9 +270,9 @@ async def test_lines_before_since_are_neither_returned_nor_parsed(since: int, tm
     parse, parsed = output._parse, []
     monkeypatch.setattr(output, "_parse", lambda data: parsed.append(data) or parse(data))
     chunks = [chunk async for chunk in read_output("t1", tmp_path, 10_000, False, lambda: False, since)]
-    told = [int(line.text) for chunk in chunks for line in chunk.lines]
-    assert told == [number for number in range(6000) if number - number % 3 >= since]
-    assert len(parsed) <= len(told) + 200
+    received = [int(line.text) for chunk in chunks for line in chunk.lines]
+    assert received == [number for number in range(6000) if number - number % 3 >= since]
+    assert len(parsed) <= len(received) + 200
     assert [chunk.caught_up for chunk in chunks] == [False] * (len(chunks) - 1) + [True]
 
 

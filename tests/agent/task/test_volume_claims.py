@@ -98,7 +98,7 @@ async def test_a_waiting_task_can_be_shut_down_and_never_starts(tmp_path: Path, 
         await until(lambda: "swarmtui kill n1" in runner.status.error, "the reason")
         runner.set_desired_state(TaskState.SHUTDOWN)
     assert (reports[-1].state, reports[-1].error) == (TaskState.SHUTDOWN, "")
-    assert executor.workloads["new"].acts == []
+    assert executor.workloads["new"].actions == []
 
 
 @pytest.mark.parametrize(
