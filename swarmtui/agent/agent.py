@@ -63,9 +63,7 @@ def describe_node(node: NodeEntry) -> NodeDescription:
 
 
 class Agent:
-    """Runs the tasks of one node. `directory` is the node's directory; `launcher` is None if the executor needs
-    none.
-    """
+    """Runs the tasks of the node in `directory`. `launcher` may be None if the executor needs none."""
 
     def __init__(
         self,
@@ -147,9 +145,7 @@ class Agent:
         return ""
 
     async def enter_task(self, task_id: str, attach: bool) -> TaskSurroundings:
-        """Return what `exec` needs to join a running task. With `attach`, also open a socket to its standard
-        streams.
-        """
+        """Return what `exec` needs to join a running task. With `attach`, also open a socket to it."""
         runner = self._runners.get(task_id)
         if runner is None or self._launcher is None:
             return TaskSurroundings(refused=f"task {task_id} is not running on {self._node.name}")

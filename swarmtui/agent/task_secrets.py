@@ -26,7 +26,7 @@ MASKED_LENGTH_MIN = 4  # Shorter strings would match by chance.
 
 
 class TaskSecrets:
-    """The secrets of one node's tasks. `request` sends a request to the leader, and `on_response` receives the responses."""
+    """The secrets of one node's tasks. The leader's responses to `request` must be passed to `on_response`."""
 
     def __init__(self, tasks: Path, request: Callable[[str, str], Awaitable[None]]) -> None:
         self._tasks, self._request = tasks, request
@@ -36,9 +36,7 @@ class TaskSecrets:
         self._lines: dict[str, list[str]] = {}  # the lines of each live task's secrets, longest first, for masking
 
     async def install(self, task: Task) -> None:
-        """Write the task's secrets and configs to its directory, waiting for a leader if needed. Raises
-        TaskRejected.
-        """
+        """Write the task's secrets and configs to disk, waiting for a leader if needed. Raises TaskRejected."""
         files = [(file, await self._fetch(task, file.reference.id)) for file in task_files(task.spec.container_spec)]
         if not files:
             return
@@ -61,9 +59,7 @@ class TaskSecrets:
             await run_in_thread(partial(shutil.rmtree, self._tasks / task.id / SECRETS_NAME, ignore_errors=True))
 
     def mask(self, task: Task, text: str) -> str:
-        """Mask the task's secrets in `text`. A status may quote the task's output, and it goes into the replicated
-        log.
-        """
+        """Mask the task's secrets in a status text, which may quote its output and goes into the replicated log."""
         for line in self._lines.get(task.id, ()) if text else ():
             text = _mask_truncated(text.replace(line, MASK), line)
         return text

@@ -125,9 +125,7 @@ def _generate_once(generate: Callable[[Any], T], cls: Any) -> T:
 
 
 class _Converter(cattrs.Converter):
-    """A converter that generates each class's hooks only once. cattrs would repeat that for every field of the
-    class.
-    """
+    """A converter that generates each class's hooks once. cattrs would do so for every field of that type."""
 
     def gen_structure_attrs_fromdict(self, cl: Any) -> Any:
         return _generate_once(super().gen_structure_attrs_fromdict, cl)

@@ -64,9 +64,7 @@ def references_of(spec: ServiceSpec | None) -> Iterator[tuple[str, FileReference
 
 
 def with_references(spec: ServiceSpec, change: Callable[[str, FileReference], FileReference]) -> ServiceSpec:
-    """Return the spec with each reference replaced by `change(kind, reference)`, and its default image label
-    updated.
-    """
+    """Replace each reference with `change(kind, reference)`, and update the spec's default image label."""
     before = spec.task_template
     container = attrs.evolve(
         before.container_spec,

@@ -66,9 +66,7 @@ def volumes_in(text: str) -> list[str]:
 def fill_template(
     text: str, field: Callable[[str], str], label: Callable[[str], str], volume: Callable[[str], str] = str
 ) -> str:
-    """Expand the templates in `text`, using the callbacks `field("Task.Slot")`, `label("tier")` and
-    `volume("data")`.
-    """
+    """Expand the templates in `text`, using callbacks such as `field("Task.Slot")` and `label("tier")`."""
     if "{{" not in text:
         return text
     return _ANY.sub(lambda match: _expand_one(match[0], field, label, volume), text)

@@ -15,8 +15,10 @@ TAG_LETTERS_MAX = 10
 
 
 def version_label(spec: TaskSpec) -> str:
-    """`3fa9`, behind the image's tag where a container has one: `1.27 3fa9`. A restart makes no new version.
-    For a process it is the digest that `ps` shows in its IMAGE column."""
+    """Return a short digest of the spec, after a container's image tag: `1.27 3fa9`. A restart keeps it.
+
+    For a process, this is the digest that `ps` shows in its IMAGE column.
+    """
     if not spec.is_container and spec.container_spec.image == image_label(spec):
         return spec.container_spec.image.rpartition(":")[2]
     fields = fields_for_digest(attrs.evolve(spec, force_update=0))

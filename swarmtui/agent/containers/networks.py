@@ -55,9 +55,7 @@ class Networking:
     peer: Peer | None = None
 
     def add_to(self, config: Mapping[str, Any]) -> dict[str, Any]:
-        """Return `config` with the first network added. Engines before Docker 25 accept only one network at
-        creation.
-        """
+        """Return `config` with the first network added. Before Docker 25, creation accepts only one network."""
         host_config = {**config["HostConfig"], "NetworkMode": self.mode}
         if self.hosts is not None and all(mount["Target"] != HOSTS for mount in host_config["Mounts"]):
             mount = {"Type": "bind", "Source": str(self.hosts.path), "Target": HOSTS}

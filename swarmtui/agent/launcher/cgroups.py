@@ -144,9 +144,7 @@ def _name(mark: str) -> str:
 
 
 def _remove(directory: str) -> None:
-    """Remove a cgroup and any that the task created inside it. The kernel refuses those that still contain a
-    process.
-    """
+    """Remove a cgroup and those inside it, except any that still contain a process."""
     for inner, _, _ in os.walk(directory, topdown=False):
         with contextlib.suppress(OSError):
             os.rmdir(inner)

@@ -66,9 +66,7 @@ class ProcessExit:
 
 @attrs.frozen
 class ProcessContext:
-    """A running task's environment (as NAME=value) and working directory, as the bytes that were passed to the
-    kernel.
-    """
+    """A running task's environment (as NAME=value) and working directory, as raw bytes."""
 
     environment: tuple[bytes, ...]
     directory: bytes

@@ -42,7 +42,7 @@ class CpuBudget:
 
 
 class Limiter:
-    """Enforces one task's limits. Spawn the task within `starting`, and call `exceeded_limit` and `throttle` at each poll."""
+    """Enforces one task's limits. Spawn within `starting`; call `exceeded_limit` and `throttle` at each poll."""
 
     def __init__(self, mark: str, limits: Limits, now: float) -> None:
         self._mark, self._limits = mark, limits

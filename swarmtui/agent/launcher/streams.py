@@ -72,9 +72,7 @@ class Streams:
         return pair
 
     def keep(self) -> tuple[dict[int, str], int]:
-        """Take over the launcher's ends. Return the output names keyed by descriptor, and the input descriptor or
-        -1.
-        """
+        """Take over the launcher's ends. Return the output names by descriptor, and the stdin descriptor or -1."""
         for descriptor in (*self._outputs, self._stdin):
             if descriptor >= 0:
                 os.set_blocking(descriptor, False)

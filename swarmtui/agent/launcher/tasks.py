@@ -62,9 +62,7 @@ class RunningTask:
         self.status, self.ended_at, self.check_at = status, now, now
 
     def release_limits(self) -> None:
-        """Remove the task's cgroup, and fail the task if it exceeded a limit, even if its main process exited with
-        0.
-        """
+        """Remove the task's cgroup. Fail the task if it exceeded a limit, whatever its exit code."""
         if self.limiter is not None:
             if exceeded_limit := self.exceeded_limit or self.limiter.oom_kill_reason():
                 self.status, self.reason = -signal.SIGKILL, f"non-zero exit (137): {exceeded_limit}"
@@ -194,9 +192,7 @@ class Tasks:
         return pid
 
     def _is_proven_empty(self, running: RunningTask, table: Table | None) -> bool:
-        """Whether a scan found no process of the task and can be trusted, because it was complete or repeated
-        enough.
-        """
+        """Whether the task has no process left, according to one complete scan or several incomplete ones."""
         is_complete = table is not None and not table.vanished
         return running.empty_scans > 0 and (is_complete or running.empty_scans >= EMPTY_SCANS_MAX)
 

@@ -81,9 +81,7 @@ class TaskDirectory:
         shutil.rmtree(self.path, ignore_errors=True)
 
     def save_status(self, status: TaskStatus) -> None:
-        """Replace the status file atomically. No sync is needed: after a power loss the task counts as failed
-        anyway.
-        """
+        """Replace the status file atomically, without a sync: after a power loss the task has failed anyway."""
         self.make()
         text = json.dumps({**attrs.asdict(status), "state": status.state.name})
         replace_file(self.path / STATUS_NAME, text.encode(), durable=False)

@@ -28,9 +28,7 @@ class Account:
 
 
 def find_account(text: str) -> Account:
-    """Look up a user in Docker's notation: `postgres`, `1000`, `postgres:www-data` or `1000:1000`. Raises
-    TaskRejected.
-    """
+    """Look up a user such as `postgres`, `1000`, `postgres:www-data` or `1000:1000`. Raises TaskRejected."""
     user, _, group = text.partition(":")
     try:
         found = pwd.getpwuid(int(user)) if user.isdecimal() else pwd.getpwnam(user)

@@ -35,7 +35,7 @@ async def read_output(
 ) -> AsyncIterator[OutputLines]:
     """Yield the task's last `tail` lines in chunks, omitting those older than `since`.
 
-    With `follow`, continue until `is_running` returns False and everything is read. At least one chunk is always yielded.
+    With `follow`, continue until the task has exited and everything is read. At least one chunk is always yielded.
     """
     reader = OutputReader(directory / OUTPUT_NAME)
     try:

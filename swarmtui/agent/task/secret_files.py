@@ -61,9 +61,7 @@ def chown_secrets(account: Account, directory: Path, top: Path) -> None:
 
 
 def container_mounts(spec: ContainerSpec, directory: Path, user: str) -> list[dict[str, Any]]:
-    """Return mounts for each file, in /run/secrets and at its target, and make it readable by `user`. Raises
-    OSError.
-    """
+    """Make each file readable by `user`. Return its mounts in /run/secrets and at its target. Raises OSError."""
     mounts = []
     for file in task_files(spec):
         path = directory / file.name
