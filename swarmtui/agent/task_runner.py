@@ -192,7 +192,7 @@ class TaskRunner:
             if check is not None:
                 nursery.start_soon(self._stop_when_unhealthy, workload, health_timing(check))
             if self.task.monitor_s:
-                nursery.start_soon(self._monitor)
+                nursery.start_soon(self._report_when_monitor_passes)
             ended = await workload.wait()
             self._nursery = None
             nursery.cancel_scope.cancel()
@@ -230,7 +230,7 @@ class TaskRunner:
         self._unhealthy = health.failure
         await self._stop(workload)
 
-    async def _monitor(self) -> None:
+    async def _report_when_monitor_passes(self) -> None:
         """Report when the task has been healthy for its monitor period.
 
         This counts short sleeps instead of reading the clock, so that time during which the node was frozen is not

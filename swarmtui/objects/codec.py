@@ -50,7 +50,7 @@ def _strict_hook(*kinds: type) -> Callable[[Any, Any], Any]:
     return structure
 
 
-def _float(value: Any, _: Any) -> float:
+def _decode_float(value: Any, _: Any) -> float:
     if type(value) is float:
         return value
     if type(value) is int:
@@ -58,7 +58,7 @@ def _float(value: Any, _: Any) -> float:
     raise TypeError(f"float expected, not {type(value).__name__}")
 
 
-def _bytes(value: Any, _: Any) -> bytes:
+def _decode_bytes(value: Any, _: Any) -> bytes:
     if type(value) is bytes:
         return value
     if type(value) is str:  # JSON carries bytes as base64.
@@ -66,11 +66,11 @@ def _bytes(value: Any, _: Any) -> bytes:
     raise TypeError(f"bytes expected, not {type(value).__name__}")
 
 
-def _enum(value: Any, cls: Any) -> Any:
+def _decode_enum(value: Any, cls: Any) -> Any:
     return cls(value)
 
 
-def _sequence(cls: Any) -> Callable[[Any, Any], Any]:
+def _make_tuple_hook(cls: Any) -> Callable[[Any, Any], Any]:
     """Build the hook for `tuple[X, ...]`. It accepts only lists and tuples; cattrs would also split a string."""
     member = get_args(cls)[0]
     hook = converter.get_structure_hook(member)
@@ -87,7 +87,7 @@ def _is_optional(cls: Any) -> bool:
     return get_origin(cls) in (Union, UnionType) and get_args(cls)[1:] == (NoneType,)
 
 
-def _optional(cls: Any) -> Callable[[Any, Any], Any]:
+def _make_optional_hook(cls: Any) -> Callable[[Any, Any], Any]:
     """Build the hook for `X | None` eagerly. cattrs would build it at first use, again in every forked process."""
     member = get_args(cls)[0]
     hook = converter.get_structure_hook(member)
@@ -139,10 +139,10 @@ def _make_converter(detailed_validation: bool) -> cattrs.Converter:
     result.register_structure_hook(str, _strict_hook(str))
     result.register_structure_hook(int, _strict_hook(int))
     result.register_structure_hook(bool, _strict_hook(bool))
-    result.register_structure_hook(float, _float)
-    result.register_structure_hook(bytes, _bytes)
-    result.register_structure_hook(enum.IntEnum, _enum)  # Otherwise the hook for `int` would match.
-    result.register_structure_hook(enum.StrEnum, _enum)
+    result.register_structure_hook(float, _decode_float)
+    result.register_structure_hook(bytes, _decode_bytes)
+    result.register_structure_hook(enum.IntEnum, _decode_enum)  # Otherwise the hook for `int` would match.
+    result.register_structure_hook(enum.StrEnum, _decode_enum)
     result.register_structure_hook(KeyValue, _key_from_fields)
     return result
 
@@ -150,8 +150,8 @@ def _make_converter(detailed_validation: bool) -> cattrs.Converter:
 converter = _make_converter(detailed_validation=False)
 """The shared converter, on which `wire` registers more classes."""
 
-converter.register_structure_hook_factory(lambda cls: get_args(cls)[1:] == (...,), _sequence)
-converter.register_structure_hook_factory(_is_optional, _optional)
+converter.register_structure_hook_factory(lambda cls: get_args(cls)[1:] == (...,), _make_tuple_hook)
+converter.register_structure_hook_factory(_is_optional, _make_optional_hook)
 # Register these directly. cattrs would first try some twenty ABCs, each of which caches every class that it sees.
 converter.register_structure_hook_factory(attrs.has, converter.gen_structure_attrs_fromdict)
 converter.register_unstructure_hook_factory(attrs.has, converter.gen_unstructure_attrs_fromdict)

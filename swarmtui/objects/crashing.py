@@ -73,11 +73,16 @@ def unrequested_exit(task: Task) -> TaskExit | None:
         return None
     restarted = task.spec.restart_policy.condition is not RestartCondition.NONE
     return TaskExit(
-        task.id, status.timestamp, status.error, restarted=restarted, healthy_s=status.healthy_s, ran=_ran(status)
+        task.id,
+        status.timestamp,
+        status.error,
+        restarted=restarted,
+        healthy_s=status.healthy_s,
+        ran=_was_started(status),
     )
 
 
-def _ran(status: TaskStatus) -> bool:
+def _was_started(status: TaskStatus) -> bool:
     """Whether the task's program was started. A container can fail to start even after it was prepared."""
     return status.state is not TaskState.REJECTED and status.message != NOT_STARTED
 

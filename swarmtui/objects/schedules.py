@@ -29,7 +29,7 @@ def check_schedule(value: object) -> str:
         raise ValueError(f"a schedule must be a string of at most {SCHEDULE_LENGTH_MAX} characters; {_HOW}")
     schedule = " ".join(value.split())
     if schedule:
-        _next_in(UTC, schedule, 0.0)
+        _next_time_in_zone(UTC, schedule, 0.0)
     return schedule
 
 
@@ -44,12 +44,12 @@ def check_timezone(value: object) -> str:
 
 def next_time(schedule: str, timezone: str, after: float) -> float:
     """Return the first scheduled time later than `after`, in epoch seconds. Raises ValueError."""
-    return _next_in(_named_zone(timezone) if timezone else _local_zone(), schedule, after)
+    return _next_time_in_zone(_named_zone(timezone) if timezone else _local_zone(), schedule, after)
 
 
 def names_time_of_day(schedule: str) -> bool:
     """Whether the schedule names a time of day, like `0 3 * * *`, and not just an interval, like `*/5 * * * *`."""
-    minute, hour = _expression(schedule).split()[-5:-3]
+    minute, hour = _expand_nickname(schedule).split()[-5:-3]
     return not minute.startswith("*") and not hour.startswith("*")
 
 
@@ -58,12 +58,12 @@ def format_local_time(when: float) -> str:
     return datetime.fromtimestamp(when).isoformat(" ", "seconds").removesuffix(":00")
 
 
-def _expression(schedule: str) -> str:
+def _expand_nickname(schedule: str) -> str:
     return _NICKNAMES.get(schedule.strip().lower(), schedule)
 
 
 @contextmanager
-def _importing() -> Iterator[None]:
+def _guard_import() -> Iterator[None]:
     """Turn a failed lazy import into ValueError, so that running out of descriptors does not crash the leader."""
     try:
         yield
@@ -71,12 +71,12 @@ def _importing() -> Iterator[None]:
         raise ValueError(f"cannot load the schedule parser: {error}") from None
 
 
-def _next_in(zone: tzinfo, schedule: str, after: float) -> float:
-    with _importing():
+def _next_time_in_zone(zone: tzinfo, schedule: str, after: float) -> float:
+    with _guard_import():
         from cronsim import CronSim, CronSimError
 
     try:
-        for moment in CronSim(_expression(schedule), datetime.fromtimestamp(after, zone)):
+        for moment in CronSim(_expand_nickname(schedule), datetime.fromtimestamp(after, zone)):
             if moment.timestamp() > after:  # In the hour that DST repeats, cronsim yields the first pass again.
                 return moment.timestamp()
     except CronSimError as error:
@@ -85,7 +85,7 @@ def _next_in(zone: tzinfo, schedule: str, after: float) -> float:
 
 
 def _named_zone(name: str) -> tzinfo:
-    with _importing():
+    with _guard_import():
         from zoneinfo import ZoneInfo
 
     try:
@@ -96,7 +96,7 @@ def _named_zone(name: str) -> tzinfo:
 
 def _local_zone() -> tzinfo:
     """Return the local time zone with its DST rules, or else the current fixed offset."""
-    with _importing():
+    with _guard_import():
         from zoneinfo import ZoneInfo
 
     name = os.environ.get("TZ", LOCAL_ZONE_FILE).removeprefix(":")

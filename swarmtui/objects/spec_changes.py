@@ -36,7 +36,7 @@ def entries_by_key(name: str, value: Any) -> dict[str, Any]:
 
 def find_conflicts(before: Any, ours: Any, theirs: Any) -> list[str]:
     """Return the settings that both sides changed to different values, such as `mode replicas` or `env COLOR`."""
-    was, our, their = dict(_leaves(before)), dict(_leaves(ours)), dict(_leaves(theirs))
+    was, our, their = dict(_walk_settings(before)), dict(_walk_settings(ours)), dict(_walk_settings(theirs))
     return [
         " ".join(leaf[-2:])
         for leaf in sorted(our.keys() | was.keys())
@@ -44,7 +44,7 @@ def find_conflicts(before: Any, ours: Any, theirs: Any) -> list[str]:
     ]
 
 
-def _leaves(value: Any, at: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
+def _walk_settings(value: Any, at: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
     """Yield (path, value) for each setting that can change independently: a field, variable, label, port and so on."""
     name = at[-1] if at else ""
     if isinstance(value, TaskSpec):
@@ -56,6 +56,6 @@ def _leaves(value: Any, at: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:
     elif attrs.has(type(value)):
         yield (*at, "kind"), type(value)
         for field in attrs.fields(type(value)):
-            yield from _leaves(getattr(value, field.name), (*at, field.name))
+            yield from _walk_settings(getattr(value, field.name), (*at, field.name))
     else:
         yield at, value

@@ -19,7 +19,7 @@ _MISSING = object()  # marks an entry that one side lacks
 def merge_specs(base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
     """Merge `file` and `by_hand`, which both derive from `base`. Also return the keys where the file overrode."""
     overridden: list[str] = []
-    spec = _merge("", _Sides(base, file, by_hand).each(_without_label), overridden)
+    spec = _merge("", _Sides(base, file, by_hand).map(_without_label), overridden)
     return attrs.evolve(spec, task_template=with_image_label(spec.task_template)), tuple(overridden)
 
 
@@ -40,7 +40,7 @@ class _Sides:
     file: Any
     by_hand: Any
 
-    def each(self, part: Callable[[Any], Any]) -> _Sides:
+    def map(self, part: Callable[[Any], Any]) -> _Sides:
         return _Sides(part(self.base), part(self.file), part(self.by_hand))
 
 
@@ -54,11 +54,11 @@ def _merge(name: str, sides: _Sides, overridden: list[str]) -> Any:
     if len(kinds) == 1 and attrs.has(type(file)):
         fields = [field.name for field in attrs.fields(type(file))]
         chosen = {
-            field: _merge(_qualified_name(name, field), sides.each(attrgetter(field)), overridden) for field in fields
+            field: _merge(_qualified_name(name, field), sides.map(attrgetter(field)), overridden) for field in fields
         }
         return attrs.evolve(file, **chosen)
     if name in KEYED_FIELDS or all(issubclass(kind, Mapping) for kind in kinds):
-        return _merge_entries(name, sides.each(partial(entries_by_key, name)), overridden)
+        return _merge_entries(name, sides.map(partial(entries_by_key, name)), overridden)
     overridden.append(_file_key(name))
     return file
 

@@ -26,7 +26,6 @@ from swarmtui.wire.node_calls import GetKey, GetStatus
 
 FOLLOWS = {("kv", "watch")}  # These never return.
 HEALING_COMMANDS = {("heal",), ("undo",)}
-GOES_ON = {("up",), ("down",), ("console",), ("swarm", "init")}  # These do more than send requests to nodes.
 
 
 @attrs.frozen

@@ -148,7 +148,7 @@ class Attachments:
         connection.setblocking(False)
         connected = Attachment(attachment.running, connection, "")
         self._register(connected)
-        if unfinished_line := attachment.running.recorder.unfinished:  # such as a prompt
+        if unfinished_line := attachment.running.recorder.unfinished_line:  # such as a prompt
             self._send_frame(connected, {"shown": unfinished_line.decode("latin-1")})
 
     def _disconnect(self, attachment: Attachment) -> None:

@@ -54,7 +54,7 @@ def find_parents(proc: str = "/proc/self") -> Parents:
                 continue  # This mount does not contain our cgroup.
             directory = os.path.normpath(f"{point}/{os.path.relpath(path, root)}")
             if version == 2:
-                if directory != point and _may_leave(directory):
+                if directory != point and _allows_siblings(directory):
                     directory = os.path.dirname(directory)
                 offered = read(f"{directory}/cgroup.subtree_control").split()
             else:
@@ -64,7 +64,7 @@ def find_parents(proc: str = "/proc/self") -> Parents:
     return parents
 
 
-def _may_leave(directory: str) -> bool:
+def _allows_siblings(directory: str) -> bool:
     """Whether tasks may be placed beside this cgroup. A unit's parent belongs to systemd, even if it is writable."""
     is_limited = any(read(f"{directory}/{name}")[:1].isdigit() for name in LIMIT_FILES)
     return not is_limited and not directory.endswith(UNIT_SUFFIXES)

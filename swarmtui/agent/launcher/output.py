@@ -77,7 +77,7 @@ class Recorder:
         return _pick_error_line(self._error_lines)
 
     @property
-    def unfinished(self) -> bytes:
+    def unfinished_line(self) -> bytes:
         """The output since the last newline."""
         return b"".join(self._partial.values())
 

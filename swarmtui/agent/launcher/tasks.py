@@ -114,7 +114,7 @@ class Tasks:
         if polled:
             table = usage.scan_below(self._pid, self._by_pid.keys() - polled)
         for running, limiter in limited.items():
-            processes = self._members(running, table) if limiter.polled else []
+            processes = self._find_processes(running, table) if limiter.polled else []
             if exceeded_limit := limiter.exceeded_limit(processes):
                 running.exceeded_limit = exceeded_limit
                 self.kill(running)  # The OOM killer takes only one process, which would leave half a service.
@@ -135,7 +135,7 @@ class Tasks:
         running.stop_signal, running.grace_deadline = number, time.monotonic() + grace_s
 
     def kill(self, running: RunningTask) -> None:
-        trees.kill(self._members(running), self._group)
+        trees.kill(self._find_processes(running), self._group)
         running.grace_deadline = 0.0
         # It cannot be killed, so stop waiting.
         if running.status is None and trees.is_unkillable(running.root):
@@ -144,11 +144,11 @@ class Tasks:
 
     def freeze(self, running: RunningTask) -> None:
         running.is_frozen = True
-        trees.freeze(running.root, self._others(running), self._pid)
+        trees.freeze(running.root, self._other_roots(running), self._pid)
 
     def thaw(self, running: RunningTask) -> None:
         running.is_frozen = False
-        trees.thaw(running.root, self._others(running), self._pid)
+        trees.thaw(running.root, self._other_roots(running), self._pid)
 
     def kill_all(self) -> str:
         """Kill all descendants of the launcher. Return a message about any that could not be killed, or ""."""
@@ -157,11 +157,11 @@ class Tasks:
             running.release_limits()
         return _unkillable_text(unkillable) if unkillable else ""
 
-    def _others(self, running: RunningTask) -> list[trees.Root]:
+    def _other_roots(self, running: RunningTask) -> list[trees.Root]:
         return [other.root for other in self.by_name.values() if other is not running]
 
-    def _members(self, running: RunningTask, table: Table | None = None) -> list[Process]:
-        return trees.members(running.root, self._others(running), self._pid, table)
+    def _find_processes(self, running: RunningTask, table: Table | None = None) -> list[Process]:
+        return trees.members(running.root, self._other_roots(running), self._pid, table)
 
     # ---- exits ----
 
@@ -201,7 +201,7 @@ class Tasks:
         due = [one for one in self.by_name.values() if one.status is not None and one.check_at <= now]
         table = scan() if due else None
         for running in due:
-            found = [one for one in self._members(running, table) if one.pid not in self._given_up]
+            found = [one for one in self._find_processes(running, table) if one.pid not in self._given_up]
             if found and running.died_of_stop(running.status, now):
                 self._forward_stop_signal(running, found, now)
                 continue
@@ -266,7 +266,8 @@ def _unkillable_text(pids: list[int]) -> str:
     """Return the message about processes that now belong to another user."""
     numbers = " ".join(map(str, pids[:PIDS_SHOWN_MAX]))
     runs = "runs" if len(pids) == 1 else "run"
-    return f"{_format_pids(pids)} {runs} as another user now (sudo?) and cannot be killed by swarmtui; run: sudo kill {numbers}"
+    problem = f"{_format_pids(pids)} {runs} as another user now (sudo?) and cannot be killed by swarmtui"
+    return f"{problem}; run: sudo kill {numbers}"
 
 
 def _format_pids(pids: list[int]) -> str:

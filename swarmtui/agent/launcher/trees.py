@@ -81,10 +81,10 @@ def members(root: Root, others: list[Root], launcher: int, table: Table | None =
             no_other = unclaimed_are_mine or all(other.start > top.start for other in others)
             if marked or (marked is None and no_other and top.start >= root.start):
                 found.append(process)
-    return list(dict.fromkeys(found + _orphans(table, {root.pid}, lambda mark: mark == root.mark)))
+    return list(dict.fromkeys(found + _find_orphans(table, {root.pid}, lambda mark: mark == root.mark)))
 
 
-def _orphans(table: Table, sessions: Container[int], is_ours: Callable[[str], bool]) -> list[Process]:
+def _find_orphans(table: Table, sessions: Container[int], is_ours: Callable[[str], bool]) -> list[Process]:
     """Return the orphans under PID 1 that are in `sessions` or whose mark passes `is_ours`, with their descendants."""
     if ADOPTS_ORPHANS:
         return []
@@ -201,7 +201,7 @@ def kill_all(launcher: int, roots: Sequence[Root] = ()) -> list[int]:
         living = [
             process for process in table.values() if not process.zombie and _top_ancestor(process, table, launcher)
         ]
-        living += _orphans(table, sessions, lambda mark: mark in marks)
+        living += _find_orphans(table, sessions, lambda mark: mark in marks)
         unkillable = [process.pid for process in living if is_unkillable(process)]
         living = [process for process in living if process.pid not in unkillable]
         empty = 0 if living else empty + 1

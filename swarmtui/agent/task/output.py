@@ -142,11 +142,11 @@ class OutputReader:
 
     def _open(self, number: int) -> BinaryIO | None:
         try:
-            return open(self._numbered(number), "rb")
+            return open(self._rotated_path(number), "rb")
         except OSError:
             return None
 
-    def _numbered(self, number: int) -> Path:
+    def _rotated_path(self, number: int) -> Path:
         return self._path.with_name(f"{self._path.name}.{number}") if number else self._path
 
     def _rotation_number(self) -> int | None:
@@ -155,7 +155,7 @@ class OutputReader:
         own = os.fstat(self._file.fileno())
         for number in range(OUTPUT_FILES_MAX):
             try:
-                there = os.stat(self._numbered(number))
+                there = os.stat(self._rotated_path(number))
             except OSError:
                 continue
             if (there.st_ino, there.st_dev) == (own.st_ino, own.st_dev):
