@@ -20,7 +20,7 @@ from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
-from swarmtui.objects.jobs import run_of
+from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import replicas_of
@@ -48,7 +48,7 @@ def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
         return f"{service.name} is stopped"
     own = [task for task in snapshot.tasks if task.service_id == service.id]
     if service.is_job:
-        run = run_of(service, own)
+        run = run_progress(service, own)
         return "" if run.is_complete else f"{service.name}: {run}" + (f": {run.error}" if run.error else "")
     current = [task for task in own if is_clean(task, service, snapshot.nodes.get(task.node_id))]
     completed = completed_count(current)

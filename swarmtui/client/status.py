@@ -18,7 +18,7 @@ from swarmtui.client.errors import ClientError, NoQuorum, NotReached
 from swarmtui.client.quorum import Quorum as Quorum  # re-exported for compatibility
 from swarmtui.client.quorum import QuorumAssessment, assess_quorum
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts, task_counts
-from swarmtui.objects.jobs import describe_job, run_of
+from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -265,6 +265,6 @@ def _node_state(
 def service_status(service: Service, tasks: Collection[Task], down: Collection[str]) -> ServiceStatus:
     own = [task for task in tasks if task.service_id == service.id]
     if service.is_job:
-        run, counts = run_of(service, own), replica_counts(service, own, down)
+        run, counts = run_progress(service, own), replica_counts(service, own, down)
         return ServiceStatus(service.name, *counts, service.stopped, run.completed, describe_job(service, run))
     return ServiceStatus(service.name, *replica_counts(service, own, down), service.stopped, completed_count(own))

@@ -18,7 +18,7 @@ import msgspec
 
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.specs import read_node_spec, read_ports, read_resources, read_service_spec, read_task_spec
-from swarmtui.objects.jobs import run_of
+from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import (
     Cluster,
@@ -108,7 +108,7 @@ def with_job_result(service: Service, tasks: Sequence[Task]) -> Service:
     """Compute from its tasks whether a job has ended, which Docker does not record."""
     if service.job_status is None or not tasks:
         return service
-    run = run_of(service, tasks)
+    run = run_progress(service, tasks)
     if run.active or not 0 < run.total <= run.completed + run.failed:
         return service
     ended_at = max(task.status.timestamp for task in tasks)

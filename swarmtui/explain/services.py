@@ -11,8 +11,8 @@ from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.objects.constraints import node_attribute, parse_constraint, satisfies
 from swarmtui.objects.counting import down_nodes, replica_counts
-from swarmtui.objects.crashing import crash_loop, ends_of, shorten_error
-from swarmtui.objects.jobs import describe_job, run_of
+from swarmtui.objects.crashing import crash_loop, list_exits, shorten_error
+from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.spec_merging import differences
 from swarmtui.objects.specs import GlobalMode, Placement, ServiceSpec
@@ -77,9 +77,9 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
 def _describe_outcome(service: Service, own: Sequence[Task], is_short: bool, now: float) -> list[str]:
     """Describe the last run or update, and any failures that explain missing tasks."""
     sentences = []
-    update, ends = service.update_status, ends_of(service, own)
+    update, ends = service.update_status, list_exits(service, own)
     if service.is_job:
-        run = run_of(service, own)
+        run = run_progress(service, own)
         sentences.append(f"Its run: {describe_job(service, run)}{f' ({run.error})' if run.error else ''}.")
     elif update is not None and (update.state.is_paused or update.state.is_rollback):
         sentences.append(f"Its last change: {update.message}.")
@@ -198,7 +198,7 @@ def describe_failing_update(service: Service, own: Sequence[Task], is_short: boo
         return []
     is_paused = status is not None and status.state.is_paused
     has_new_tasks = before.task_template != service.spec.task_template
-    if not is_paused and not (is_short and has_new_tasks and any(end.failed for end in ends_of(service, own))):
+    if not is_paused and not (is_short and has_new_tasks and any(end.failed for end in list_exits(service, own))):
         return []
     changes = [_describe_change(key, before, service.spec) for key in differences(before, service.spec)]
     if not changes and service.previous_image_id not in ("", service.image_id):

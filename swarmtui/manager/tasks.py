@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 
 from swarmtui.manager.allocator import pending_status
 from swarmtui.objects.compose_containers import keeps_container
-from swarmtui.objects.jobs import status_of
+from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
@@ -112,7 +112,7 @@ def new_task(
         failures=failures,
         restarts=restarts,
         image_id=service.image_id,
-        job_iteration=status_of(service).iteration,
+        job_iteration=job_status_of(service).iteration,
         status=pending_status(wall),
         desired_state=desired,
     )

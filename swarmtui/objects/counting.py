@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable
 
-from swarmtui.objects.jobs import desired_task_count, run_of
+from swarmtui.objects.jobs import desired_task_count, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedJobMode, ReplicatedMode
 from swarmtui.objects.states import NodeState, RestartCondition, TaskState
@@ -33,7 +33,7 @@ def replica_counts(service: Service, own: Iterable[Task], down: Collection[str] 
     if service.stopped:
         return running, 0
     if service.is_job:
-        return running, desired_task_count(service, run_of(service, own))
+        return running, desired_task_count(service, run_progress(service, own))
     if isinstance(service.mode, ReplicatedMode):
         return running, service.mode.replicas
     return running, sum(not task.status.state.is_terminal for task in wanted_tasks)

@@ -14,7 +14,7 @@ from collections.abc import Iterable
 import attrs
 
 from swarmtui.objects.counting import without_removed_slots
-from swarmtui.objects.jobs import run_of
+from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import is_clean, is_revived
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NOT_STARTED, Service, Task, TaskStatus
 from swarmtui.objects.states import RestartCondition, TaskState
@@ -89,12 +89,12 @@ def _was_started(status: TaskStatus) -> bool:
 
 def failure_hint(service: Service, tasks: Iterable[Task]) -> str:
     """Return a hint with the command that shows the last failure. A program that never ran has no logs."""
-    last = max(ends_of(service, tasks), key=lambda end: end.at, default=None)
+    last = max(list_exits(service, tasks), key=lambda end: end.at, default=None)
     command = "logs" if last is None or last.ran else "service ps --no-trunc"
     return f"see: swarmtui {command} {service.name}"
 
 
-def ends_of(service: Service, tasks: Iterable[Task]) -> list[TaskExit]:
+def list_exits(service: Service, tasks: Iterable[Task]) -> list[TaskExit]:
     """Return the exits of the tasks of the service's current spec.
 
     For a job, only slots that are still being retried after repeated failures count, because among many slots some fail
@@ -102,7 +102,7 @@ def ends_of(service: Service, tasks: Iterable[Task]) -> list[TaskExit]:
     """
     if service.is_job:
         tasks = list(tasks)
-        run = run_of(service, tasks)
+        run = run_progress(service, tasks)
         looping = {task.name for task in run.active if task.restarts >= EXITS_MIN}
         tasks = [task for task in tasks if task.name in looping]
     tasks = without_removed_slots(service, (task for task in tasks if task.service_id == service.id))

@@ -16,7 +16,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 import attrs
 
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
-from swarmtui.objects.jobs import run_of
+from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import is_clean, is_revived
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
 from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec
@@ -144,7 +144,7 @@ def _healthy_in_s(task: Task, known: RecordLookup) -> float:
 
 def _is_complete(service: Service, own: Iterable[Task]) -> bool:
     if service.is_job:
-        return run_of(service, own).is_complete
+        return run_progress(service, own).is_complete
     slots = {(task.slot, "" if task.slot else task.node_id) for task in own}
     done = {(task.slot, "" if task.slot else task.node_id) for task in own if task.status.state is TaskState.COMPLETE}
     wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else max(1, len(slots))

@@ -20,7 +20,7 @@ from swarmtui.objects.updates import tasks_digest
 NEVER_RUN = JobStatus()
 
 
-def status_of(service: Service) -> JobStatus:
+def job_status_of(service: Service) -> JobStatus:
     return service.job_status or NEVER_RUN
 
 
@@ -31,7 +31,7 @@ def work_digest(spec: ServiceSpec) -> str:
 
 def is_run_requested(service: Service) -> bool:
     """Whether the spec requests a run that the leader has not started yet."""
-    status = status_of(service)
+    status = job_status_of(service)
     if service.schedule:
         return service.spec.task_template.force_update > status.force_update
     if not status.iteration:
@@ -40,7 +40,7 @@ def is_run_requested(service: Service) -> bool:
 
 
 def is_of_current_run(task: Task, service: Service) -> bool:
-    return task.job_iteration == status_of(service).iteration > 0 and not is_run_requested(service)
+    return task.job_iteration == job_status_of(service).iteration > 0 and not is_run_requested(service)
 
 
 @attrs.frozen
@@ -74,9 +74,9 @@ class Run:
         return f"{self.completed}/{self.total} completed" + (f", {self.failed} failed" if self.failed else "")
 
 
-def run_of(service: Service, tasks: Iterable[Task]) -> Run:
+def run_progress(service: Service, tasks: Iterable[Task]) -> Run:
     """Return the progress of the job's current or last run. `tasks` may include other services and earlier runs."""
-    status, replicas = status_of(service), replicas_of(service.mode)
+    status, replicas = job_status_of(service), replicas_of(service.mode)
     if is_run_requested(service):
         return Run(replicas or 0)
     if not status.is_running:
@@ -112,7 +112,7 @@ def desired_task_count(service: Service, run: Run) -> int:
 
 def describe_job(service: Service, run: Run) -> str:
     """Describe a job's progress, as in `3/5 completed` or `1/1 completed, next 2026-03-01 03:00`."""
-    status = status_of(service)
+    status = job_status_of(service)
     if not service.schedule or not run.is_over:
         return str(run)
     coming = f"next {format_local_time(status.next_at)}" if status.next_at else "no run scheduled"

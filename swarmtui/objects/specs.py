@@ -343,7 +343,7 @@ def fields_for_digest(spec: ServiceSpec | TaskSpec) -> dict[str, Any]:
     return attrs.asdict(spec, filter=lambda field, value: "added" not in field.metadata or value != field.default)
 
 
-def with_tasks_anew(spec: ServiceSpec) -> ServiceSpec:
+def with_forced_update(spec: ServiceSpec) -> ServiceSpec:
     """Return the spec with `force_update` incremented, which makes all its tasks outdated."""
     template = attrs.evolve(spec.task_template, force_update=spec.task_template.force_update + 1)
     return attrs.evolve(spec, task_template=template)

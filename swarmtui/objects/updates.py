@@ -29,7 +29,7 @@ from swarmtui.objects.fixed_ports import why_stop_first
 from swarmtui.objects.image_pins import names_same_image
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.spec_merging import merge_specs
-from swarmtui.objects.specs import ServiceSpec, UpdateConfig, fields_for_digest, with_tasks_anew
+from swarmtui.objects.specs import ServiceSpec, UpdateConfig, fields_for_digest, with_forced_update
 from swarmtui.objects.states import UpdateOrder, UpdateState
 
 DIGEST_LENGTH = 12
@@ -121,7 +121,7 @@ def is_only_restarted(service: Service) -> bool:
 
 def respecified(service: Service, spec: ServiceSpec) -> Service:
     """Apply `update` or `scale`. A spec that only increments `force_update` is a restart."""
-    if tasks_digest(spec) == tasks_digest(with_tasks_anew(service.spec)):
+    if tasks_digest(spec) == tasks_digest(with_forced_update(service.spec)):
         service = restarted(service)
         if spec == service.spec:
             return service
@@ -138,7 +138,7 @@ def respecified(service: Service, spec: ServiceSpec) -> Service:
 def with_newer_image(service: Service, image_id: str, spec: ServiceSpec) -> Service:
     """Apply `update` and pin the newer `image_id`. A scheduled job gets that image at its next run."""
     if tasks_digest(spec) == tasks_digest(service.spec) and not service.schedule:
-        spec = with_tasks_anew(spec)
+        spec = with_forced_update(spec)
     return _with_update(
         attrs.evolve(_with_rollback_target(service, spec), spec=spec, restarted=False, image_id=image_id)
     )
@@ -200,7 +200,7 @@ def restarted(service: Service, spec: ServiceSpec | None = None) -> Service:
     """Apply `restart`: replace every task with one of the same version. `spec` may carry newer secrets and configs."""
     phase = phase_of(service)
     is_update = phase is not Phase.SETTLED and not service.restarted
-    spec, previous = with_tasks_anew(spec or service.spec), service.previous_spec
+    spec, previous = with_forced_update(spec or service.spec), service.previous_spec
     if previous is not None and tasks_digest(previous) == tasks_digest(service.spec):
         previous = attrs.evolve(previous, task_template=spec.task_template)  # Undoing a scale must replace no task.
     service = resumed(with_pending_status(service))

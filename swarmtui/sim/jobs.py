@@ -6,9 +6,9 @@ from collections import Counter
 
 import attrs
 
-from swarmtui.objects.jobs import NEVER_RUN, is_run_requested, status_of
+from swarmtui.objects.jobs import NEVER_RUN, is_run_requested, job_status_of
 from swarmtui.objects.records import JobStatus, Service, Task
-from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode, ServiceMode, with_tasks_anew
+from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode, ServiceMode, with_forced_update
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import respecified, rolled_back, started, stopped
 from swarmtui.raft.errors import require
@@ -50,7 +50,7 @@ class Jobs:
         if chance < 0.6 and isinstance(job.mode, ReplicatedJobMode):
             mode = attrs.evolve(job.mode, replicas=self.rng.randint(0, SLOTS_MAX))
             return respecified(job, attrs.evolve(job.spec, mode=mode))
-        return respecified(job, with_tasks_anew(job.spec))
+        return respecified(job, with_forced_update(job.spec))
 
     def for_recovery(self, job: Service) -> Service:
         """Return the job as the recovery phase wants it: started, and unscheduled after one more scheduled run."""
@@ -67,7 +67,7 @@ class Jobs:
                 self._check_tasks(job, list(store.tasks(service_id=job.id)), store.index)
 
     def _check_status(self, job: Service) -> None:
-        before, now = self._statuses.get(job.id, NEVER_RUN), status_of(job)
+        before, now = self._statuses.get(job.id, NEVER_RUN), job_status_of(job)
         self._statuses[job.id] = now
         require(now.iteration - before.iteration in (0, 1), "runs are counted one by one", before=before, now=now)
         self.counts["runs over"] += before.is_running and not now.is_running
@@ -97,7 +97,7 @@ class Jobs:
 
 def why_unfinished(job: Service, places: int) -> str:
     """Describe what the job has yet to do, or return "". `places` is the number of nodes that accept tasks."""
-    status = status_of(job)
+    status = job_status_of(job)
     wanted = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else places
     is_over = not (job.stopped or job.schedule or status.is_running or is_run_requested(job))
     return "" if is_over and status.completed >= wanted else f"{job.name}: {wanted} completed, not {status}"

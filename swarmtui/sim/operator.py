@@ -22,7 +22,7 @@ from swarmtui.objects.specs import (
     ServiceSpec,
     TaskSpec,
     UpdateConfig,
-    with_tasks_anew,
+    with_forced_update,
 )
 from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, NodeRole, NodeState, UpdateOrder
 from swarmtui.objects.updates import forced, respecified, resumed, rolled_back
@@ -101,7 +101,7 @@ class Operator:
             if self.is_varied and self.rng.random() < 0.5:
                 config = attrs.evolve(config, order=UpdateOrder.START_FIRST)
                 self.overlapping.add(service.id)
-            spec = attrs.evolve(with_tasks_anew(service.spec), update_config=config)
+            spec = attrs.evolve(with_forced_update(service.spec), update_config=config)
             self.cluster.counts["updates"] += 1
             if self.rng.random() < 0.7:
                 return Update(forced(service, spec), version=service.version)

@@ -22,7 +22,7 @@ from swarmtui.objects.specs import (
     ServiceMode,
     ServiceSpec,
     UpdateConfig,
-    with_tasks_anew,
+    with_forced_update,
 )
 from swarmtui.objects.states import Availability, FailureAction, RestartCondition, UpdateOrder
 from swarmtui.objects.updates import (
@@ -145,7 +145,7 @@ class UpdateOperator:
 
 
 def _forced(service: Service) -> Service:
-    spec = with_tasks_anew(service.spec)
+    spec = with_forced_update(service.spec)
     return forced(service, attrs.evolve(spec, labels={FORCED_LABEL: str(spec.task_template.force_update)}))
 
 

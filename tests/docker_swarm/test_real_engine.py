@@ -8,7 +8,7 @@ from swarmtui.docker_swarm.client import connect, filters
 from swarmtui.docker_swarm.errors import Refused
 from swarmtui.docker_swarm.logs import open_logs
 from swarmtui.docker_swarm.poller import PollTiming
-from swarmtui.objects.jobs import run_of
+from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import is_clean
 from tests.docker_swarm.fake_engine import fake_engine, write_context
 from tests.docker_swarm.observing import observing
@@ -92,7 +92,7 @@ async def test_updates_failures_and_jobs_become_events(one_node_swarm):
             while not (status and status.iteration == iteration and status.ended_at):
                 snapshot = (await seen.next()).snapshot
                 status = snapshot.services[0].job_status
-            assert str(run_of(snapshot.services[0], snapshot.tasks)) == "2/2 completed"
+            assert str(run_progress(snapshot.services[0], snapshot.tasks)) == "2/2 completed"
     assert "hunter" not in repr(seen)
 
 

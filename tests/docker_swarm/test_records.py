@@ -6,7 +6,7 @@ import pytest
 from swarmtui.docker_swarm.snapshot import SnapshotBuilder
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.counting import down_nodes, replica_counts
-from swarmtui.objects.jobs import run_of
+from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import is_clean
 from swarmtui.objects.records import Cluster
 from tests.docker_swarm.fake_state import FakeState
@@ -93,7 +93,7 @@ async def test_job_progress_counts_completed_tasks(mode):
     for done, task in enumerate(state.tasks_of("job"), 1):
         state.set_task(task, "complete")
         snapshot = await snapshot_of(state)
-        run = run_of(snapshot.services[0], snapshot.tasks)
+        run = run_progress(snapshot.services[0], snapshot.tasks)
         assert (str(run), run.is_complete) == (f"{done}/3 completed", done == 3)
 
 

@@ -7,13 +7,13 @@ from collections.abc import Callable
 import attrs
 
 from swarmtui.manager.reconciler import Moment
-from swarmtui.objects.jobs import Run, run_of, status_of
+from swarmtui.objects.jobs import Run, job_status_of, run_progress
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import (
     ReplicatedJobMode,
     ServiceMode,
-    with_tasks_anew,
+    with_forced_update,
 )
 from swarmtui.objects.updates import respecified
 from tests.manager.minicluster import MiniCluster, Program, make_spec
@@ -58,11 +58,11 @@ class Jobs(MiniCluster):
 
     @property
     def runs(self) -> int:
-        return status_of(self.job).iteration
+        return job_status_of(self.job).iteration
 
     @property
     def progress(self) -> Run:
-        return run_of(self.job, self.tasks("job"))
+        return run_progress(self.job, self.tasks("job"))
 
     def order(self, change: Callable[[Service], Service]) -> None:
         self.apply(Update(change(self.job), version=self.job.version))
@@ -71,4 +71,4 @@ class Jobs(MiniCluster):
         self.order(lambda job: respecified(job, attrs.evolve(job.spec, **fields)))
 
     def force(self) -> None:
-        self.order(lambda job: respecified(job, with_tasks_anew(job.spec)))
+        self.order(lambda job: respecified(job, with_forced_update(job.spec)))

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects.crashing import CrashLoop, TaskExit, crash_loop, ends_of, unrequested_exit
+from swarmtui.objects.crashing import CrashLoop, TaskExit, crash_loop, list_exits, unrequested_exit
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, RestartPolicy, ServiceSpec, TaskSpec
 from swarmtui.objects.states import RestartCondition, TaskState
@@ -73,7 +73,7 @@ def test_tasks_that_are_not_restarted_form_no_loop() -> None:
         Task(id=f"t{slot}", service_id="s", service_name="web", slot=slot, spec=template, status=failed)
         for slot in range(1, 6)
     ]
-    found = ends_of(service, tasks)
+    found = list_exits(service, tasks)
     assert len(found) == 5
     assert crash_loop(found, 6) is None
 
@@ -110,4 +110,4 @@ def test_only_unrequested_exits_of_the_current_spec_count() -> None:
     assert unrequested_exit(task(TaskState.FAILED, NODE_WAS_RESTARTED)) is None
     failed = task(TaskState.FAILED)
     older = attrs.evolve(failed, spec=TaskSpec(ContainerSpec(args=("y",))), service_spec_version=4)
-    assert len(ends_of(service, [failed, older, attrs.evolve(failed, service_id="other")])) == 1
+    assert len(list_exits(service, [failed, older, attrs.evolve(failed, service_id="other")])) == 1

@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.objects import updates
 from swarmtui.objects.records import Service, UpdateStatus
-from swarmtui.objects.specs import ContainerSpec, ReplicatedMode, ServiceSpec, TaskSpec, with_tasks_anew
+from swarmtui.objects.specs import ContainerSpec, ReplicatedMode, ServiceSpec, TaskSpec, with_forced_update
 from swarmtui.objects.states import Runtime, UpdateState
 from swarmtui.objects.updates import Phase, phase_of, tasks_digest
 
@@ -55,7 +55,7 @@ def roll_back(service: Service) -> Service:
 
 
 def force(service: Service) -> Service:
-    return updates.forced(service, with_tasks_anew(service.spec))
+    return updates.forced(service, with_forced_update(service.spec))
 
 
 def version(spec: ServiceSpec | None) -> str:
@@ -82,7 +82,7 @@ COMMANDS: dict[str, dict[str, Command]] = {
     "force": {"force": force},
     "restart": {
         "restart": updates.restarted,
-        "restart by spec": lambda service: updates.respecified(service, with_tasks_anew(service.spec)),
+        "restart by spec": lambda service: updates.respecified(service, with_forced_update(service.spec)),
     },
     "start": {"start": updates.started, "stop and start": lambda one: updates.started(apply(one, updates.stopped))},
     "stop": {"stop": updates.stopped},
@@ -132,7 +132,7 @@ def test_undoing_a_scale_from_0_leaves_no_rollback_open() -> None:
 
 
 def test_a_start_that_0_6_0_stored_is_no_pending_update() -> None:
-    started = apply(V2, lambda one: attrs.evolve(one, spec=with_tasks_anew(one.spec), update_status=None))
+    started = apply(V2, lambda one: attrs.evolve(one, spec=with_forced_update(one.spec), update_status=None))
     assert phase_of(started) is Phase.SETTLED
 
 

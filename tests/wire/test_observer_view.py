@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.crashing import ends_of
+from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.records import Service, Task, TaskStatus, UpdateStatus
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import TaskState, UpdateState
@@ -43,4 +43,4 @@ def test_crashes_before_a_value_was_corrected_do_not_count() -> None:
         for id, spec, at in (("before", OLD, 3), ("after", NEW, 9))
     ]
     service, *tasks = observed(service, *tasks)
-    assert [end.task_id for end in ends_of(service, tasks)] == ["after"]
+    assert [end.task_id for end in list_exits(service, tasks)] == ["after"]

@@ -30,7 +30,7 @@ from swarmtui.objects.operations import Create, Transaction, Update
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.secret_references import without_record_ids
 from swarmtui.objects.spec_merging import differences, merge_specs
-from swarmtui.objects.specs import ReplicatedMode, ServiceSpec, fields_for_digest, with_tasks_anew
+from swarmtui.objects.specs import ReplicatedMode, ServiceSpec, fields_for_digest, with_forced_update
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import Availability, NodeRole, TaskState
 from swarmtui.objects.updates import respecified, resumed
@@ -90,7 +90,7 @@ class Change:
     def __str__(self) -> str:
         if self.before is None:
             return f"created {self.wanted.name}"
-        only_starts = self.keeps_spec or self.wanted == with_tasks_anew(self.before.spec)
+        only_starts = self.keeps_spec or self.wanted == with_forced_update(self.before.spec)
         return f"{'started' if only_starts else 'updated'} {self.wanted.name}"
 
 
@@ -156,7 +156,7 @@ def plan_change(
         spec, reverted_keys = merge_specs(_last_applied_spec(service, file), file, current)
     reviving = tuple(ended) if ended and _needs_no_update(service, ended) else ()
     is_forced = ended is not None and not reviving
-    wanted = _with_digest_of(file, with_tasks_anew(spec) if is_forced else spec)
+    wanted = _with_digest_of(file, with_forced_update(spec) if is_forced else spec)
     if wanted == service.spec and service.file_spec == file and not reviving and not service.left_out:
         return None
     return Change(wanted, file, service, reverted_keys, reviving)

@@ -10,7 +10,7 @@ from swarmtui.commands.docker_api.networks import networks_of
 from swarmtui.commands.docker_api.reads import versioned
 from swarmtui.commands.query.inspect_json import engine_time, service_spec_to_engine, task_spec_to_engine
 from swarmtui.objects.counting import listed_counts
-from swarmtui.objects.jobs import is_run_requested, run_of, status_of
+from swarmtui.objects.jobs import is_run_requested, job_status_of, run_progress
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS
 from swarmtui.objects.records import Service, Task
@@ -25,7 +25,7 @@ def service_json(service: Service, manifest: Manifest) -> Json:
         shown["PreviousSpec"] = spec_json(service.previous_spec, manifest)
     if service.is_job:
         # The docker command follows the run that it sees first, which the leader may not have begun yet.
-        status = status_of(service)
+        status = job_status_of(service)
         iteration = status.iteration + is_run_requested(service)
         shown["JobStatus"] = {"JobIteration": {"Index": iteration}, "LastExecution": engine_time(status.started_at)}
     if reason := why_idle(service):
@@ -38,14 +38,14 @@ def service_json(service: Service, manifest: Manifest) -> Json:
 def why_idle(service: Service) -> str:
     if service.stopped:
         return f"{service.name} is stopped; start it with: swarmtui start {service.name}"
-    if service.schedule and not is_run_requested(service) and not status_of(service).is_running:
+    if service.schedule and not is_run_requested(service) and not job_status_of(service).is_running:
         return f"{service.name} runs on its schedule, {service.schedule}"
     return ""
 
 
 def counts_json(service: Service, tasks: Sequence[Task], down: Collection[str]) -> Json:
     running, desired = listed_counts(service, tasks, down)
-    completed = run_of(service, tasks).completed if service.is_job else 0
+    completed = run_progress(service, tasks).completed if service.is_job else 0
     return {"RunningTasks": running, "DesiredTasks": desired, "CompletedTasks": completed}
 
 

@@ -13,7 +13,7 @@ from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.counting import down_nodes, may_be_final, without_removed_slots
 from swarmtui.objects.crashing import failure_hint
-from swarmtui.objects.jobs import run_of
+from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import is_clean, is_revived
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
@@ -159,7 +159,7 @@ def _end_if_node_lost(task: Task, node: Node | None) -> Task:
 
 def _job_convergence(service: Service, tasks: Iterable[Task]) -> Convergence:
     """Compute the convergence of a job, which counts as settled as soon as it has started."""
-    run = run_of(service, tasks)
+    run = run_progress(service, tasks)
     wanted = run.total if run.is_over else max(1, run.total)  # a global job has no slots at first
     running, ended = sum(map(_is_running, run.active)), wanted if run.is_over else run.completed + run.failed
     accounted = running + ended + len(run.stuck)

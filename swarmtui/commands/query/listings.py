@@ -17,7 +17,7 @@ from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.container_state import container_state
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
 from swarmtui.objects.counting import completed_count, down_nodes, listed_counts, without_removed_slots
-from swarmtui.objects.jobs import describe_job, run_of
+from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec, replicas_of
 from swarmtui.objects.states import TaskState
@@ -134,7 +134,7 @@ def format_replicas(service: Service, own: Iterable[Task], down: Collection[str]
     if service.stopped:
         return f"{running}/{replicas_of(service.mode) or 0} (stopped)"
     if service.is_job:
-        return f"{running}/{wanted} ({describe_job(service, run_of(service, own))})"
+        return f"{running}/{wanted} ({describe_job(service, run_progress(service, own))})"
     if completed := completed_count(without_removed_slots(service, own)):
         return f"{running}/{wanted} ({completed}/{max(wanted, completed)} completed)"
     most = service.spec.task_template.placement.max_replicas

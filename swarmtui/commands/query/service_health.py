@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.commands.query.convergence import Convergence, compute_convergence, paused_update_advice
-from swarmtui.objects.crashing import CrashLoop, crash_loop, ends_of, failure_hint, shorten_error
+from swarmtui.objects.crashing import CrashLoop, crash_loop, failure_hint, list_exits, shorten_error
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
@@ -111,14 +111,14 @@ def rolled_back_since(service: Service, when: float) -> Trouble | None:
 
 def find_crash_loop(service: Service, tasks: Iterable[Task], now: float) -> CrashLoop | None:
     """Return the service's restart loop, if any, even if its tasks exit successfully."""
-    return crash_loop(ends_of(service, tasks), now)
+    return crash_loop(list_exits(service, tasks), now)
 
 
 def explain_delay(service: Service, own: Iterable[Task], standing: Convergence) -> str:
     """Explain why some of a service's tasks are not running yet. Return "" if nothing has gone wrong."""
     update = current_update(service)
     since = update.started_at if update is not None else 0.0  # ignore failures from before this update
-    ends = [end for end in ends_of(service, own) if end.failed and end.at >= since]
+    ends = [end for end in list_exits(service, own) if end.failed and end.at >= since]
     last = shorten_error(max(ends, key=lambda end: end.at).why) if ends else ""
     return "; ".join(filter(None, [*standing.stuck, last]))
 

@@ -29,7 +29,7 @@ from swarmtui.commands.waiting.stop_start import (
     start_or_report_stopped,
 )
 from swarmtui.objects.matching import is_clean
-from swarmtui.objects.specs import with_tasks_anew
+from swarmtui.objects.specs import with_forced_update
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.loader import is_yaml
@@ -140,5 +140,5 @@ async def _restart_changed_programs(context: Context, programs: Mapping[str, str
             for task in by_service[service.id]
         )
         if service.name in programs and runs and not service.is_job:
-            await change_spec(context, service.name, with_tasks_anew)
+            await change_spec(context, service.name, with_forced_update)
             context.out.show(Line(f"restarted {service.name}: its command now resolves to {programs[service.name]}"))

@@ -43,10 +43,10 @@ from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import STEADY_S
 from swarmtui.commands.waiting.startup import OFF, is_temporary, try_status, why_node_is_lost
-from swarmtui.objects.crashing import ends_of
+from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
 from swarmtui.objects.health import enabled_health_check
-from swarmtui.objects.jobs import status_of
+from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.shell_variables import withheld
 from swarmtui.objects.states import TaskState
@@ -235,7 +235,7 @@ class HealthWait:
         now = self._context.wall()
         found = [diagnose_service(one.service, one.tasks, one.convergence, now) for one in states]
         self._exits = {
-            one.service.name: {end.task_id: end.at for end in ends_of(one.service, one.tasks)} for one in states
+            one.service.name: {end.task_id: end.at for end in list_exits(one.service, one.tasks)} for one in states
         }
         if self._earlier_exits is None:
             self._earlier_exits = {
@@ -340,7 +340,7 @@ class HealthWait:
         """
         now = self._context.wall()
         troubles = [diagnose_service(one.service, one.tasks, one.convergence, now) for one in others]
-        coming = [next_run_text(one.service) for one in others if status_of(one.service).next_at]
+        coming = [next_run_text(one.service) for one in others if job_status_of(one.service).next_at]
         for text in [*map(str, filter(None, troubles)), *coming, *port_problems(report)]:
             self._context.out.show(Note(text))
 

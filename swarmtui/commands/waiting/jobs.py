@@ -10,9 +10,9 @@ from swarmtui.commands.framework.output import Note, Progress
 from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
-from swarmtui.objects.crashing import crash_loop, ends_of, failure_hint
+from swarmtui.objects.crashing import crash_loop, failure_hint, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
-from swarmtui.objects.jobs import Run, is_run_requested, run_of, status_of
+from swarmtui.objects.jobs import Run, is_run_requested, job_status_of, run_progress
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.schedules import format_local_time
 from swarmtui.objects.states import TaskState
@@ -26,7 +26,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
     poller = Poller()
     async for _ in poller:
         service, tables = await _fetch_job(context, service)
-        name, status, run = service.name, status_of(service), run_of(service, tables.tasks)
+        name, status, run = service.name, job_status_of(service), run_progress(service, tables.tasks)
         if service.stopped:
             context.out.show(Note(f"{name} is stopped; start it with: swarmtui start {name}"))
             return
@@ -50,7 +50,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
 
 
 def next_run_text(service: Service) -> str:
-    when = format_local_time(status_of(service).next_at)
+    when = format_local_time(job_status_of(service).next_at)
     return f"{service.name} runs next at {when}; run it now with: swarmtui start {service.name}"
 
 
@@ -69,7 +69,7 @@ def _raise_if_failed(service: Service, run: Run, tables: Tables, wall: float, do
     if done and not run.total and not service.wants_none:
         raise CommandFailed(f"{name}: no suitable node, so no task ran; see: swarmtui node ls")
     if not service.spec.task_template.restart_policy.max_attempts and (
-        loop := crash_loop(ends_of(service, tables.tasks), wall)
+        loop := crash_loop(list_exits(service, tables.tasks), wall)
     ):
         raise CommandFailed(f"{name} is {loop.text(wall)} and will be retried; {failure_hint(service, tables.tasks)}")
 

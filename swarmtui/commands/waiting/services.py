@@ -21,7 +21,7 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
-from swarmtui.objects.crashing import crash_loop, ends_of, failure_hint
+from swarmtui.objects.crashing import crash_loop, failure_hint, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.health import enabled_health_check, fails_health_check
 from swarmtui.objects.matching import is_clean
@@ -144,7 +144,7 @@ class _ServiceWait:
         """Raise CommandFailed if the tasks cannot recover. Failures from before the wait do not count, as they may be
         fixed.
         """
-        ends = ends_of(service, own)
+        ends = list_exits(service, own)
         ended = {end.task_id for end in ends}
         self._ended_before = ended if self._ended_before is None else self._ended_before
         if self._outcome.is_open:

@@ -30,9 +30,9 @@ from swarmtui.console.model.services import (
     task_rows,
 )
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
-from swarmtui.objects.crashing import TaskExit, crash_loop, ends_of
+from swarmtui.objects.crashing import TaskExit, crash_loop, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
-from swarmtui.objects.jobs import Run, describe_job, run_of
+from swarmtui.objects.jobs import Run, describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.wire.host_calls import HostReport
 
@@ -70,7 +70,7 @@ class _Entry:
 
     @cached_property
     def _ends(self) -> list[TaskExit]:
-        return ends_of(*self._standing[:2])
+        return list_exits(*self._standing[:2])
 
     @cached_property
     def _base_row(self) -> ServiceRow:
@@ -88,7 +88,7 @@ class _Entry:
             if row.state is ServiceState.UPDATING:  # Docker's message has no numbers
                 word, colon, message = row.text.removesuffix(": update in progress").partition(":")
                 row = attrs.evolve(row, text=f"{word}, {convergence.running} of {wanted} done{colon}{message}")
-        return job_row(row, service, run_of(service, own)) if service.is_job else row
+        return job_row(row, service, run_progress(service, own)) if service.is_job else row
 
     @cached_property
     def _steady_row(self) -> ServiceRow:
@@ -156,7 +156,7 @@ def _with_trouble(
     if trouble is not None:
         text = trouble.reason
         if service.is_job and trouble.kind is Kind.FAILED:
-            run = run_of(service, own)
+            run = run_progress(service, own)
             text = f"{run.error} ({describe_job(service, run)})"
         return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=shorten_error(text), trouble=trouble)
     if row.wanted and (loop := find_crash_loop(service, own, now)):  # its tasks keep exiting with code 0

@@ -25,7 +25,7 @@ from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Decision, IncrementalDecision, Moment, Narration, cluster_of
 from swarmtui.manager.tasks import is_runnable, is_stopped, set_desired
-from swarmtui.objects.jobs import is_run_requested, run_of, status_of, work_digest
+from swarmtui.objects.jobs import is_run_requested, job_status_of, run_progress, work_digest
 from swarmtui.objects.operations import OPERATIONS_MAX, Create
 from swarmtui.objects.records import JobStatus, Node, Service, Task
 from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode
@@ -53,7 +53,7 @@ class JobOrchestrator(Orchestrator):
             return None
         if service.held:
             return None
-        mode, status = service.mode, status_of(service)
+        mode, status = service.mode, job_status_of(service)
         if service.stopped:
             halted = self._final_status(service, moment) if status.is_running else status
             return self._write_status(service, timetable.unplanned(halted)) or self.stop_all(service)
@@ -61,7 +61,7 @@ class JobOrchestrator(Orchestrator):
             return self._begin_run(service, mode, moment, ordered_by=service.spec_version)
         steps, is_busy = yield from self._plan_steps(service, moment)
         if status.is_running and not is_busy:
-            run = run_of(service, self.store.tasks(service_id=key))
+            run = run_progress(service, self.store.tasks(service_id=key))
             return self._write_status(
                 service, self._final_status(service, moment), f"run {status.iteration} finished: {run}"
             )
@@ -72,7 +72,7 @@ class JobOrchestrator(Orchestrator):
     # ---- runs
 
     def _follow_schedule(self, service: Service, mode: JobMode, moment: Moment) -> Decision | None:
-        status, text = status_of(service), ""
+        status, text = job_status_of(service), ""
         if timetable.is_due(status, mode, moment.wall):
             if not status.is_running:
                 return self._begin_run(service, mode, moment)
@@ -92,9 +92,9 @@ class JobOrchestrator(Orchestrator):
         return self._write_status(service, status, f"run {status.iteration} started{how}", is_update=is_update)
 
     def _final_status(self, service: Service, moment: Moment) -> JobStatus:
-        run = run_of(service, self.store.tasks(service_id=service.id))
+        run = run_progress(service, self.store.tasks(service_id=service.id))
         return attrs.evolve(
-            status_of(service),
+            job_status_of(service),
             ended_at=moment.wall,
             total=run.total,
             completed=run.completed,
@@ -108,7 +108,7 @@ class JobOrchestrator(Orchestrator):
         """Return the decision to store a job's status, or None if it is unchanged. `is_update` also restarts dependent
         services.
         """
-        if status == status_of(service):
+        if status == job_status_of(service):
             return None
         narration = Narration("service", f"job {service.name}: {text}", service.id, {"name": service.name})
         plan = UpdatePlan(service=attrs.evolve(service, job_status=status), begins=is_update)
@@ -118,7 +118,7 @@ class JobOrchestrator(Orchestrator):
 
     def _plan_steps(self, service: Service, moment: Moment) -> Generator[None, None, tuple[list[Step], bool]]:
         """Return the steps that the job's slots need, and whether the run has work left."""
-        mode, status, slots = service.mode, status_of(service), self.slots(service, moment)
+        mode, status, slots = service.mode, job_status_of(service), self.slots(service, moment)
         tasks = list(self.store.tasks(service_id=service.id))
         takes_new_nodes = isinstance(mode, GlobalJobMode) and not mode.schedule
         current = status.iteration if status.is_running or takes_new_nodes else None
@@ -168,7 +168,7 @@ def _may_run(task: Task, slots: Slots) -> bool:
 
 def _refreshed_status(service: Service, mode: JobMode, moment: Moment) -> JobStatus:
     """Return the job's status, updated for the current spec and time."""
-    status = timetable.planned(status_of(service), mode, moment.wall)
+    status = timetable.planned(job_status_of(service), mode, moment.wall)
     if status.spec_version == service.spec_version:
         return status
     return attrs.evolve(

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.records import Config, Node, Record, Secret, Service, Task
-from swarmtui.objects.specs import replicas_of, with_tasks_anew
+from swarmtui.objects.specs import replicas_of, with_forced_update
 from swarmtui.objects.states import TaskState
 from swarmtui.store import Change, Resync, Store
 
@@ -97,7 +97,7 @@ def _describe_service(_store: Store, before: Record | None, after: Record | None
 def _is_restart(before: Service, after: Service) -> bool:
     if after.restarted:
         return after.spec.task_template != before.spec.task_template
-    return after.spec == with_tasks_anew(before.spec) and after.image_id == before.image_id
+    return after.spec == with_forced_update(before.spec) and after.image_id == before.image_id
 
 
 def task_name(store: Store, task: Task) -> str:

@@ -6,8 +6,8 @@ import attrs
 import pytest
 
 from swarmtui.manager.orchestrator.timetable import POLL_INTERVAL_S
-from swarmtui.objects.crashing import ends_of
-from swarmtui.objects.jobs import status_of
+from swarmtui.objects.crashing import list_exits
+from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.operations import Remove
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import (
@@ -34,7 +34,7 @@ def test_each_slot_runs_once_and_no_more_at_a_time_than_allowed(max_concurrent, 
         "job job: run 1 started",
         "job job: run 1 finished: 5/5 completed",
     ]
-    assert ends_of(jobs.job, jobs.tasks("job")) == []  # otherwise it would count as a crash loop
+    assert list_exits(jobs.job, jobs.tasks("job")) == []  # otherwise it would count as a crash loop
 
 
 def test_a_job_with_more_slots_than_fit_one_transaction_completes():
@@ -144,7 +144,7 @@ def test_a_dependent_waits_for_the_whole_job():
 def test_a_scheduled_job_runs_on_time_and_its_history_is_pruned():
     jobs = Jobs(OFTEN)
     jobs.run(4.9)
-    assert (jobs.begun, status_of(jobs.job).next_at) == ([], THREE)
+    assert (jobs.begun, job_status_of(jobs.job).next_at) == ([], THREE)
     jobs.run(73)
     assert jobs.begun == [(run, 1) for run in range(1, 9)]
     assert len(jobs.tasks("job")) == 5
@@ -154,7 +154,7 @@ def test_a_scheduled_time_during_a_run_is_skipped():
     jobs = Jobs(OFTEN, Program(ends=12.0))
     jobs.run(26)
     assert (jobs.runs, jobs.most) == (2, 1)
-    assert status_of(jobs.job).started_at == pytest.approx(THREE + 20, abs=0.1)
+    assert job_status_of(jobs.job).started_at == pytest.approx(THREE + 20, abs=0.1)
     assert "job job: scheduled run skipped: run 1 has not finished" in jobs.logged
 
 
@@ -186,7 +186,7 @@ def test_a_clock_jump_causes_at_most_one_run_and_keeps_a_valid_schedule(mode, ju
     jobs.run(7)
     jobs.ahead_s += jump_s
     jobs.run(POLL_INTERVAL_S + 2)
-    assert (len(jobs.begun), status_of(jobs.job).next_at) == (runs, next_at)
+    assert (len(jobs.begun), job_status_of(jobs.job).next_at) == (runs, next_at)
 
 
 def test_a_scheduled_job_is_run_by_force_but_not_by_a_spec_change():
@@ -201,7 +201,7 @@ def test_a_scheduled_job_is_run_by_force_but_not_by_a_spec_change():
         jobs.order(lambda job: rolled_back(job, 0.0))
     jobs.run(2)
     assert (jobs.runs, jobs.tasks("job")[-1].spec.container_spec.args) == (2, ("other",))
-    assert (status_of(jobs.job).next_at, jobs.job.update_status) == (THREE + HOUR_S, None)
+    assert (job_status_of(jobs.job).next_at, jobs.job.update_status) == (THREE + HOUR_S, None)
 
 
 def test_times_missed_while_the_job_is_stopped_are_skipped():

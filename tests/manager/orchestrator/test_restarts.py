@@ -8,7 +8,7 @@ import pytest
 from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
-from swarmtui.objects.specs import Dependency, UpdateConfig, with_tasks_anew
+from swarmtui.objects.specs import Dependency, UpdateConfig, with_forced_update
 from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, UpdateOrder, UpdateState
 from swarmtui.objects.updates import forced, restarted, started, stopped
 from tests.manager.minicluster import MiniCluster, Program
@@ -99,7 +99,7 @@ def test_a_crash_soon_after_a_restart_pauses_nothing(cluster: MiniCluster, order
 def test_a_failing_forced_update_pauses_on_its_version(cluster: MiniCluster) -> None:
     updated(cluster)
     cluster.programs["web new"] = CRASHES
-    change_service(cluster, lambda service: forced(service, with_tasks_anew(service.spec)), 20.0)
+    change_service(cluster, lambda service: forced(service, with_forced_update(service.spec)), 20.0)
     assert (status_of(cluster).state, set(versions(cluster))) == (UpdateState.PAUSED, {"new"})
 
 
