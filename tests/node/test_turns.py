@@ -1,4 +1,4 @@
-"""What the driver of the core does in one turn, and in which order: write, answer, apply, ask for reads."""
+"""The order of sends, disk writes and applies within one step of the Raft driver."""
 
 import pytest
 import trio
@@ -20,13 +20,13 @@ PAIR = Configuration(voters=(Member("a", "n1", "127.0.0.1:1"), Member("b", "n2",
 
 @pytest.fixture
 def told() -> list[str]:
-    """What is done, in order."""
+    """The effects that were carried out, in order."""
     return []
 
 
 @pytest.fixture
 async def follower(nursery, told) -> Consensus:
-    """A follower of "b" which has entry 2 on its disk, and whose wiring notes what is done."""
+    """A follower of "b" that has entry 2 on disk and records its effects."""
     consensus = newborn(PAIR)
     wiring = Wiring(
         send=lambda message: told.append(f"sends {type(message).__name__}"),
@@ -73,7 +73,7 @@ async def test_the_disk_is_waited_for_unless_several_calls_are_under_way(alone, 
         consensus.turn()
         told.append(key)
     assert told.index("a") > 0
-    assert set(told[: told.index("a")]) == {True}  # one call, however much it asks for
+    assert set(told[: told.index("a")]) == {True}  # one call, although it has two transactions
     assert set(told[told.index("a") + 1 :]) == {False, "b", "c"}
     disk.release()
     await consensus.proposals.all_answered()
@@ -97,7 +97,7 @@ async def test_while_somebody_reads_the_disk_is_not_waited_for(follower, told, a
 
 
 async def test_a_read_joins_no_question_that_has_left(follower, told):
-    """Whoever is told in the middle of a turn what was applied may read at once; that question leaves in the same turn."""
+    """A read that starts during a step is sent in that step, and a later read needs its own request."""
     consensus, wiring = follower, follower._wiring
     told.clear()
     wiring.applied = lambda index: consensus.reads.begin(told.append)

@@ -1,15 +1,15 @@
 """Drives the Raft core: feeds it inputs and carries out its effects.
 
-Anybody may `feed`; in a `turn` effects are drained once for all that was fed meanwhile. A proposal leaves at once if
-nobody else's is under way; else it waits for the driver's task to take the next turn, which is when everybody who is awake
-has proposed, for the disk to end what it is doing, and a little for the round that is on its way: that is what makes batches
-under load. News of a peer or of the disk, each a batch already, is followed by a turn at once.
+Any task may `feed` an input. A `step` then drains the core's effects for all inputs fed so far, and carries them out:
 
-What somebody waits for comes first: Sends go out before Writes are begun, so the followers' disks work beside ours (the
-core itself holds back every message that promises more than is durable); where there is nothing better to do the turn waits
-for a good disk, and what waited for that leaves next; answers to clients leave, all of one connection together, as soon as
-their entries are applied; and where nobody waits for that, as on a follower, a turn that leaves a Write to the disk's thread
-leaves the applying to the next one, for that thread needs the interpreter now.
+    1. Send the messages, so that the followers' disks work in parallel with ours. The core itself holds back any
+       message that promises more than is durable.
+    2. Start the disk write.
+    3. Apply committed entries to the store, and pass the results to the waiting proposals.
+
+A proposal waits for the next step of the driver's task, for the disk write in progress, and briefly for the previous
+replication round. That is how batches form under load. Peer messages and disk results are already batches, so they
+trigger a step at once.
 """
 
 from __future__ import annotations
@@ -64,20 +64,20 @@ from swarmtui.raft.status import Status
 from swarmtui.store import Frozen, Store
 from swarmtui.stretched_clock import NODE_CLOCK
 
-# Applied between two chances for everybody else to run: so many entries, or as many as weigh so much together, or take so long.
-# One of a busy leader holds a thousand writes and takes 4 ms by itself; one with 200 changes of tasks weighs little, and takes 8.
+# Applying yields to other tasks after this many entries, bytes or seconds. Size alone is no guide: a small entry that
+# changes 200 tasks takes longer than a large one that puts keys.
 APPLY_SLICE_ENTRIES = 64
 APPLY_SLICE_BYTES = 256 * 1024
 APPLY_SLICE_S = 0.01
 
-GATHER_S = 0.005  # at most, for the round before what is proposed: over a slow link several are on their way
+GATHER_S = 0.005  # the longest that proposals wait for the previous round; a slow link has several in flight
 NEVER = float("-inf")
-SOON_S = 0.01  # what was put off and would come later wakes us in vain: that is cheaper than to tell trio every time
-READING_S = 0.01  # from each read on: so long nobody stands still for the disk
+SOON_S = 0.01  # the driver's timer is postponed only when it is due this soon, because moving it is costly
+READING_S = 0.01  # after a read, the event loop does not block on the disk for this long
 
 
 class Consensus:
-    """The core, the store that it fills, and the `proposals` and `reads` that wait."""
+    """Owns the Raft core and the store that it fills, with the pending `proposals` and `reads`."""
 
     def __init__(self, core: RaftCore, store: Store, events: Events, *, election_timeout_s: float) -> None:
         self.core = core
@@ -86,20 +86,22 @@ class Consensus:
         self._gap_s = election_timeout_s
         self._wakeup = Wakeup()
         self._to_apply: deque[Entry] = deque()
-        self.transactions_applied = 0  # by this process
+        self.transactions_applied = 0  # since this process started
         self.proposals = Proposals(self._hand_over, self._proposed, wall=time.time)
         self.reads = Reads(self._read_asked)
         self._requests = LeaderRequests(self.feed)
         self._waiting_for_leader = trio.lowlevel.ParkingLot()
         self._wiring: Wiring | None = None
-        self._fault: Exception | None = None  # that came to light in somebody else's step: `run` raises it
+        self._fault: Exception | None = None  # an error of the core in another task, which `run` raises
         self._gathers_until = NEVER
         self._reads_until = NEVER
-        self._sleep = trio.CancelScope()  # of the driver's task, until the core's deadline
+        self._sleep = trio.CancelScope()  # the driver's wait for the next input or deadline
 
     def feed(self, input: Input) -> None:  # noqa: A002 - the core's word
-        """Something happened. Effects follow when the driver's task next runs, and so does a fault that it brings to
-        light: the caller might survive that."""
+        """Feed an input to the core, and let the driver's task carry out the effects.
+
+        An error of the core is raised by `run`, because the caller might catch it and let the node continue.
+        """
         try:
             self.core.feed(input, NODE_CLOCK.now())
         except Exception as error:
@@ -107,12 +109,11 @@ class Consensus:
         self._wakeup.ring()
 
     def _hand_over(self, proposed: Input) -> None:
-        """As `feed`, within a turn: what follows is carried out in this one."""
+        """Feed proposals to the core during a step, which then carries out their effects."""
         self.core.feed(proposed, NODE_CLOCK.now())
 
     def _proposed(self) -> None:
-        """Something waits to be handed over. What is alone leaves at once; what must wait, for the disk or for a round, does so
-        for the news of it, which is followed by a turn anyhow."""
+        """Schedule a step for a new proposal, unless a disk result or a peer's reply will trigger one anyway."""
         if self._is_writing:
             return
         if self._has_round_on_its_way:
@@ -125,7 +126,7 @@ class Consensus:
         self.feed(asked)
 
     def hear(self, *inputs: Input) -> None:
-        """News of a peer or the disk: what follows from it is carried out at once. Raises what `turn` does."""
+        """Feed peer messages or a disk result to the core, and step at once. Raises the same errors as `step`."""
         now = NODE_CLOCK.now()
         try:
             for each in inputs:
@@ -137,35 +138,41 @@ class Consensus:
 
     @property
     def leadership(self) -> tuple[str, int]:
-        """Who leads ("" while unknown) and in which term, without the cost of a whole status: asked at every write."""
+        """The leader's node ID ("" if unknown) and the term. This is cheaper than `status`, and every write needs
+        it.
+        """
         return node_of(self.core.role.leader), self.core.term
 
     async def leadership_changed(self) -> None:
-        """Wait until this node hears of another leader or loses the one it knew."""
+        """Wait until this node learns of a new leader or loses the current one."""
         await self._waiting_for_leader.park()
 
     @property
     def _is_writing(self) -> bool:
-        """This node leads, and its disk is at work: what is proposed meanwhile could not be written before that ends, and
-        shares the next write, message and round. So the batches grow with the load, and an idle leader waits for nothing."""
+        """Whether this node leads and has a disk write in progress.
+
+        New proposals could not be written yet, so they wait and share the next write and round. Batches therefore grow
+        with the load, and an idle leader does not wait.
+        """
         return self.core.role.kind is Role.LEADER and self.core.log.oldest_write_at is not None
 
     @property
     def _has_round_on_its_way(self) -> bool:
-        """This node leads, and more is on its way, since a moment ago, than waits to follow it: where messages are quick it
-        arrives soon, and to share a round is cheaper for everybody than to have one more. As many as are on their way, or
-        some dozens, are enough for a round of their own: neither a few clients nor great batches wait for one another."""
+        """Whether new proposals should wait for a replication round that has just started.
+
+        On a fast network that round ends soon, and sharing the next one is cheaper than starting another. Proposals do
+        not wait if there are already enough to fill a round.
+        """
         core = self.core
         is_open = core.role.kind is Role.LEADER and core.log.commit < core.log.last and not NODE_CLOCK.is_stopped
         return is_open and NODE_CLOCK.now() < self._gathers_until and not self.proposals.fill_a_round
 
     def _may_wait(self) -> bool:
-        """For the disk, where it is given something to write. Where several calls are under way, or somebody reads,
-        more arrives meanwhile and is better taken than left lying."""
+        """Whether the event loop may block on a disk write: only with at most one call pending and no recent read."""
         return self.proposals.calls <= 1 and self.core.now >= self._reads_until
 
     def status(self) -> Status:
-        """With every member under its node's id, and the timer in real seconds."""
+        """Return the core's status, with members identified by node ID and the timer in real seconds."""
         status = by_nodes(self.core.status(NODE_CLOCK.now()))
         left_s, total_s, pace = status.timer_left_s, status.timer_total_s, NODE_CLOCK.factor
         if pace == 1 or left_s is None or total_s is None:
@@ -173,24 +180,24 @@ class Consensus:
         return attrs.evolve(status, timer_left_s=left_s * pace, timer_total_s=total_s * pace)
 
     def member_ids(self, node_id: str) -> list[str]:
-        """The members that this node is, as far as the configuration knows: one, but for the moment of a change."""
+        """Return the IDs of the Raft members on this node. There are two only while its member is being replaced."""
         return [id for id in self.core.members.ids if node_of(id) == node_id]
 
     def attest(self, nodes: Collection[str]) -> Attestation | None:
-        """This member's word for a read that these nodes are asked together; None from one that must not go on."""
+        """Return this member's attestation for a quorum read from `nodes`, or None if it has stopped or failed."""
         if self._wiring is None or self._fault is not None:
             return None
         self._reads_until = NODE_CLOCK.now() + READING_S
         return attest(self.core, [id for id in self.core.members.ids if node_of(id) in nodes])
 
     async def change_members(self, changes: tuple[Change, ...]) -> Refused | None:
-        """None once the change is appended, in the term of now; else why not."""
+        """Propose a membership change in the current term. Return None once it is appended, or the refusal."""
         promise = Promise[Refused | None]()
         self._requests.change_members(self.core.term, changes, promise.keep)
         return await promise.value()
 
     def transfer(self, target: str, answer: Callable[[str], None]) -> None:
-        """Hand over leadership; `answer` is called with "" or with why not."""
+        """Transfer leadership to `target`, and call `answer` with "" on success or with the reason for failure."""
 
         def told(refused: Refused | None) -> None:
             if refused is None:
@@ -203,8 +210,10 @@ class Consensus:
         self._requests.transfer(next(iter(self.member_ids(target)), target), told)
 
     async def run(self, wiring: Wiring) -> None:
-        """Until cancelled. Whatever it raises, as InvariantViolation, this node must not go on: a turn that was not carried
-        out to its end has perhaps lost a Write, or half of an entry."""
+        """Step whenever an input was fed or a timer is due, until cancelled.
+
+        Any exception must end the node, because an incomplete step may have lost a Write or applied half of an entry.
+        """
         self._wiring = wiring
         self._wakeup.ring()
         try:
@@ -218,10 +227,10 @@ class Consensus:
                 self.turn()
                 while self._to_apply and self._fault is None:
                     await trio.lowlevel.checkpoint()
-                    self._tick()  # heartbeats and deadlines do not wait for the end of a long log
+                    self._tick()  # keep sending heartbeats while a long log is applied
                     self.turn()
         finally:
-            self._wiring = None  # late news, as of the disk, moves nothing any more
+            self._wiring = None  # a late disk result must not start another step
             self.proposals.abandon("this manager is shutting down")
             self.reads.abandon("this manager is shutting down")
 
@@ -234,17 +243,19 @@ class Consensus:
     def _tick(self) -> None:
         now, due = NODE_CLOCK.now(), self._deadline()
         if now < due:
-            return  # it was put off meanwhile
+            return  # the deadline has moved since the timer was set
         if now - due > self._gap_s:
-            self.core.feed(Gap(), now)  # the machine slept, not the peers
-        self.core.feed(Tick(), now)  # one, however long it was: what is due is due now
+            self.core.feed(Gap(), now)  # this machine slept, so the peers' silence means nothing
+        self.core.feed(Tick(), now)  # one tick fires every timer that is due
 
     def turn(self) -> None:
-        """Carry out what all that was fed has brought about, and apply a slice of what is committed. Never waits. Whatever it
-        raises, as InvariantViolation: this node must not go on, and no further turn is taken."""
+        """Carry out the effects of all inputs fed so far, and apply a slice of the committed entries.
+
+        After an exception, such as InvariantViolation, no further step runs and the node must end.
+        """
         wiring = self._wiring
         if wiring is None or self._fault is not None:
-            return  # not begun, or over
+            return  # the driver is not running
         try:
             self._turn(wiring)
         except Exception as error:
@@ -258,7 +269,7 @@ class Consensus:
         effects = self._drain()
         if effects:
             self._carry_out(effects, wiring)
-        while (written := wiring.begin_disk(self._may_wait)) is not None:  # what waits for it leaves before all else
+        while (written := wiring.begin_disk(self._may_wait)) is not None:  # the write has already finished
             self.core.feed(written, NODE_CLOCK.now())
             self._carry_out(self._drain(), wiring)
         if self._to_apply:
@@ -266,7 +277,7 @@ class Consensus:
             if self.core.has_effects:
                 self._carry_out(self._drain(), wiring)
             if self._to_apply:
-                self._wakeup.ring()  # the rest when everybody else has had a chance
+                self._wakeup.ring()  # apply the rest after other tasks have run
         deadline, told = NODE_CLOCK.real(self._deadline()), self._sleep.deadline
         if deadline < told or (deadline > told and told < NODE_CLOCK.real(self.core.now) + SOON_S):
             self._sleep.deadline = deadline
@@ -274,7 +285,7 @@ class Consensus:
             wiring.moved()
 
     def _drain(self) -> list[Effect]:
-        """What leaves with these effects, no later read may join."""
+        """Take the core's effects. A read that starts later cannot share a ticket that the core has already taken."""
         effects = self.core.drain()
         self.reads.drained()
         return effects
@@ -327,14 +338,14 @@ class Consensus:
                 self.transactions_applied += len(results)
             else:
                 store.skip(index, entry.term)
-            self.proposals.applied(index, entry.term, results)  # any kind may stand in a write's place
+            self.proposals.applied(index, entry.term, results)  # any kind of entry can overwrite a proposal
             if size_bytes >= APPLY_SLICE_BYTES or trio.current_time() >= until:
                 break
         self.core.feed(Applied(index), NODE_CLOCK.now())
         wiring.applied(index)
 
     def installed(self, effect: InstallSnapshot, state: Frozen) -> None:
-        """A leader's snapshot is on our disk; `state` is what it holds, and takes the place of ours."""
+        """Replace the store's contents with `state`, from a leader's snapshot that is now on disk."""
         self._to_apply.clear()
         self.store.adopt(state)
         self.proposals.passed_over(effect.mark.index)

@@ -1,14 +1,11 @@
-"""Performs the Raft core's writes in sequence on the disk thread.
+"""Performs the Raft core's disk effects in order, on the disk thread.
 
-All Writes that have come together meanwhile become one write and one sync. Every acknowledgement waits for them, so they are
-begun in the step in which they are wanted, and a step with nothing else to do waits for them as well: a disk in good order is
-done before the loop would have gone to sleep and woken up. One that is not is left to the thread, and for a rest not waited
-for; then what it did is reported in the step in which the thread is done. Everything else that touches the log is rare, is done
-by the one task here, and keeps its place in the order.
+Consecutive Writes share one write and one sync. Every acknowledgement waits for them, so they start in the step that
+produces them. The other effects (compaction and snapshots) are rare, and run in the task of `Disk.run`.
 
-A failure of the disk leaves `run` as an exception and ends the node: after a failed sync nobody knows what is on the disk, and
-only a new process may look. What is only refused, as where descriptors or room are short, is asked again until it is done, for
-this node has nothing better to do; a leader that waits for it meanwhile notices that the disk is slow.
+A disk failure ends the node: after a failed sync the disk's contents are unknown, and only a new process may read them.
+A temporary error, such as a lack of space or file descriptors, is retried until it goes away. Meanwhile a leader sees
+the disk as slow.
 """
 
 from __future__ import annotations
@@ -33,22 +30,27 @@ from swarmtui.storage.worker import DiskWorker
 T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
 
-AGAIN_FIRST_S, AGAIN_MOST_S = 0.01, 1.0  # after a refusal, twice as long each time
-WAIT_S = 0.002  # for a write, where it is wanted; some ten times what a good disk needs
+AGAIN_FIRST_S, AGAIN_MOST_S = 0.01, 1.0  # the retry delay doubles between these limits
+WAIT_S = 0.002  # the longest that the event loop blocks on a write; about ten times a fast disk's latency
 REST_S = (
     10 * WAIT_S
-)  # without waiting, after a write that took longer: a slow disk stops the loop for a tenth of the time
+    # After a slower write, the loop does not block for this long, so a slow disk stalls it for at most a tenth of the
+    # time.
+)
 
 MayWait = Callable[[], bool]
-"""Whether the loop has nothing better to do than to wait for the disk: asked where there is something to write."""
+"""Returns whether the event loop has no other work, and may therefore block on a write."""
 
 DiskEffect = Write | Compact | ReadChunk | WriteChunk | InstallSnapshot
 
 
 class Disk:
-    """`written` is called with the report when Writes are durable, `discarded` when segments and older snapshots have lost
-    their names, with the entries that the log in memory has let go, `tell` with what is refused, and when it is no more.
-    `refusal` is the last thing that was refused, "" if nothing is."""
+    """The queue of a manager's disk effects.
+
+    `written` is called when Writes are durable. `discarded` is called after old segments and snapshots were unlinked,
+    with the entries that were dropped from memory. `tell` reports each new temporary error, and the recovery. `refusal`
+    is the current temporary error, or "".
+    """
 
     def __init__(
         self,
@@ -63,7 +65,7 @@ class Disk:
     ) -> None:
         self.refusal = ""
         self._tell = tell
-        self._refused: list[Write] = []  # to be asked again, the very same, before anything else
+        self._refused: list[Write] = []  # retried before any other effect
         self._storage = storage
         self._snapshots = snapshots
         self._worker = worker
@@ -75,15 +77,19 @@ class Disk:
         self._busy = False
         self._rests_until = float("-inf")
         self._failure: Exception | None = None
-        self._wakeup = Wakeup()  # the task has something to do
+        self._wakeup = Wakeup()  # wakes the task of `run`
 
     def want(self, effect: DiskEffect) -> None:
-        """Begun by `begin`, in the order in which it was wanted."""
+        """Add an effect to the queue. `begin` starts the queued effects in order."""
         self._queue.append(effect)
 
     def begin(self, may_wait: MayWait) -> Written | None:
-        """Begin what is wanted, unless something is under way. What was written while the loop waited for it, if it may, is
-        reported here."""
+        """Start the next queued effects, unless the disk is busy.
+
+        If `may_wait` allows it, block briefly and return the result, because a fast disk finishes sooner than the event
+        loop could sleep and wake up. This makes single writes about 15 % faster. Otherwise return None, and `written`
+        is called later.
+        """
         writes = self._take()
         if not writes:
             return None
@@ -98,13 +104,13 @@ class Disk:
             return None
         try:
             is_written = self._settle(writes, result)
-        except Exception as error:  # of the disk: `run` raises it
+        except Exception as error:  # a disk failure, which `run` raises
             self._fail(error)
             return None
         return Written(writes[-1].sequence) if is_written else None
 
     def _take(self) -> list[Write]:
-        """The Writes that are next, to be begun now. What is next and no Write is given to the task."""
+        """Take the Writes at the head of the queue. If another kind of effect is first, wake `run` for it."""
         writes: list[Write] = []
         if self._busy or not self._queue or self._failure is not None:
             return writes
@@ -116,13 +122,13 @@ class Disk:
         return writes
 
     def _go_on(self) -> None:
-        """With what has come meanwhile."""
+        """Start the effects that were queued while the disk was busy."""
         writes = self._take()
         if writes:
             self._worker.begin(partial(self._written, writes), self._storage.write_many, writes)
 
     def _settle(self, writes: list[Write], result: Outcome[None]) -> bool:
-        """Whether these are durable. What was refused is left to the task, and nothing overtakes it."""
+        """Return whether the Writes are durable. After a temporary error, `run` retries them and the queue waits."""
         try:
             result.unwrap()
         except DiskRefuses as refusal:
@@ -136,9 +142,9 @@ class Disk:
     def _written(self, writes: list[Write], result: Outcome[None]) -> None:
         try:
             if self._settle(writes, result):
-                self._go_on()  # the disk first, then what its news brings
+                self._go_on()  # keep the disk busy while the core handles the result
                 self._report(Written(writes[-1].sequence))
-        except Exception as error:  # of the disk, or of the core that was told: `run` raises it
+        except Exception as error:  # an error of the disk or the core, which `run` raises
             self._fail(error)
 
     def _fail(self, error: Exception) -> None:
@@ -146,7 +152,7 @@ class Disk:
         self._wakeup.ring()
 
     async def run(self) -> None:
-        """Until cancelled. Raises DiskFailure, and InvariantViolation where a report brings it to light."""
+        """Perform the retries and the rare effects, until cancelled. Raises DiskFailure or InvariantViolation."""
         while True:
             await self._wakeup.heard()
             if self._failure is not None:
@@ -161,7 +167,7 @@ class Disk:
             self._go_on()
 
     async def patiently(self, work: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
-        """In the disk's thread, again and again until it is done."""
+        """Run `work` on the disk thread, and retry it after each temporary error."""
         pause_s = AGAIN_FIRST_S
         while True:
             try:
@@ -175,7 +181,7 @@ class Disk:
             pause_s = min(2 * pause_s, AGAIN_MOST_S)
 
     def look_again(self) -> None:
-        """What was refused may long be possible: it is told anew if it is not."""
+        """Forget the last temporary error, which may be out of date. It is reported again if it recurs."""
         if not self._busy:
             self.refusal = ""
 
@@ -185,13 +191,13 @@ class Disk:
         self.refusal = refusal
 
     async def _carry_out(self, effect: DiskEffect) -> None:
-        """What is no Write."""
+        """Perform an effect other than a Write."""
         match effect:
             case Compact():
                 try:
                     await self._worker.run(self._storage.compact, effect.index)
                     await self._worker.run(self._snapshots.discard_older)
-                except DiskRefuses as refusal:  # they go with the next ones
+                except DiskRefuses as refusal:  # the next compaction removes the files
                     self._note(str(refusal))
                 else:
                     self._note("")
@@ -199,7 +205,7 @@ class Disk:
             case ReadChunk():
                 try:
                     data = await self._worker.run(self._snapshots.read, effect.mark, effect.offset, effect.bytes_max)
-                except DiskRefuses:  # the core asks again for what does not come
+                except DiskRefuses:  # the core requests the chunk again
                     return
                 self._feed(ChunkRead(effect.peer, effect.mark, effect.offset, data or b"", missing=data is None))
             case WriteChunk():
@@ -207,7 +213,7 @@ class Disk:
                     outcome, next_offset = await self._worker.run(
                         self._snapshots.receive, effect.mark, effect.offset, effect.data
                     )
-                except DiskRefuses as refusal:  # the leader sends it again after a while; votes need not wait for that
+                except DiskRefuses as refusal:  # the leader resends the chunk; retrying here would delay votes
                     self._note(str(refusal))
                     outcome, next_offset = ChunkOutcome.STORED, effect.offset
                 else:

@@ -14,20 +14,21 @@ from swarmtui.raft.messages import AnyMessage
 
 @attrs.define
 class Wiring:
-    """`disk` takes writes in order, `begin_disk` says when they may begin; nothing here waits for more than a moment."""
+    """The callbacks that carry out the core's effects. None of them blocks for more than a moment."""
 
     send: Callable[[AnyMessage], None]
     disk: Callable[[DiskEffect], None]
     role_changed: Callable[[RoleChanged], None]
     applied: Callable[[int], None]
-    moved: Callable[[], None]  # something a mark shows may have changed
+    moved: Callable[[], None]  # the Raft status that observers see may have changed
     members_changed: Callable[[], None] = lambda: None
-    begin_disk: Callable[[MayWait], Written | None] = lambda may_wait: None  # with what it was given, see `Disk`
-    expelled: Callable[[str], None] = lambda reason: None  # this member was removed for ever
-    flush: Callable[[], None] = lambda: None  # what was handed over to be sent shall leave now
+    # Starts the effects queued by `disk`; see `Disk.begin`.
+    begin_disk: Callable[[MayWait], Written | None] = lambda may_wait: None
+    expelled: Callable[[str], None] = lambda reason: None  # this member was removed from the cluster
+    flush: Callable[[], None] = lambda: None  # writes the messages queued by `send` to their sockets
 
     def send_all(self, effects: Iterable[Effect]) -> None:
-        """The messages among these: to one peer together, and before those to the next are made. It is at work by then."""
+        """Send the messages among `effects`, flushing after each peer so that it can start work before the next."""
         target = ""
         for effect in effects:
             if isinstance(effect, Send):
