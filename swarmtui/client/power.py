@@ -10,7 +10,7 @@ from swarmtui.client.errors import Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_tasks, has_process, live_tasks
 from swarmtui.client.tasks import signal_target, until_ended
-from swarmtui.objects.matching import revived
+from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import Phase, phase_of, started, stopped
@@ -60,4 +60,4 @@ async def _refill_empty_slots(state: ReplicatedState, service: Service) -> None:
     tasks = [one for one in records if isinstance(one, Task)]
     filled = {task.name for task in tasks if task.desired_state <= TaskState.RUNNING}
     if not service.is_job and any(task.name not in filled for task in tasks):
-        await change_service(state, service, partial(revived, own=tasks))
+        await change_service(state, service, partial(with_slots_revived, own=tasks))

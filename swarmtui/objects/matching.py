@@ -33,7 +33,7 @@ def is_clean(task: Task, service: Service, node: Node | None = None) -> bool:
     return attrs.evolve(task.spec, placement=same_constraints) == wanted and satisfies(node, wanted.placement)
 
 
-def revived(service: Service, own: Sequence[Task]) -> Service:
+def with_slots_revived(service: Service, own: Sequence[Task]) -> Service:
     """Return the service, marked so that each slot whose task has ended for good gets a new one.
 
     A paused update is resumed if no task of the old version is still running.

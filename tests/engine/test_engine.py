@@ -18,7 +18,7 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.image_pull import PullProgress
 from swarmtui.engine.registry_login import login_for, registry_of
 from swarmtui.engine.removal import remove_containers
-from tests.agent.fake_engine import Answer, fake_engine, said
+from tests.agent.canned_engine import Response, canned_engine, json_response
 
 # --------------------------------------------------------------------------------------------------------- which engine
 
@@ -116,10 +116,10 @@ def test_a_login_is_read_where_docker_login_wrote_it(tmp_path: Path) -> None:
 
 async def test_output_frames_are_parsed_however_they_are_split(tmp_path: Path) -> None:
     frames = b"\x01\0\0\0\0\0\0\x05hello\x02\0\0\0\0\0\0\x04oops\x01\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\x01!"
-    async with fake_engine(tmp_path) as (fake, address):
+    async with canned_engine(tmp_path) as (fake, address):
         for size in (1, 3, 7, 100):
             pieces = tuple(frames[at : at + size] for at in range(0, len(frames), size))
-            fake.answers["POST /containers/c1/attach"] = Answer(200, pieces)
+            fake.responses["POST /containers/c1/attach"] = Response(200, pieces)
             engine = Engine(address)
             output = await engine.output("c1")
             heard = {1: b"", 2: b""}
@@ -130,12 +130,12 @@ async def test_output_frames_are_parsed_however_they_are_split(tmp_path: Path) -
 
 
 async def test_an_error_response_and_a_lost_connection_raise_different_exceptions(tmp_path: Path) -> None:
-    async with fake_engine(tmp_path) as (fake, address):
+    async with canned_engine(tmp_path) as (fake, address):
         engine = Engine(address)
-        fake.answers["POST /containers/c1/start"] = said({"message": "port is already allocated"}, 500)
+        fake.responses["POST /containers/c1/start"] = json_response({"message": "port is already allocated"}, 500)
         with pytest.raises(EngineRefused, match="port is already allocated"):
             await engine.start("c1")
-        fake.answers["POST /containers/c1/wait"] = Answer(200, (b'{"Stat',), hangs_up=True)
+        fake.responses["POST /containers/c1/wait"] = Response(200, (b'{"Stat',), hangs_up=True)
         with pytest.raises(EngineAway, match="connection lost"):
             await engine.wait("c1")
         assert await engine.image("nosuch") is None
@@ -152,8 +152,10 @@ async def test_a_pull_reports_its_progress_and_its_error(tmp_path: Path) -> None
         {"error": "toomanyrequests: slow down"},
     ]
     progress, texts = PullProgress("redis:7"), []
-    async with fake_engine(tmp_path) as (fake, address):
-        fake.answers["POST /images/create"] = Answer(200, tuple(json.dumps(line).encode() + b"\r\n" for line in lines))
+    async with canned_engine(tmp_path) as (fake, address):
+        fake.responses["POST /images/create"] = Response(
+            200, tuple(json.dumps(line).encode() + b"\r\n" for line in lines)
+        )
 
         async def pull() -> None:
             async for one in Engine(address).pull("redis:7", "login"):
@@ -162,28 +164,28 @@ async def test_a_pull_reports_its_progress_and_its_error(tmp_path: Path) -> None
 
         with pytest.raises(EngineRefused, match="slow down"):
             await pull()
-        assert fake.asked == ["POST /images/create?fromImage=redis&tag=7"]
-        assert fake.heads[0]["x-registry-auth"] == "login"
+        assert fake.requests == ["POST /images/create?fromImage=redis&tag=7"]
+        assert fake.headers[0]["x-registry-auth"] == "login"
     assert texts == ["pulling redis:7", *(f"pulling redis:7: {mb} MB" for mb in ("1 of 4", "3 of 10", "6 of 10"))]
 
 
 async def test_only_containers_with_the_cluster_label_are_removed(tmp_path: Path) -> None:
-    async with fake_engine(tmp_path) as (fake, address):
-        fake.answers["GET /containers/json"] = said([{"Id": "c1"}, {"Id": "c2"}])
-        fake.answers["DELETE /containers/c1"] = said({"message": "removal is already in progress"}, 409)
-        fake.answers["DELETE /containers/c2"] = Answer(204)
+    async with canned_engine(tmp_path) as (fake, address):
+        fake.responses["GET /containers/json"] = json_response([{"Id": "c1"}, {"Id": "c2"}])
+        fake.responses["DELETE /containers/c1"] = json_response({"message": "removal is already in progress"}, 409)
+        fake.responses["DELETE /containers/c2"] = Response(204)
         assert await remove_containers(address, {"swarmtui.cluster": "x"}) == 2
-        assert "swarmtui.cluster%3Dx" in fake.asked[0]
+        assert "swarmtui.cluster%3Dx" in fake.requests[0]
         removals = [f"DELETE /containers/{id}?force=1&v=0" for id in ("c1", "c2")]
-        assert sorted(fake.asked[1:]) == [*removals, "POST /containers/c1/wait?condition=removed"]
+        assert sorted(fake.requests[1:]) == [*removals, "POST /containers/c1/wait?condition=removed"]
         with pytest.raises(ValueError, match="the cluster label is required"):
             await remove_containers(address, {"swarmtui.cluster": ""})
-        assert len(fake.asked) == 4
+        assert len(fake.requests) == 4
 
 
 async def test_a_request_that_is_cancelled_leaves_the_next_one_alone(tmp_path: Path) -> None:
-    async with fake_engine(tmp_path) as (fake, address):
-        fake.answers["GET /_ping"] = Answer(200, (b"OK",))
+    async with canned_engine(tmp_path) as (fake, address):
+        fake.responses["GET /_ping"] = Response(200, (b"OK",))
         engine = Engine(address)
         with trio.move_on_after(0):
             await engine.ping()
@@ -194,38 +196,40 @@ async def test_down_removes_the_containers_that_a_killed_host_left(tmp_path: Pat
     """After a successful removal, the engine is not contacted again."""
     node = tmp_path / ".swarmtui" / "nodes" / "n1"
     node.mkdir(parents=True)
-    async with fake_engine(tmp_path) as (fake, address):
+    async with canned_engine(tmp_path) as (fake, address):
         (node / "engine").write_text(address)
-        fake.answers["GET /containers/json"] = said([{"Id": "c1"}])
+        fake.responses["GET /containers/json"] = json_response([{"Id": "c1"}])
         assert "containers may be left" in (await clean_up_after_host(tmp_path / ".swarmtui", "x"))[0]
-        fake.answers |= {"DELETE /containers/c1": Answer(204), "DELETE /networks/w1": Answer(204)}
-        fake.answers["GET /networks"] = said([{"Id": "w1"}])
+        fake.responses |= {"DELETE /containers/c1": Response(204), "DELETE /networks/w1": Response(204)}
+        fake.responses["GET /networks"] = json_response([{"Id": "w1"}])
         found = await clean_up_after_host(tmp_path / ".swarmtui", "x")
         assert found == ["removed 1 container left by earlier tasks"]
-        assert fake.asked[-1] == "DELETE /networks/w1"
-        count = len(fake.asked)
+        assert fake.requests[-1] == "DELETE /networks/w1"
+        count = len(fake.requests)
         assert list(await clean_up_after_host(tmp_path / ".swarmtui", "x")) == []
-        assert len(fake.asked) == count
+        assert len(fake.requests) == count
 
 
 async def test_a_too_old_api_version_is_retried_with_the_engines_minimum(tmp_path: Path) -> None:
-    too_old = said({"message": "client version 1.41 is too old. Minimum supported API version is 1.44, please"}, 400)
-    async with fake_engine(tmp_path) as (fake, address):
+    too_old = json_response(
+        {"message": "client version 1.41 is too old. Minimum supported API version is 1.44, please"}, 400
+    )
+    async with canned_engine(tmp_path) as (fake, address):
         engine = Engine(address)
-        fake.answers |= {"GET /_ping": too_old, "GET /v1.44/_ping": Answer()}
+        fake.responses |= {"GET /_ping": too_old, "GET /v1.44/_ping": Response()}
         async with trio.open_nursery() as nursery:
             nursery.start_soon(engine.ping)
             nursery.start_soon(engine.ping)
-        fake.asked.clear()
-        fake.answers["GET /v1.44/_ping"] = too_old
+        fake.requests.clear()
+        fake.responses["GET /v1.44/_ping"] = too_old
         with pytest.raises(EngineRefused):
             await engine.ping()
-        assert fake.asked == ["GET /v1.44/_ping"]
+        assert fake.requests == ["GET /v1.44/_ping"]
 
 
 async def test_signal_names_are_parsed_and_events_without_a_signal_are_ignored(tmp_path: Path) -> None:
-    async with fake_engine(tmp_path) as (fake, address):
-        fake.answers["GET /events"] = said({"Actor": {"Attributes": {"name": "db"}}})
+    async with canned_engine(tmp_path) as (fake, address):
+        fake.responses["GET /events"] = json_response({"Actor": {"Attributes": {"name": "db"}}})
         assert await Engine(address).signals("c1") == []
     numbers = {"SIGQUIT": "3", "quit": "3", "3": "3", "SIGRTMIN+3": "37", "RTMAX": "64"}
     assert {name: container_workload.signal_number(name) for name in numbers} == numbers
@@ -234,7 +238,10 @@ async def test_signal_names_are_parsed_and_events_without_a_signal_are_ignored(t
 async def test_a_volume_is_made_with_its_labels_before_its_container(tmp_path: Path) -> None:
     """Podman would create the volume without labels, and `down --volumes` could not find it."""
     mounts = [{"Source": "theirs"}, {"Source": "data", "VolumeOptions": {"Labels": {"cluster": "x"}}}]
-    async with fake_engine(tmp_path) as (fake, address):
-        fake.answers |= {"POST /volumes/create": said({}), "POST /containers/create": said({"Id": "c1"})}
+    async with canned_engine(tmp_path) as (fake, address):
+        fake.responses |= {
+            "POST /volumes/create": json_response({}),
+            "POST /containers/create": json_response({"Id": "c1"}),
+        }
         assert await Engine(address).create("db", {"HostConfig": {"Mounts": mounts}}) == "c1"
-        assert fake.asked == ["POST /volumes/create", "POST /containers/create?name=db"]
+        assert fake.requests == ["POST /volumes/create", "POST /containers/create?name=db"]

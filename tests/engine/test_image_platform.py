@@ -14,7 +14,7 @@ from swarmtui.agent.task.executor import ignore_progress
 from swarmtui.engine.api import Engine
 from swarmtui.engine.image_platform import parse_platform
 from swarmtui.objects.specs import ContainerSpec
-from tests.agent.fake_engine import fake_engine, said
+from tests.agent.canned_engine import canned_engine, json_response
 
 
 @pytest.mark.parametrize(
@@ -32,10 +32,10 @@ def test_a_platform_is_read_as_docker_reads_it(text: str, expected: dict[str, st
 
 @pytest.mark.parametrize(("version", "prefix"), [("1.51", "/v1.49"), ("1.48", "")])
 async def test_the_platform_is_sent_to_an_engine_that_knows_it(tmp_path: Path, version: str, prefix: str) -> None:
-    async with fake_engine(tmp_path) as (fake, address), aclosing(Engine(address)) as engine:
-        fake.answers["GET /version"] = said({"ApiVersion": version})
-        fake.answers[f"GET {prefix}/images/db:1/json"] = said({"Id": "variant", "Architecture": "amd64"})
+    async with canned_engine(tmp_path) as (fake, address), aclosing(Engine(address)) as engine:
+        fake.responses["GET /version"] = json_response({"ApiVersion": version})
+        fake.responses[f"GET {prefix}/images/db:1/json"] = json_response({"Id": "variant", "Architecture": "amd64"})
         image = await ensure_images(engine, ContainerSpec("db:1", platform="linux/amd64"), {}, ignore_progress)
     assert image["Id"] == "variant"
-    sent = parse_qs(urlsplit(fake.asked[-1].split()[1]).query).get("platform", [])
+    sent = parse_qs(urlsplit(fake.requests[-1].split()[1]).query).get("platform", [])
     assert list(map(json.loads, sent)) == ([{"os": "linux", "architecture": "amd64"}] if prefix else [])

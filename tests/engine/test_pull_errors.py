@@ -11,7 +11,7 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine
 from swarmtui.objects.specs import ContainerSpec
-from tests.agent.fake_engine import fake_engine, said
+from tests.agent.canned_engine import canned_engine, json_response
 
 
 @pytest.mark.parametrize(
@@ -28,8 +28,8 @@ async def test_a_failed_pull_names_a_failed_credential_helper(tmp_path: Path, sc
     helper.write_text(f"#!/bin/sh\n{script}\n")
     helper.chmod(0o755)
     environment = {"DOCKER_CONFIG": str(tmp_path), "PATH": str(tmp_path)}
-    async with fake_engine(tmp_path) as (fake, address):
-        fake.answers["POST /images/create"] = said({"errorDetail": {"message": "denied"}})
+    async with canned_engine(tmp_path) as (fake, address):
+        fake.responses["POST /images/create"] = json_response({"errorDetail": {"message": "denied"}})
         with pytest.raises(TaskRejected) as rejected:
             await ensure_images(Engine(address), ContainerSpec("private"), environment, lambda *_: None)
     assert str(rejected.value) == f"cannot pull image private: {cause}"

@@ -25,7 +25,7 @@ from swarmtui.objects.file_labels import DEPLOYED_LABEL, FILE_LABEL
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_pins import with_current_image
 from swarmtui.objects.manifest import Manifest, NodeEntry
-from swarmtui.objects.matching import revived
+from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.operations import Create, Transaction, Update
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.secret_references import without_record_ids
@@ -73,7 +73,7 @@ class Change:
         if before.left_out:
             service = attrs.evolve(service, stopped=False, left_out=False)
         if self.reviving:
-            service = revived(service, self.reviving)
+            service = with_slots_revived(service, self.reviving)
         if not self.keeps_spec:
             service = respecified(service, self.wanted)
         if self.wanted.task_template != before.spec.task_template:

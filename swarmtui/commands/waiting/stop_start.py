@@ -21,7 +21,7 @@ from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import wait_for_written
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
-from swarmtui.objects.matching import revived
+from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task
 from swarmtui.objects.specs import ServiceSpec
@@ -86,7 +86,9 @@ async def start_exited_replicas(context: Context, service: Service) -> bool:
     tables = await fetch(context, "task", "node", service_id=service.id)
     if service.is_job or not compute_convergence(service, tables.tasks, tables.nodes).ended:
         return False
-    await wait_for_written(context, [await _change(context, service, lambda now: revived(now, tables.tasks))])
+    await wait_for_written(
+        context, [await _change(context, service, lambda now: with_slots_revived(now, tables.tasks))]
+    )
     return True
 
 

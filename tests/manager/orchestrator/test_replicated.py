@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.matching import revived
+from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.operations import Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
@@ -454,7 +454,7 @@ def test_a_revived_slot_has_all_its_attempts_again_and_the_others_run_on(
     service = cluster.service(replicas=replicas, restart=policy)
     cluster.run(10)
     running, stored = cluster.running(), cluster.store.get(Service, service.id)
-    cluster.apply(Update(revived(stored, cluster.tasks()), version=stored.version))
+    cluster.apply(Update(with_slots_revived(stored, cluster.tasks()), version=stored.version))
     cluster.run(20)
     assert cluster.running() == running
     assert len(cluster.tasks()) == 2 + 2 * tries
