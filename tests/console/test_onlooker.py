@@ -66,7 +66,7 @@ def test_the_console_makes_no_false_claim_under_random_faults(seed: int) -> None
     onlooker.gaps = False
     cluster.run_until(cluster.now + 3 * cluster.parameters.options.election_timeout_s)  # the leader may still step down
     cluster.healing.recover()
-    while cluster.parameters.services and cluster.scheduling._missing() and cluster.now < CALM_S:
+    while cluster.parameters.services and cluster.scheduling._why_not_converged() and cluster.now < CALM_S:
         cluster.run_until(cluster.now + 0.5)
     cluster.run_until(cluster.now + 2.0)
     picture = onlooker.model.picture(onlooker.wall)
