@@ -21,8 +21,10 @@ HEAD = """# Commands
 
 Every command accepts these options:
 
-- `--cluster NAME|DIR` selects the cluster. The default is `$SWARMTUI_CLUSTER`, then the cluster of this directory or a parent, then `demo`.
-- `--format table|json|plain|TEMPLATE` selects the output format. A template is text with `{{.Field}}` tags. `json` prints one object per line for
+- `--cluster NAME|DIR` selects the cluster. The default is `$SWARMTUI_CLUSTER`, then the cluster of this directory or \
+a parent, then `demo`.
+- `--format table|json|plain|TEMPLATE` selects the output format. A template is text with `{{.Field}}` tags. `json` \
+prints one object per line for
   lists (nothing for an empty list), one object for `status` and `kv get`, and an array for `inspect`.
 
 Put `--` before a value that starts with a dash: `swarmtui kv put offset -- -5`.
@@ -36,16 +38,20 @@ Put `--` before a value that starts with a dash: `swarmtui kv put offset -- -5`.
 | 4 | no cluster or no quorum; try again later |
 | 130 | interrupted |
 
-In a terminal, a command asks for confirmation before it loses the quorum or stops a service's last running task. If you decline, nothing changes and
-the exit code is 1. `-y` skips the question. Scripts are never asked, but must pass `--yes` to `swarm init --force-new-cluster`.
+In a terminal, a command asks for confirmation before it loses the quorum or stops a service's last running task. If \
+you decline, nothing changes and
+the exit code is 1. `-y` skips the question. Scripts are never asked, but must pass `--yes` to `swarm init \
+--force-new-cluster`.
 
-A target is a node (`n1`), a task (`web.2`), a service (`web`), an ID prefix, or one of `leader`, `follower` and `worker`. A service with one of these
+A target is a node (`n1`), a task (`web.2`), a service (`web`), an ID prefix, or one of `leader`, `follower` and \
+`worker`. A service with one of these
 three names takes precedence.
 
 Two terms have two meanings each:
 
 - `up --watch` watches source files, like the `watch` command. `console --watch` is an alias for `console --read-only`.
-- A *Compose profile* (`--profile`) enables optional services. A *timing profile* (`up --timing`) sets the cluster's heartbeats and timeouts.
+- A *Compose profile* (`--profile`) enables optional services. A *timing profile* (`up --timing`) sets the cluster's \
+heartbeats and timeouts.
 
 To complete commands, options and the names in your cluster with the Tab key:
 
