@@ -23,8 +23,8 @@ from swarmtui.objects.matching import is_clean
 from swarmtui.objects.records import Cluster, Node, Service, Task, UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, TaskState
-from swarmtui.raft.effects import Role
 from swarmtui.raft.errors import require
+from swarmtui.raft.leader import Leader
 from swarmtui.sim.agents import Session, SimulatedAgent, send_frame
 from swarmtui.sim.jobs import Jobs, why_unfinished
 from swarmtui.sim.leader_manager import LeaderManager
@@ -79,9 +79,8 @@ class Scheduling:
             leading = None
         if leading is not None:
             leading.check_members()
-        if leading is None and self.state.is_active and core is not None and core.role.kind is Role.LEADER:
-            first = getattr(core.role, "first_index", 0)
-            if isinstance(node.machine, StoreMachine) and node.machine.index >= first:
+        if leading is None and self.state.is_active and core is not None and isinstance(core.role, Leader):
+            if isinstance(node.machine, StoreMachine) and node.machine.index >= core.role.first_index:
                 self.leading[node.id] = LeaderManager(
                     self.state, self.agents, self.jobs, self.transitions, node, node.machine.store
                 )
