@@ -26,15 +26,7 @@ from swarmtui.objects.quantities import format_duration_ns, parse_duration_s, pa
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
 from swarmtui.parsing.located import Located, Source
-from swarmtui.parsing.tables import (
-    InvalidClusterFile,
-    Problems,
-    Table,
-    as_text,
-    describe_value,
-    join_names,
-    nearest,
-)
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_text, describe_value, join_names, nearest
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.depends_on import check_dependencies, with_awaited_as_jobs

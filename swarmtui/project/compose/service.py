@@ -16,12 +16,7 @@ from swarmtui.objects.jobs import check_job
 from swarmtui.objects.notations import check_service_name, check_signal, merge_env
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.secret_references import CONFIG, SECRET, reference_errors
-from swarmtui.objects.specs import (
-    ContainerSpec,
-    EndpointSpec,
-    ServiceSpec,
-    TaskSpec,
-)
+from swarmtui.objects.specs import ContainerSpec, EndpointSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import MountType, Runtime
 from swarmtui.objects.templates import as_template, check_template
 from swarmtui.parsing.command_text import read_argv, read_container_argv, read_program
@@ -44,11 +39,7 @@ from swarmtui.project.compose.container_options import (
     with_implied_dependencies,
 )
 from swarmtui.project.compose.depends_on import read_dependencies
-from swarmtui.project.compose.deploy import (
-    read_placement,
-    read_restart_policy,
-    read_update_config,
-)
+from swarmtui.project.compose.deploy import read_placement, read_restart_policy, read_update_config
 from swarmtui.project.compose.healthcheck import read_health
 from swarmtui.project.compose.keys import DEPLOY_KEYS, IGNORED_KEYS, MISPLACED_KEYS, SERVICE_KEYS
 from swarmtui.project.compose.modes import read_mode
