@@ -79,12 +79,13 @@ class Scheduling:
             leading = None
         if leading is not None:
             leading.check_members()
-        if leading is None and self.state.is_active and core is not None and isinstance(core.role, Leader):
-            if isinstance(node.machine, StoreMachine) and node.machine.index >= core.role.first_index:
-                self.leading[node.id] = LeaderManager(
-                    self.state, self.agents, self.jobs, self.transitions, node, node.machine.store
-                )
-                self.cluster.counts["leaderships"] += 1
+        if leading is not None or not self.state.is_active or core is None or not isinstance(core.role, Leader):
+            return
+        if isinstance(node.machine, StoreMachine) and node.machine.index >= core.role.first_index:
+            self.leading[node.id] = LeaderManager(
+                self.state, self.agents, self.jobs, self.transitions, node, node.machine.store
+            )
+            self.cluster.counts["leaderships"] += 1
 
     def send_to_leader(self, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
         """Send an agent's message to the leader of its session."""
