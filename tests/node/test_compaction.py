@@ -43,7 +43,7 @@ ALONE = Configuration(voters=(Member("a", "n1", "127.0.0.1:1"),))
 ENTRIES = [Entry(5, 1, EntryKind.TRANSACTIONS, b"some")]
 
 
-def filled(*keys: str) -> Store:
+def store_with(*keys: str) -> Store:
     store = Store()
     puts = [encode(Transaction((Put(key, b"value"),))) for key in keys]
     store.apply(1, 1, encode_transactions(puts, 1.0))
@@ -51,7 +51,7 @@ def filled(*keys: str) -> Store:
 
 
 def test_releasing_a_frozen_state_returns_its_memory(monkeypatch: pytest.MonkeyPatch) -> None:
-    frozen = filled("a", "b").freeze()
+    frozen = store_with("a", "b").freeze()
     done: list[str] = []
     monkeypatch.setattr(
         compaction_module,
@@ -93,7 +93,7 @@ def test_trimming_the_heap_shrinks_the_process() -> None:
 
 
 async def test_a_snapshot_requested_during_another_is_taken_afterwards(nursery: trio.Nursery) -> None:
-    store, taken = filled("a"), list[int]()
+    store, taken = store_with("a"), list[int]()
     consensus: Any = SimpleNamespace(
         store=store,
         core=SimpleNamespace(
@@ -182,11 +182,11 @@ async def test_discarded_files_and_entries_are_freed_off_the_log_thread(
 
 
 async def test_an_abandoned_state_stream_releases_its_frozen_state() -> None:
-    async def vouched(timeout_s: float) -> str:
+    async def confirmed(timeout_s: float) -> str:
         return ""
 
     release: list[Frozen] = []
-    consensus: Any = SimpleNamespace(store=filled("a"), reads=SimpleNamespace(confirm=vouched))
+    consensus: Any = SimpleNamespace(store=store_with("a"), reads=SimpleNamespace(confirm=confirmed))
     pieces = stream_state(consensus, 1.0, release.append)
     await anext(pieces)
     assert release == []
@@ -197,7 +197,7 @@ async def test_an_abandoned_state_stream_releases_its_frozen_state() -> None:
 
 async def test_installing_a_snapshot_reuses_unchanged_rows() -> None:
     """Otherwise unchanged rows would be in memory twice."""
-    leader, follower = filled("a", "b"), filled("a", "b")
+    leader, follower = store_with("a", "b"), store_with("a", "b")
     leader.apply(2, 1, encode_transactions([encode(Transaction((Put("b", b"changed"),)))], 2.0))
     own = follower.freeze().tables["kv"]
     release: list[Frozen] = []

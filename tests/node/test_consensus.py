@@ -34,7 +34,7 @@ async def test_reads_are_confirmed_by_a_leader(alone):
     assert await consensus.reads.confirm(1) == ""
 
 
-class Beating:
+class TickingCore:
     """A fake core that wants a tick every 0.1 s, like a leader, and records its inputs."""
 
     def __init__(self) -> None:
@@ -56,13 +56,13 @@ class Beating:
         return []
 
 
-def driven(core: Beating, store: Store | None = None) -> Consensus:
+def driver_for(core: TickingCore, store: Store | None = None) -> Consensus:
     return Consensus(core, store or Store(), Events("n1"), election_timeout_s=0.5)
 
 
 async def test_a_suspended_machine_causes_one_gap_and_one_tick(nursery, autojump_clock):
-    core = Beating()
-    consensus = driven(core)
+    core = TickingCore()
+    consensus = driver_for(core)
     nursery.start_soon(consensus.run, UNWIRED)
     await trio.sleep(0.15)
     core.fed.clear()
@@ -72,8 +72,8 @@ async def test_a_suspended_machine_causes_one_gap_and_one_tick(nursery, autojump
 
 
 async def test_a_postponed_deadline_causes_no_early_tick(nursery, autojump_clock):
-    core = Beating()
-    consensus = driven(core)
+    core = TickingCore()
+    consensus = driver_for(core)
     nursery.start_soon(consensus.run, UNWIRED)
     await trio.sleep(0.05)
     core.fed.clear()
@@ -87,9 +87,9 @@ async def test_a_postponed_deadline_causes_no_early_tick(nursery, autojump_clock
 
 async def test_postponing_an_imminent_deadline_resets_the_timer(nursery, autojump_clock):
     """Otherwise a leader that keeps postponing a commit notice would wake up needlessly every few milliseconds."""
-    core = Beating()
+    core = TickingCore()
     core.deadline = core.now + SOON_S / 2
-    consensus = driven(core)
+    consensus = driver_for(core)
     nursery.start_soon(consensus.run, UNWIRED)
     await trio.testing.wait_all_tasks_blocked()
     core.deadline = core.now + 0.1
@@ -101,7 +101,7 @@ async def test_postponing_an_imminent_deadline_resets_the_timer(nursery, autojum
     assert core.fed == [Tick]
 
 
-class LongLog(Beating):
+class LongLogCore(TickingCore):
     """A fake core that commits a long log all at once."""
 
     def __init__(self, entries: tuple[Entry, ...]) -> None:
@@ -120,14 +120,14 @@ def long_log(count: int, data: bytes = b"") -> tuple[Entry, ...]:
 
 
 async def test_heartbeats_go_on_while_a_long_log_is_applied(nursery, autojump_clock, monkeypatch):
-    core, store = LongLog(long_log(1000)), Store()
+    core, store = LongLogCore(long_log(1000)), Store()
 
     def apply(index: int, term: int, data: bytes) -> list:
         autojump_clock.jump(0.002)
         return []
 
     monkeypatch.setattr(store, "apply", apply)
-    consensus = driven(core, store)
+    consensus = driver_for(core, store)
     nursery.start_soon(consensus.run, UNWIRED)
     await trio.testing.wait_all_tasks_blocked()
     assert core.fed.count(Applied) == 1000 * 0.002 / APPLY_SLICE_S
@@ -136,28 +136,28 @@ async def test_heartbeats_go_on_while_a_long_log_is_applied(nursery, autojump_cl
 
 
 async def test_large_entries_are_applied_in_small_slices(nursery):
-    core = LongLog(long_log(8, bytes(APPLY_SLICE_BYTES // 2)))
-    consensus = driven(core)
+    core = LongLogCore(long_log(8, bytes(APPLY_SLICE_BYTES // 2)))
+    consensus = driver_for(core)
     nursery.start_soon(consensus.run, UNWIRED)
     await trio.testing.wait_all_tasks_blocked()
     assert core.fed.count(Applied) == 4
     assert consensus.store.index == 8
 
 
-def broken(*_: object) -> list:
+def raise_violation(*_: object) -> list:
     raise InvariantViolation("one leader in a term", term=1)
 
 
 @pytest.mark.parametrize("verb", ["drain", "feed"])
 async def test_an_invariant_violation_ends_the_node_instead_of_reaching_the_caller(verb, monkeypatch):
-    core = Beating()
+    core = TickingCore()
     core.role, core.log = SimpleNamespace(kind=Role.FOLLOWER), SimpleNamespace(oldest_write_at=None)
-    consensus = driven(core)
+    consensus = driver_for(core)
     with pytest.raises(BaseExceptionGroup) as raised:  # noqa: PT012 - where it is raised is the point
         async with trio.open_nursery() as nursery:
             nursery.start_soon(consensus.run, UNWIRED)
             await trio.testing.wait_all_tasks_blocked()
-            monkeypatch.setattr(core, verb, broken)
+            monkeypatch.setattr(core, verb, raise_violation)
             called = False
             consensus.proposals.begin(Bundle.of([encode(put("k", b"v"))]), 1, lambda outcomes: None)
             consensus.reads.begin(lambda reason: None)

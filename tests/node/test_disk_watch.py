@@ -25,7 +25,7 @@ def gone() -> int:
 
 
 @pytest.mark.parametrize(
-    ("free", "may_change", "room", "said", "refuses"),
+    ("free", "may_change", "room", "expected", "refuses"),
     [
         (RESERVE, True, 0, "", False),
         (RESERVE - 1, True, PLENTY, "n1's disk has 999 bytes free, 1000 are reserved; free some space", True),
@@ -36,7 +36,7 @@ def gone() -> int:
     ids=["well", "full", "closed", "closed and nearly at its end", "hidden"],
 )
 def test_disk_problems_are_reported_and_refuse_writes_only_when_space_is_short(
-    free: int | None, may_change: bool, room: float, said: str, refuses: bool
+    free: int | None, may_change: bool, room: float, expected: str, refuses: bool
 ) -> None:
     storage = SimpleNamespace(
         path=Path("/raft"),
@@ -44,9 +44,9 @@ def test_disk_problems_are_reported_and_refuse_writes_only_when_space_is_short(
         may_change=lambda: may_change,
         room_share=lambda: room,
     )
-    text, closed = look_at(storage)
-    assert text.startswith(said)
-    assert bool(text) == bool(said)
+    text, closed = check_disk(storage)
+    assert text.startswith(expected)
+    assert bool(text) == bool(expected)
     assert closed is refuses
 
 
@@ -56,12 +56,12 @@ def test_writes_continue_in_the_first_segment_of_a_read_only_directory(tmp_path:
     )
     monkeypatch.setattr(RaftStorage, "may_change", lambda _: False)
     with closing(RaftStorage.open(tmp_path, "n1")) as storage:
-        text, refuses = look_at(storage)
+        text, refuses = check_disk(storage)
     assert "cannot write to" in text
     assert not refuses
 
 
-def look_at(storage: object) -> tuple[str, bool]:
+def check_disk(storage: object) -> tuple[str, bool]:
     side: Any = SimpleNamespace(
         node=SimpleNamespace(name="n1"),
         recovered=SimpleNamespace(storage=storage),

@@ -19,7 +19,7 @@ def leads(term: int, first_index: int = 1) -> RoleChanged:
 FOLLOWS = RoleChanged(Role.FOLLOWER, 9, "there", Why("leader-heard", leader="there"))
 
 
-class Leaderships:
+class FakeLoops:
     """A fake for the manager's loops that records which terms are running."""
 
     def __init__(self) -> None:
@@ -47,10 +47,10 @@ class Leaderships:
 async def keeper(nursery, autojump_clock):
     consensus = SimpleNamespace(store=SimpleNamespace(index=0), proposals=None, reads=None)
     events = Events("here")
-    leaderships = Leaderships()
+    loops = FakeLoops()
     keeper = LeadershipKeeper(consensus, events, election_timeout_s=0.5)
-    nursery.start_soon(keeper.run, leaderships.lead)
-    return keeper, consensus, leaderships, events
+    nursery.start_soon(keeper.run, loops.lead)
+    return keeper, consensus, loops, events
 
 
 async def settled() -> None:
@@ -58,47 +58,47 @@ async def settled() -> None:
 
 
 async def test_the_loops_start_only_when_the_first_entry_is_applied(keeper):
-    keeper, consensus, leaderships, _ = keeper
+    keeper, consensus, loops, _ = keeper
     keeper.role_changed(leads(2, first_index=5))
     await settled()
-    assert leaderships.open == []
+    assert loops.open == []
     consensus.store.index = 5
     keeper.applied(5)
     await settled()
-    assert leaderships.open == [2]
+    assert loops.open == [2]
 
 
 async def test_a_new_terms_loops_wait_until_the_previous_ones_have_exited(keeper):
-    keeper, consensus, leaderships, _ = keeper
+    keeper, consensus, loops, _ = keeper
     consensus.store.index = 9
     keeper.role_changed(leads(2))
     await settled()
-    leaderships.slow_end = trio.Event()
+    loops.slow_end = trio.Event()
     keeper.role_changed(FOLLOWS)
     keeper.role_changed(leads(4))
     await settled()
-    assert leaderships.open == [2]  # cancelled, but not finished yet
-    leaderships.slow_end.set()
+    assert loops.open == [2]  # cancelled, but not finished yet
+    loops.slow_end.set()
     await settled()
-    assert leaderships.open == [4]
+    assert loops.open == [4]
 
 
 async def test_stepping_down_cancels_the_loops(keeper):
-    keeper, consensus, leaderships, _ = keeper
+    keeper, consensus, loops, _ = keeper
     consensus.store.index = 9
     keeper.role_changed(leads(2))
     await settled()
     keeper.role_changed(FOLLOWS)
     await settled()
-    assert leaderships.open == []
+    assert loops.open == []
 
 
 async def test_a_failed_loop_is_reported_and_restarted(keeper):
-    keeper, consensus, leaderships, events = keeper
+    keeper, consensus, loops, events = keeper
     consensus.store.index = 9
-    leaderships.fail_first = True
+    loops.fail_first = True
     keeper.role_changed(leads(2))
     await trio.sleep(RESTART_DELAY_S * 2)
-    assert leaderships.begun == [2, 2]
-    assert leaderships.open == [2]
+    assert loops.begun == [2, 2]
+    assert loops.open == [2]
     assert any("a loop has a bug" in event.text for event in events.after(0))

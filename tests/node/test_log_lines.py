@@ -11,6 +11,6 @@ async def test_a_failed_compare_and_swap_is_shown_as_no_change(alone):
     for transaction in (put("a", b"1"), put("a", b"2", expected=9)):
         await consensus.proposals.submit([transaction], consensus.status().term, 5.0)
     core, store = consensus.core, consensus.store
-    told = [line.text for line in log_lines(core, store, 1, core.log.last, core.log.commit).lines]
-    assert told[-2:] == ["put a = 1", "no change: put a = 2 if version 9"]
-    assert not told[1].startswith("no change")  # a no-op entry is not marked
+    received = [line.text for line in log_lines(core, store, 1, core.log.last, core.log.commit).lines]
+    assert received[-2:] == ["put a = 1", "no change: put a = 2 if version 9"]
+    assert not received[1].startswith("no change")  # a no-op entry is not marked

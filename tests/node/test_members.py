@@ -86,7 +86,7 @@ def test_a_joining_managers_initial_configuration_has_all_managers_but_itself():
     assert initial_configuration(alone, entries[0]) is None
 
 
-class Side:
+class FakeMembers:
     def __init__(self, addresses: dict[str, str], is_member: bool = True) -> None:
         self._addresses, self.is_member = addresses, is_member
 
@@ -94,15 +94,15 @@ class Side:
         return self._addresses
 
 
-def order(term: int, index: int, **managers: str) -> Assignment:
+def assignment(term: int, index: int, **managers: str) -> Assignment:
     return Assignment("s", term, index, False, (), managers=managers)
 
 
 def test_a_former_manager_redirects_to_the_current_managers():
     former, lost = ManagerAddresses({"a": "h:1"}), ManagerAddresses({"a": "h:1"})
-    lost.update(order(3, 5, a="h:1"))
+    lost.update(assignment(3, 5, a="h:1"))
     assert not lost.update(former.redirect("s", "no manager"))  # the former manager knows nothing newer yet
-    former.update(order(4, 1, b="h:2"))
+    former.update(assignment(4, 1, b="h:2"))
     assert lost.update(former.redirect("s", "no manager"))
     assert lost.to_dial(None) == {"b": "h:2"}
 
@@ -110,21 +110,21 @@ def test_a_former_manager_redirects_to_the_current_managers():
 def test_a_worker_dials_the_managers_that_the_newest_leader_names():
     known = ManagerAddresses({"a": "h:1"})
     assert known.to_dial(None) == {"a": "h:1"}
-    assert known.update(order(3, 7, a="h:1", b="h:2"))
-    assert not known.update(order(3, 8, a="h:1", b="h:2"))
-    assert not known.update(order(2, 9, a="h:9"))
-    assert not known.update(order(4, 1))
+    assert known.update(assignment(3, 7, a="h:1", b="h:2"))
+    assert not known.update(assignment(3, 8, a="h:1", b="h:2"))
+    assert not known.update(assignment(2, 9, a="h:9"))
+    assert not known.update(assignment(4, 1))
     assert known.to_dial(None) == {"a": "h:1", "b": "h:2"}
 
 
 def test_a_member_dials_the_members_and_a_joining_node_every_known_manager():
     known = ManagerAddresses({"a": "h:1", "z": "h:9"})
-    assert known.to_dial(Side({"a": "h:1", "b": "h:2"})) == {"a": "h:1", "b": "h:2"}
-    assert known.to_dial(Side({"b": "h:2"}, is_member=False)) == {"a": "h:1", "z": "h:9", "b": "h:2"}
+    assert known.to_dial(FakeMembers({"a": "h:1", "b": "h:2"})) == {"a": "h:1", "b": "h:2"}
+    assert known.to_dial(FakeMembers({"b": "h:2"}, is_member=False)) == {"a": "h:1", "z": "h:9", "b": "h:2"}
 
 
 def test_the_hosts_address_is_used_until_the_log_changes_it():
     known = ManagerAddresses({"b": "h:22"})
-    assert known.to_dial(Side({"a": "h:1", "b": "h:2"}))["b"] == "h:22"
-    assert known.to_dial(Side({"a": "h:1", "b": "h:2"}))["b"] == "h:22"
-    assert known.to_dial(Side({"a": "h:1", "b": "h:23"}))["b"] == "h:23"
+    assert known.to_dial(FakeMembers({"a": "h:1", "b": "h:2"}))["b"] == "h:22"
+    assert known.to_dial(FakeMembers({"a": "h:1", "b": "h:2"}))["b"] == "h:22"
+    assert known.to_dial(FakeMembers({"a": "h:1", "b": "h:23"}))["b"] == "h:23"

@@ -23,7 +23,7 @@ from tests.node.conftest import newborn
 
 FIVE = Configuration(voters=tuple(Member(id, f"n-{id}", f"127.0.0.1:{at}") for at, id in enumerate("abcde", 1)))
 
-Heard = Callable[..., Awaitable[None]]
+Deliver = Callable[..., Awaitable[None]]
 
 
 def put(key: str, value: bytes) -> bytes:
@@ -58,18 +58,18 @@ def consensus(nursery) -> Consensus:
 
 
 @pytest.fixture
-def heard(consensus: Consensus) -> Heard:
-    async def heard(*events: Input) -> None:
+def deliver(consensus: Consensus) -> Deliver:
+    async def deliver(*events: Input) -> None:
         for event in events:
             consensus.hear(event)
             await trio.testing.wait_all_tasks_blocked()
 
-    return heard
+    return deliver
 
 
-async def lead(heard: Heard) -> None:
+async def lead(deliver: Deliver) -> None:
     """Make `a` the leader of term 2. Its first entry has index 2."""
-    await heard(CampaignAsked(), vote("b", 2, pre=True), vote("c", 2, pre=True), vote("b", 2), vote("c", 2))
+    await deliver(CampaignAsked(), vote("b", 2, pre=True), vote("c", 2, pre=True), vote("b", 2), vote("c", 2))
 
 
 @pytest.mark.parametrize(
@@ -77,41 +77,41 @@ async def lead(heard: Heard) -> None:
     [Entry(3, 3, EntryKind.NOOP), Entry(3, 3, EntryKind.CONFIGURATION, encode_configuration(FIVE))],
     ids=["the first entry of a leader", "a change of members"],
 )
-async def test_a_write_replaced_by_another_kind_of_entry_is_refused_once_that_is_applied(consensus, heard, instead):
-    await lead(heard)
+async def test_a_write_replaced_by_another_kind_of_entry_is_refused_once_that_is_applied(consensus, deliver, instead):
+    await lead(deliver)
     outcomes: list = []
     consensus.proposals.begin(Bundle.of([put("k", b"1"), put("k", b"2")]), 2, outcomes.extend)
     await trio.testing.wait_all_tasks_blocked()
     assert consensus.core.log.last == 4
-    await heard(entries_of("b", 3, (Entry(2, 2, EntryKind.NOOP), instead), commit=2))
+    await deliver(entries_of("b", 3, (Entry(2, 2, EntryKind.NOOP), instead), commit=2))
     assert outcomes == []  # still undecided
-    await heard(entries_of("b", 3, (Entry(2, 2, EntryKind.NOOP), instead, Entry(4, 3, EntryKind.NOOP)), commit=4))
+    await deliver(entries_of("b", 3, (Entry(2, 2, EntryKind.NOOP), instead, Entry(4, 3, EntryKind.NOOP)), commit=4))
     assert [(one.fate, one.rule) for one in outcomes] == [(Fate.REFUSED, "overwritten")] * 2
     assert consensus.proposals.count == 0
 
 
-async def test_a_locally_overwritten_write_stays_pending_because_another_leader_may_commit_it(consensus, heard):
+async def test_a_locally_overwritten_write_stays_pending_because_another_leader_may_commit_it(consensus, deliver):
     """As leader, a replicates two writes only to c. b is elected by d and e, and overwrites them on a. a is elected
     again and appends at the same indexes, but reaches no majority. Then c is elected by d and e, and commits the first
     writes after all.
     """
     core, outcomes = consensus.core, {}
 
-    def told(name: str):
+    def record_as(name: str):
         return lambda found: outcomes.__setitem__(name, found)
 
-    await lead(heard)
-    consensus.proposals.begin(Bundle.of([put("k", b"1"), put("k", b"2")]), 2, told("first"))
+    await lead(deliver)
+    consensus.proposals.begin(Bundle.of([put("k", b"1"), put("k", b"2")]), 2, record_as("first"))
     await trio.testing.wait_all_tasks_blocked()
     held_by_c = tuple(core.entries(2, 4))
     assert [entry.term for entry in held_by_c] == [2, 2, 2]
-    await heard(entries_of("b", 3, (Entry(2, 3, EntryKind.NOOP),), commit=1))
-    await heard(Received(TimeoutNow(cluster="c", source="b", target="a", term=3)), vote("b", 4), vote("d", 4))
-    consensus.proposals.begin(Bundle.of([put("other", b"v")]), 4, told("second"))
+    await deliver(entries_of("b", 3, (Entry(2, 3, EntryKind.NOOP),), commit=1))
+    await deliver(Received(TimeoutNow(cluster="c", source="b", target="a", term=3)), vote("b", 4), vote("d", 4))
+    consensus.proposals.begin(Bundle.of([put("other", b"v")]), 4, record_as("second"))
     await trio.testing.wait_all_tasks_blocked()
     assert [entry.term for entry in core.entries(2, 4)] == [3, 4, 4]
     assert outcomes == {}  # still undecided
-    await heard(entries_of("c", 5, (*held_by_c, Entry(5, 5, EntryKind.NOOP)), commit=5))
+    await deliver(entries_of("c", 5, (*held_by_c, Entry(5, 5, EntryKind.NOOP)), commit=5))
     assert [one.fate for one in outcomes["first"]] == [Fate.DONE, Fate.DONE]
     assert consensus.store.get(KeyValue, "k").value == b"2"
     assert [(one.fate, one.rule) for one in outcomes["second"]] == [(Fate.REFUSED, "overwritten")]

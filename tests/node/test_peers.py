@@ -11,7 +11,7 @@ from swarmtui.node.replication.peers import REDIAL_FIRST_S, PeerEvents, Peers
 from swarmtui.wire.dial import DialFailed, HungUp, Refused
 
 
-class Told:
+class RefusalLog:
     def __init__(self) -> None:
         self.refused_at: list[float] = []
         self.events = PeerEvents(lambda _: None, lambda _: None, self._refused)
@@ -20,9 +20,9 @@ class Told:
         self.refused_at.append(trio.current_time())
 
 
-async def dialled(*answers: Exception) -> tuple[list[float], list[float]]:
+async def run_dials(*answers: Exception) -> tuple[list[float], list[float]]:
     """Fail each dial with the next error, repeating the last. Return the times of the dials and reported refusals."""
-    told, dials = Told(), []
+    refusals, dials = RefusalLog(), []
     waiting = list(answers)
     began = trio.current_time()
 
@@ -34,38 +34,38 @@ async def dialled(*answers: Exception) -> tuple[list[float], list[float]]:
     async def serve(_connection) -> None:
         raise AssertionError("nothing was connected")
 
-    peers = Peers("id1", dial, serve, told.events)
+    peers = Peers("id1", dial, serve, refusals.events)
     peers.set_wanted({"id2": "127.0.0.1:1"})
     with trio.move_on_after(0.2):
         await peers.run()
-    return dials, [at - began for at in told.refused_at]
+    return dials, [at - began for at in refusals.refused_at]
 
 
 async def test_a_refused_dial_is_reported_immediately(autojump_clock):
-    _, told = await dialled(Refused("nobody"))
-    assert told[0] == 0
+    _, refusals = await run_dials(Refused("nobody"))
+    assert refusals[0] == 0
 
 
 async def test_a_peer_that_hangs_up_is_redialled_immediately(autojump_clock):
     """A dying process closes its listener last, so the first dial is accepted and dropped, and the next is refused."""
-    _, told = await dialled(HungUp("reset"), Refused("nobody"))
-    assert told
-    assert told[0] < REDIAL_FIRST_S / 4
+    _, refusals = await run_dials(HungUp("reset"), Refused("nobody"))
+    assert refusals
+    assert refusals[0] < REDIAL_FIRST_S / 4
 
 
 async def test_a_peer_that_always_hangs_up_is_not_dialled_in_a_tight_loop(autojump_clock):
-    dials, told = await dialled(HungUp("a stranger's manners"))
-    assert not told
+    dials, refusals = await run_dials(HungUp("a stranger's manners"))
+    assert not refusals
     assert len(dials) < 12
 
 
 async def test_a_dial_timeout_is_not_reported_as_a_refusal(autojump_clock):
-    _, told = await dialled(DialFailed("no answer in 5 s"))
-    assert not told
+    _, refusals = await run_dials(DialFailed("no answer in 5 s"))
+    assert not refusals
 
 
 async def test_a_refused_dial_is_not_reported_if_the_peer_has_connected_meanwhile(autojump_clock):
-    told = Told()
+    refusals = RefusalLog()
     peers: Peers
 
     async def dial(_node_id: str, _address: str):
@@ -77,13 +77,13 @@ async def test_a_refused_dial_is_not_reported_if_the_peer_has_connected_meanwhil
     async def serve(_connection) -> None:
         await trio.sleep_forever()
 
-    peers = Peers("id1", dial, serve, told.events)
+    peers = Peers("id1", dial, serve, refusals.events)
     async with trio.open_nursery() as nursery:
         peers.set_wanted({"id2": "127.0.0.1:1"})
         nursery.start_soon(peers.run)
         await trio.sleep(0.2)
         nursery.cancel_scope.cancel()
-    assert not told.refused_at
+    assert not refusals.refused_at
 
 
 async def test_dials_follow_the_wanted_peers_and_their_addresses(autojump_clock):
@@ -97,7 +97,7 @@ async def test_dials_follow_the_wanted_peers_and_their_addresses(autojump_clock)
     async def serve(_connection) -> None:
         raise AssertionError("nothing was connected")
 
-    peers = Peers("id1", dial, serve, Told().events)
+    peers = Peers("id1", dial, serve, RefusalLog().events)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(peers.run)
         peers.set_wanted({"id1": "127.0.0.1:1", "id2": "127.0.0.1:2", "id3": "127.0.0.1:3"})

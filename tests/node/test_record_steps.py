@@ -19,10 +19,10 @@ from swarmtui.store import Store
 from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
 
 TABLE = "kv"
-Told = tuple[str, bytes | None, int]
+ChangeRow = tuple[str, bytes | None, int]
 
 
-def write(store: Store, *operations: Put | Remove) -> list[Told]:
+def write(store: Store, *operations: Put | Remove) -> list[ChangeRow]:
     """Apply one entry with a transaction per operation, and return the changes that succeeded."""
     data = encode_transactions([encode(Transaction((operation,))) for operation in operations], 1.0)
     results = store.apply(store.index + 1, 1, data)
@@ -35,7 +35,7 @@ def write(store: Store, *operations: Put | Remove) -> list[Told]:
     ]
 
 
-def told_by(step: RecordsChanged) -> list[Told]:
+def changes_in(step: RecordsChanged) -> list[ChangeRow]:
     removed = zip(step.removed, step.removed_at, strict=True)
     return [(key.id, key.value, key.version) for key in step.records] + [(id, None, at) for (_, id), at in removed]
 
@@ -61,15 +61,15 @@ async def test_each_change_arrives_once_in_order_wherever_the_watch_resumes(seed
         operations = [Put(key, chance.randbytes(2)) if chance.random() < 0.6 else Remove(TABLE, key) for key in keys]
         expected += write(store, *operations)
     observers = Observers("n1", Events("n1"), store=store)
-    after, told = 1, []
+    after, received = 1, []
     while after < store.index:  # resume with a new stream at random points
         steps = await until_index(
             observers.watch_records(WatchRecords((TABLE,), after=after, each=True)),
             chance.randint(after + 1, store.index),
         )
-        told += [change for step in steps for change in told_by(step)]
+        received += [change for step in steps for change in changes_in(step)]
         after = steps[-1].index
-    assert told == expected
+    assert received == expected
 
 
 async def test_resuming_before_the_start_of_the_history_yields_a_reset():

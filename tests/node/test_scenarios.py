@@ -48,7 +48,7 @@ def put(key: str) -> Transaction:
 
 
 @attrs.define
-class Life:
+class RoleLog:
     """Records n1's role changes."""
 
     roles: list[RoleChanged]
@@ -63,9 +63,9 @@ class Life:
             self.left.set()
 
 
-async def led(nursery, life: Life | None = None) -> tuple[Peers, Consensus]:
+async def led(nursery, role_log: RoleLog | None = None) -> tuple[Peers, Consensus]:
     """Make n1 the leader of three members, with an instant disk and peers that accept everything."""
-    life = life or Life([], trio.Event(), trio.Event())
+    role_log = role_log or RoleLog([], trio.Event(), trio.Event())
     peers = Peers()
     consensus = peers.consensus = newborn(VOTERS, "n1", TIMEOUT_S)
 
@@ -73,10 +73,10 @@ async def led(nursery, life: Life | None = None) -> tuple[Peers, Consensus]:
         if isinstance(effect, Write):
             consensus.feed(Written(effect.sequence))
 
-    wiring = Wiring(peers.hear, disk, life.role_changed, applied=lambda index: None, moved=lambda: None)
+    wiring = Wiring(peers.hear, disk, role_log.role_changed, applied=lambda index: None, moved=lambda: None)
     nursery.start_soon(consensus.run, wiring)
     consensus.feed(CampaignAsked())
-    await life.led.wait()
+    await role_log.led.wait()
     return peers, consensus
 
 
@@ -84,16 +84,16 @@ async def test_S12_writes_of_a_leader_that_lost_its_majority_are_unknown(nursery
     """A leader that reaches no majority for an election timeout steps down. Its pending write is reported as unknown at
     its deadline, never as failed. Later writes are refused.
     """
-    life = Life([], trio.Event(), trio.Event())
-    peers, consensus = await led(nursery, life)
+    role_log = RoleLog([], trio.Event(), trio.Event())
+    peers, consensus = await led(nursery, role_log)
     term = consensus.status().term
     (done,) = await consensus.proposals.submit([put("a")], term, 5.0)
     assert done.fate is Fate.DONE
-    peers.silent, before = True, len(life.roles)
+    peers.silent, before = True, len(role_log.roles)
     began = trio.current_time()
     (outcome,) = await consensus.proposals.submit([put("b")], term, 2 * TIMEOUT_S)
-    assert life.left.is_set()
-    assert "lost contact with a quorum: 1 of 3 voters heard within 500 ms, 2 needed" in life.roles[before].cause
+    assert role_log.left.is_set()
+    assert "lost contact with a quorum: 1 of 3 voters heard within 500 ms, 2 needed" in role_log.roles[before].cause
     assert trio.current_time() - began == 2 * TIMEOUT_S
     assert outcome.fate is Fate.UNKNOWN
     (refused,) = await consensus.proposals.submit([put("c")], term, 5.0)

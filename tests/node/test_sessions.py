@@ -10,7 +10,7 @@ from swarmtui.objects.records import NodeDescription
 HERE, LEADER, WORKER = "here", "leader", "worker"
 
 
-class Wired:
+class RecordedSessions:
     """One manager's Sessions, with a record of everything that it sends."""
 
     def __init__(self, *, connected: bool = True) -> None:
@@ -42,7 +42,7 @@ def received(port) -> list:
 
 
 async def test_the_leader_passes_its_own_agents_messages_to_the_dispatcher():
-    wired = Wired()
+    wired = RecordedSessions()
     port = wired.sessions.lead()
     wired.sessions.from_agent(HERE, register(HERE))
     assert received(port) == [(SessionKey(HERE, "s", HERE), register(HERE))]
@@ -51,7 +51,7 @@ async def test_the_leader_passes_its_own_agents_messages_to_the_dispatcher():
 
 
 async def test_a_follower_relays_in_both_directions():
-    wired = Wired()
+    wired = RecordedSessions()
     wired.sessions.leader_changed(LEADER)
     wired.sessions.from_agent(WORKER, register(WORKER))
     assert wired.sent == [(LEADER, Relay(WORKER, register(WORKER)))]
@@ -61,7 +61,7 @@ async def test_a_follower_relays_in_both_directions():
 
 
 async def test_the_leader_answers_through_the_relaying_manager():
-    wired = Wired()
+    wired = RecordedSessions()
     port = wired.sessions.lead()
     wired.sessions.from_manager("n2", Relay(WORKER, register(WORKER)))
     ((key, _),) = received(port)
@@ -71,7 +71,7 @@ async def test_the_leader_answers_through_the_relaying_manager():
 
 
 async def test_a_node_may_register_only_itself():
-    wired = Wired()
+    wired = RecordedSessions()
     port = wired.sessions.lead()
     wired.sessions.from_agent(WORKER, register(HERE))
     assert received(port) == []
@@ -79,7 +79,7 @@ async def test_a_node_may_register_only_itself():
 
 
 async def test_relayed_sessions_end_when_the_leader_changes():
-    wired = Wired()
+    wired = RecordedSessions()
     wired.sessions.leader_changed(LEADER)
     wired.sessions.from_agent(HERE, register(HERE))
     wired.sessions.leader_changed("another")
@@ -89,7 +89,7 @@ async def test_relayed_sessions_end_when_the_leader_changes():
 
 
 async def test_messages_from_a_deposed_leader_are_dropped():
-    wired = Wired()
+    wired = RecordedSessions()
     wired.sessions.leader_changed(LEADER)
     wired.sessions.from_agent(HERE, register(HERE))
     wired.sessions.leader_changed("another")
@@ -99,14 +99,14 @@ async def test_messages_from_a_deposed_leader_are_dropped():
 
 
 async def test_an_agent_cannot_send_dispatcher_messages():
-    wired = Wired()
+    wired = RecordedSessions()
     wired.sessions.leader_changed(LEADER)
     wired.sessions.from_agent(WORKER, Assignment("s", 9, 9, True, ()))
     assert wired.sent == []
 
 
 async def test_all_sessions_end_with_the_leadership():
-    wired = Wired()
+    wired = RecordedSessions()
     wired.sessions.lead()
     wired.sessions.from_agent(HERE, register(HERE))
     wired.sessions.from_manager("n2", Relay(WORKER, register(WORKER, "w")))
@@ -118,7 +118,7 @@ async def test_all_sessions_end_with_the_leadership():
 
 
 async def test_a_lost_connection_breaks_the_sessions_that_it_carried_and_no_other():
-    wired = Wired()
+    wired = RecordedSessions()
     port = wired.sessions.lead()
     wired.sessions.from_agent(WORKER, register(WORKER, "direct"))
     wired.sessions.from_manager("n2", Relay("far", register("far", "relayed")))
@@ -131,14 +131,14 @@ async def test_a_lost_connection_breaks_the_sessions_that_it_carried_and_no_othe
 
 
 async def test_without_a_leader_the_session_ends_immediately():
-    wired = Wired()
+    wired = RecordedSessions()
     wired.sessions.from_agent(HERE, Beat("s"))
     (ended,) = wired.to_agent
     assert isinstance(ended, SessionEnded)
 
 
 async def test_a_relay_that_cannot_be_sent_ends_the_session():
-    wired = Wired(connected=False)
+    wired = RecordedSessions(connected=False)
     wired.sessions.leader_changed(LEADER)
     wired.sessions.from_agent(HERE, register(HERE))
     assert isinstance(wired.to_agent[0], SessionEnded)

@@ -13,7 +13,7 @@ from swarmtui.store import Store
 from swarmtui.wire.rpc import CallRejected
 
 
-class Unvouched:
+class ReadsWithoutQuorum:
     """Fake Reads of a manager that has lost its quorum."""
 
     async def confirm(self, timeout_s: float) -> str:
@@ -24,7 +24,7 @@ class Unvouched:
 def consensus():
     store = Store()
     store.apply(1, 1, encode_transactions([encode(Transaction((Put("color", b"green", None),)))], 1.0))
-    return SimpleNamespace(reads=Unvouched(), store=store)
+    return SimpleNamespace(reads=ReadsWithoutQuorum(), store=store)
 
 
 async def test_the_state_is_refused_without_a_quorum(consensus):

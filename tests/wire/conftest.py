@@ -51,7 +51,7 @@ def certified(tmp_path_factory) -> Certified:
 
 
 @pytest.fixture(scope="session")
-def stranger(tmp_path_factory) -> Certified:
+def other_cluster(tmp_path_factory) -> Certified:
     """Another cluster with the same ID."""
     return Certified(tmp_path_factory.mktemp("stranger"))
 

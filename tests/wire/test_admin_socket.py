@@ -49,7 +49,7 @@ async def test_the_admin_socket_is_used_unless_an_obstacle_forces_tls(
         address = await nursery.start(
             partial(serve, "127.0.0.1:0", node, handle, admin_pem=certified.pem(PeerRole.ADMIN))
         )
-        put_in_the_way(obstacle, caller, sockets, monkeypatch)
+        add_obstacle(obstacle, caller, sockets, monkeypatch)
         async with await dial(address, caller, N1) as connection:
             assert (connection.identity, connection.identity.name) == (node.identity, "n1")
             other_end = await arrived.receive()
@@ -59,7 +59,7 @@ async def test_the_admin_socket_is_used_unless_an_obstacle_forces_tls(
     assert os.listdir(sockets) == []
 
 
-def put_in_the_way(obstacle: str, caller, sockets: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def add_obstacle(obstacle: str, caller, sockets: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     if obstacle == "other key":
         caller.digest = bytes(admin_socket.DIGEST_BYTES)
     elif obstacle == "ended":

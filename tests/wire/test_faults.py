@@ -21,14 +21,14 @@ from tests.wire.conftest import N1, N2, identity, memory_pair, receive, receive_
 MANAGER_1, MANAGER_2 = identity(PeerRole.MANAGER, N1), identity(PeerRole.MANAGER, N2)
 
 
-def word(source: str, target: str, text: str) -> ReadReply:
+def raft_message(source: str, target: str, text: str) -> ReadReply:
     """Return a Raft message that carries a text. Only Raft messages may be lost."""
     return ReadReply(
         cluster="c", source=source, target=target, term=1, ticket=1, index=1, why=Why("peer-says", said=text)
     )
 
 
-def words(messages) -> list[str]:
+def texts(messages) -> list[str]:
     return [message.why.operands["said"] for _, message in messages]
 
 
@@ -42,21 +42,21 @@ async def test_a_cut_drops_frames_in_its_direction_only():
     set_faults(left, faults)
     async with left, right:
         faults.set([LinkFault(N2, cut_out=True)])
-        assert left.send_soon(Channel.RAFT, word(N1, N2, "lost"))
-        right.send_soon(Channel.RAFT, word(N2, N1, "back"))
-        assert words(await receive(left)) == ["back"]
+        assert left.send_soon(Channel.RAFT, raft_message(N1, N2, "lost"))
+        right.send_soon(Channel.RAFT, raft_message(N2, N1, "back"))
+        assert texts(await receive(left)) == ["back"]
         heard_at = left.heard_at
         faults.set([LinkFault(N2, cut_in=True)])
-        right.send_soon(Channel.RAFT, word(N2, N1, "unheard"))
-        left.send_soon(Channel.RAFT, word(N1, N2, "heard"))
-        assert words(await receive(right)) == ["heard"]
+        right.send_soon(Channel.RAFT, raft_message(N2, N1, "unheard"))
+        left.send_soon(Channel.RAFT, raft_message(N1, N2, "heard"))
+        assert texts(await receive(right)) == ["heard"]
         with trio.move_on_after(0.05) as waiting:
             await receive(left)
         assert waiting.cancelled_caught
         assert left.heard_at == heard_at
         faults.set([])
-        right.send_soon(Channel.RAFT, word(N2, N1, "again"))
-        assert words(await receive(left)) == ["again"]
+        right.send_soon(Channel.RAFT, raft_message(N2, N1, "again"))
+        assert texts(await receive(left)) == ["again"]
         assert left.heard_at > heard_at
 
 
@@ -64,13 +64,13 @@ async def test_queued_frames_are_lost_when_the_link_is_cut():
     faults = LinkFaults()
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     set_faults(left, faults)
-    left.send_soon(Channel.RAFT, word(N1, N2, "before"))
+    left.send_soon(Channel.RAFT, raft_message(N1, N2, "before"))
     faults.set([LinkFault(N2, cut_out=True)])
     async with left, right:
         await trio.testing.wait_all_tasks_blocked()
         faults.set([])
-        left.send_soon(Channel.RAFT, word(N1, N2, "after"))
-        assert words(await receive(right)) == ["after"]
+        left.send_soon(Channel.RAFT, raft_message(N1, N2, "after"))
+        assert texts(await receive(right)) == ["after"]
 
 
 async def test_the_death_of_a_peer_is_not_noticed_through_a_cut(certified):
@@ -154,10 +154,10 @@ async def test_loss_drops_outgoing_raft_frames():
     set_faults(left, LinkFaults([LinkFault(N2, loss=0.2)], draw=lambda: next(draws)))
     async with left, right:
         for number in range(4):
-            assert left.send_soon(Channel.RAFT, word(N1, N2, str(number)))
+            assert left.send_soon(Channel.RAFT, raft_message(N1, N2, str(number)))
         received: list[str] = []
         while len(received) < 2:
-            received += words(await receive(right))
+            received += texts(await receive(right))
         assert received == ["1", "3"]
 
 
@@ -185,8 +185,8 @@ async def test_a_connection_closes_after_a_cut_dropped_a_frame_of_a_reliable_cha
         await trio.testing.wait_all_tasks_blocked()
         assert left.ended is None
         faults.set([])
-        left.send_soon(Channel.RAFT, word(N1, N2, "the link carries again"))
-        assert words(await receive(right)) == ["the link carries again"]
+        left.send_soon(Channel.RAFT, raft_message(N1, N2, "the link carries again"))
+        assert texts(await receive(right)) == ["the link carries again"]
         assert await receive(right) == []
         assert right.ended == FRAMES_LOST
 
@@ -213,7 +213,7 @@ async def test_a_connection_that_lost_frames_closes_even_if_the_other_end_is_hea
         nursery.start_soon(receive, left)
         nursery.start_soon(receive, right)
         ours.set([])
-        left.send_soon(Channel.RAFT, word(N1, N2, "unheard"))
+        left.send_soon(Channel.RAFT, raft_message(N1, N2, "unheard"))
         await trio.testing.wait_all_tasks_blocked()
         assert left.ended == FRAMES_LOST
         assert right.ended is None, "a cut is silence, and never an end"

@@ -73,41 +73,41 @@ async def server(certified, nursery) -> Server:
     return await Server(certified.credentials(PeerRole.MANAGER, N2), nursery).start()
 
 
-async def assert_unharmed(server: Server, certified) -> None:
+async def assert_accepts_a_node(server: Server, certified) -> None:
     async with await dial(server.address, certified.credentials(PeerRole.MANAGER, N1), N2) as connection:
         assert connection.identity.node_id == N2
 
 
-async def raw(server: Server) -> trio.SocketStream:
+async def open_tcp(server: Server) -> trio.SocketStream:
     host, port = parse_address(server.address)
     return await trio.open_tcp_stream(host, port)
 
 
 @pytest.mark.parametrize("rubbish", [b"GET / HTTP/1.1\r\n\r\n", b"\xff" * 100_000, b"\x16\x03\x01\xff\xff" + bytes(50)])
 async def test_garbage_is_refused_as_not_tls_and_the_server_survives(server, certified, rubbish):
-    stream = await raw(server)
+    stream = await open_tcp(server)
     with pytest.raises(trio.BrokenResourceError) if len(rubbish) > 99_999 else trio.move_on_after(5):
         await stream.send_all(rubbish)
         while await stream.receive_some(1000):
             continue
     assert (await server.first_refusal()).rule == "not-tls"
     assert server.refused[0].peer is None
-    await assert_unharmed(server, certified)
+    await assert_accepts_a_node(server, certified)
 
 
-async def stream_some(stream: trio.SocketStream) -> None:
+async def send_partial_record(stream: trio.SocketStream) -> None:
     """Send only the beginning of a TLS record."""
     await stream.send_all(b"\x16\x03\x01\x02\x00\x01")
 
 
 async def test_hanging_up_during_the_handshake_is_not_reported_as_a_refusal(server, certified):
     """A client that finishes early abandons its pending dials, which must not be logged as refusals."""
-    stranger = await raw(server)
-    await stream_some(stranger)
+    stranger = await open_tcp(server)
+    await send_partial_record(stranger)
     await stranger.aclose()
     with trio.move_on_after(0.003):
         await dial(server.address, certified.credentials(PeerRole.MANAGER, N1), N2)
-    await assert_unharmed(server, certified)
+    await assert_accepts_a_node(server, certified)
     await trio.testing.wait_all_tasks_blocked(0.05)
     assert not server.refused
 
@@ -130,12 +130,12 @@ async def test_simultaneous_dials_are_all_admitted(server, certified):
 async def test_a_client_without_a_certificate_is_refused(server, certified):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(certified.ca)
-    stream = trio.SSLStream(await raw(server), context, server_hostname=N2)
+    stream = trio.SSLStream(await open_tcp(server), context, server_hostname=N2)
     await stream.do_handshake()  # in TLS 1.3 the client finishes before the server checks its certificate
     with pytest.raises(trio.BrokenResourceError):
         await stream.receive_some(1)
     assert (await server.first_refusal()).rule == "no-certificate"
-    await assert_unharmed(server, certified)
+    await assert_accepts_a_node(server, certified)
 
 
 async def test_tls_1_2_is_refused(server, certified):
@@ -144,14 +144,14 @@ async def test_tls_1_2_is_refused(server, certified):
     context.load_verify_locations(certified.ca)
     context.load_cert_chain(certified.pem(PeerRole.MANAGER, N1))
     with pytest.raises(trio.BrokenResourceError):
-        await trio.SSLStream(await raw(server), context, server_hostname=N2).do_handshake()
+        await trio.SSLStream(await open_tcp(server), context, server_hostname=N2).do_handshake()
     assert (await server.first_refusal()).rule == "old-tls"
 
 
-async def test_another_cluster_is_refused_on_both_sides(server, certified, stranger):
+async def test_another_cluster_is_refused_on_both_sides(server, certified, other_cluster):
     with pytest.raises(DialFailed, match="does not belong to this cluster"):
-        await dial(server.address, stranger.credentials(PeerRole.MANAGER, N1), N2)
-    credentials = stranger.credentials(PeerRole.MANAGER, N1)
+        await dial(server.address, other_cluster.credentials(PeerRole.MANAGER, N1), N2)
+    credentials = other_cluster.credentials(PeerRole.MANAGER, N1)
     credentials.client.check_hostname = False
     credentials.client.verify_mode = ssl.CERT_NONE
     try:
@@ -164,7 +164,7 @@ async def test_another_cluster_is_refused_on_both_sides(server, certified, stran
         while len(server.refused) < 2:  # the first is reported by the client's TLS alert
             await trio.lowlevel.checkpoint()
     assert [refusal.rule for refusal in server.refused] == ["wrong-cluster", "wrong-cluster"]
-    await assert_unharmed(server, certified)
+    await assert_accepts_a_node(server, certified)
 
 
 async def test_a_dial_fails_if_another_node_answers(server, certified):
@@ -191,8 +191,8 @@ async def test_a_dial_raises_refused_only_if_nothing_listens(certified, nursery)
 async def test_idle_handshakes_cannot_lock_out_a_node(certified, nursery):
     limits = ListenerLimits(handshakes_max=4, handshake_timeout_s=60)
     server = await Server(certified.credentials(PeerRole.MANAGER, N2), nursery, limits=limits).start()
-    strangers = [await raw(server) for _ in range(20)]
-    await assert_unharmed(server, certified)
+    strangers = [await open_tcp(server) for _ in range(20)]
+    await assert_accepts_a_node(server, certified)
     with trio.fail_after(5):
         assert await strangers[0].receive_some(1) == b""  # the oldest was evicted
     assert {refusal.rule for refusal in server.refused} == {"handshake-timeout"}
@@ -201,7 +201,7 @@ async def test_idle_handshakes_cannot_lock_out_a_node(certified, nursery):
 async def test_a_handshake_has_a_time_limit(certified, nursery):
     limits = ListenerLimits(handshake_timeout_s=0.05)
     server = await Server(certified.credentials(PeerRole.MANAGER, N2), nursery, limits=limits).start()
-    stream = await raw(server)
+    stream = await open_tcp(server)
     with trio.fail_after(5):
         assert await stream.receive_some(1) == b""
     assert (await server.first_refusal()).rule == "handshake-timeout"
@@ -221,7 +221,7 @@ async def test_a_cut_link_is_not_dialled_and_not_answered(certified, nursery):
         await dial(server.address, n1, N2, timeout_s=0.2)
     async with await dial(server.address, certified.credentials(PeerRole.ADMIN), N2):
         faults.set([])
-    await assert_unharmed(server, certified)
+    await assert_accepts_a_node(server, certified)
 
 
 async def test_a_dial_through_a_cut_ends_when_the_cut_does(server, certified):
@@ -244,7 +244,7 @@ async def test_a_flood_of_dials_leaves_working_connections_alone(server, certifi
     async with await dial(server.address, n1, N2) as connection:
         async with trio.open_nursery() as flood:
             for _ in range(100):
-                flood.start_soon(raw, server)
+                flood.start_soon(open_tcp, server)
         message = TimeoutNow(cluster="c", source=N1, target=N2, term=1)
         connection.send_soon(Channel.RAFT, message)
         with trio.fail_after(5):
@@ -277,7 +277,7 @@ async def test_an_os_error_on_one_connection_does_not_affect_the_listener(server
         await connection.receive_loop(lambda messages: None)
     assert "No space left" in connection.ended
     await connection.aclose()
-    await assert_unharmed(server, certified)
+    await assert_accepts_a_node(server, certified)
 
 
 async def test_running_out_of_descriptors_delays_clients_and_is_reported_once(server, certified, monkeypatch, caplog):
@@ -288,10 +288,10 @@ async def test_running_out_of_descriptors_delays_clients_and_is_reported_once(se
             raise OSError(refusals.pop(), "Too many open files")
         return await accept(listener)
 
-    await assert_unharmed(server, certified)
+    await assert_accepts_a_node(server, certified)
     monkeypatch.setattr(trio.SocketListener, "accept", scarce)
-    await assert_unharmed(server, certified)  # accepted by the call that was already waiting
-    await assert_unharmed(server, certified)
+    await assert_accepts_a_node(server, certified)  # accepted by the call that was already waiting
+    await assert_accepts_a_node(server, certified)
     assert not refusals
     assert [str(refusal) for refusal in server.refused] == [
         f"an unknown peer at {server.address} refused (no-room): cannot accept the connection: Too many open files"

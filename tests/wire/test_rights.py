@@ -146,7 +146,7 @@ async def test_an_observer_sees_of_environments_and_secrets_only_the_names(role:
         Config(id="c", name="c", data=PASSWORD.encode()),
         KeyValue("color", 0, 0.0, 0.0, b"green"),
     )
-    told: list[object] = []
+    received: list[object] = []
 
     async def listed() -> Records:
         return Records(1, 1, False, records)
@@ -159,12 +159,12 @@ async def test_an_observer_sees_of_environments_and_secrets_only_the_names(role:
         nursery.start_soon(answer_calls, here, lambda call, _: listed() if isinstance(call, ListRecords) else watched())
         caller = Caller(there)
         nursery.start_soon(caller.run)
-        told.append(await caller.call(ListRecords(("service",))))
+        received.append(await caller.call(ListRecords(("service",))))
         async with caller.stream(WatchRecords(("service",))) as answers:
-            told += [answer async for answer in answers]
+            received += [answer async for answer in answers]
         nursery.cancel_scope.cancel()
-    assert len(told) == 2
-    for answer in told:
+    assert len(received) == 2
+    for answer in received:
         assert isinstance(answer, Records | RecordsChanged)
         if role is PeerRole.ADMIN:
             assert answer.records == (*records[:2], Secret(id="k", name="k"), *records[3:])

@@ -62,7 +62,7 @@ class Store:
     def bytes_waiting(self) -> int:
         return sum(connection.statistics().bytes_waiting for connection in self.connections)
 
-    async def ask_and_do_not_read(self, task_status=trio.TASK_STATUS_IGNORED) -> None:
+    async def request_without_reading(self, task_status=trio.TASK_STATUS_IGNORED) -> None:
         async with await dial(self.address, self.certified.credentials(PeerRole.ADMIN), N2) as connection:
             connection.send_soon(Channel.CLIENT, Request(1, ListRecords(("kv",))))
             task_status.started()
@@ -90,7 +90,7 @@ async def store(certified, nursery) -> Store:
 
 
 @pytest.fixture
-def no_collection():
+def gc_disabled():
     """Disable the cycle collector, so that only reference counting frees objects."""
     gc.collect()
     gc.disable()
@@ -102,7 +102,7 @@ async def test_data_queued_for_clients_that_do_not_read_shares_one_limit(certifi
     monkeypatch.setattr(listener_module, "WAITING_BYTES_MAX", 8 * MIB)
     store = await Store(certified, nursery).start()
     for _ in range(10):
-        await nursery.start(store.ask_and_do_not_read)
+        await nursery.start(store.request_without_reading)
     await store.until(lambda: len(store.answers) == 10 and store.bytes_waiting > 4 * MIB)
     await trio.testing.wait_all_tasks_blocked(0.05)
     assert store.bytes_waiting < 8 * MIB + 10 * PART_BYTES  # out of 200 MB requested
@@ -110,44 +110,44 @@ async def test_data_queued_for_clients_that_do_not_read_shares_one_limit(certifi
     nursery.cancel_scope.cancel()
 
 
-async def test_closing_a_connection_frees_its_queued_answers(store, no_collection):
+async def test_closing_a_connection_frees_its_queued_answers(store, gc_disabled):
     async with trio.open_nursery() as client:
-        await client.start(store.ask_and_do_not_read)
+        await client.start(store.request_without_reading)
         await store.until(lambda: store.bytes_waiting > PART_BYTES)
         client.cancel_scope.cancel()
     await store.until(lambda: store.bytes_waiting == 0)
     await store.until(lambda: store.answers[0]() is None)
 
 
-async def test_a_connection_is_closed_if_its_answer_is_not_read(store, nursery, monkeypatch, no_collection):
+async def test_a_connection_is_closed_if_its_answer_is_not_read(store, nursery, monkeypatch, gc_disabled):
     monkeypatch.setattr(responder_module, "UNREAD_LIMIT_S", 0.05)
     monkeypatch.setitem(QUEUES, Channel.CLIENT, QueueLimits(4096, MIB))
-    await nursery.start(store.ask_and_do_not_read)
+    await nursery.start(store.request_without_reading)
     await store.until(lambda: store.answers and store.answers[0]() is None)
     assert store.connections[0].ended == "a response was not read for 0.05 s"
     nursery.cancel_scope.cancel()
 
 
-async def leave(store: Store) -> None:
+async def close_normally(store: Store) -> None:
     """Close normally after an answer."""
     await store.get()
 
 
-async def be_left(store: Store) -> None:
+async def drop_socket(store: Store) -> None:
     """Drop the connection without a goodbye."""
     connection = await dial(store.address, store.certified.credentials(PeerRole.ADMIN), N2)
     await store.until(lambda: store.alive)
     await connection._stream.aclose()
 
 
-async def say_what_must_not_be(store: Store) -> None:
+async def send_invalid_input(store: Store) -> None:
     async with await dial(store.address, store.certified.credentials(PeerRole.ADMIN), N2) as connection:
         connection.send_soon(Channel.RAFT, Request(1, ListRecords(("kv",))))
         await connection.receive_loop(lambda messages: None)
 
 
-@pytest.mark.parametrize("end", [leave, be_left, say_what_must_not_be])
-async def test_a_closed_connection_is_freed_without_the_cycle_collector(certified, nursery, no_collection, end):
+@pytest.mark.parametrize("end", [close_normally, drop_socket, send_invalid_input])
+async def test_a_closed_connection_is_freed_without_the_cycle_collector(certified, nursery, gc_disabled, end):
     """Each holds 40 kB, and a node runs the cycle collector rarely."""
     store = await Store(certified, nursery, keeps=False).start()
     for _ in range(3):
