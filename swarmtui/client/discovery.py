@@ -203,10 +203,10 @@ def _refuse_nearer_cluster_file(start: Path, cluster: Path) -> None:
     for base in takewhile(lambda base: base != cluster.parent, (start, *start.parents)):
         file = base / CLUSTER_FILE_NAME
         if os.path.isfile(file) and file.stat().st_uid == os.getuid():
-            raise NoCluster(no_cluster_yet(file, cluster))
+            raise NoCluster(no_cluster_yet_message(file, cluster))
 
 
-def no_cluster_yet(file: Path, other: Path) -> str:
+def no_cluster_yet_message(file: Path, other: Path) -> str:
     """Return the message that explains why a command does not use the cluster `other`."""
     return (
         f"{file} has no cluster yet: start one with swarmtui up, or select the one in {other.parent} with --cluster "

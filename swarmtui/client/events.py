@@ -16,7 +16,7 @@ import trio
 from swarmtui.client.errors import ClientError
 from swarmtui.client.journals import fetch_journals
 from swarmtui.client.routing.connections import Connections
-from swarmtui.client.routing.hedged_requests import until_silent
+from swarmtui.client.routing.hedged_requests import wait_until_silent
 from swarmtui.objects.events import Event
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import GetStatus, NodeReport, Observe
@@ -123,7 +123,7 @@ async def _buffered_events(cluster: Connections) -> list[Event]:
                 if source == HOST:
                     await trio.sleep(HOST_TIMEOUT_S)
                 else:
-                    await until_silent(cluster, source)
+                    await wait_until_silent(cluster, source)
                 nursery.cancel_scope.cancel()
 
             nursery.start_soon(give_up)

@@ -9,7 +9,7 @@ from swarmtui.client.changes import change_service
 from swarmtui.client.errors import Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_tasks, has_process, live_tasks
-from swarmtui.client.tasks import signal_target, until_ended
+from swarmtui.client.tasks import signal_target, wait_until_ended
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
@@ -25,7 +25,7 @@ async def apply_power_action(
         case ServiceTarget(service), "stop":
             await change_service(state, service, stopped)
             if tasks := live_tasks(names, target):
-                await until_ended(state, tasks, with_grace=True)
+                await wait_until_ended(state, tasks, with_grace=True)
         case ServiceTarget(service), "start" if not service.stopped and current_tasks(names, service):
             await _refill_empty_slots(state, service)
         case ServiceTarget(service), "start" | "restart":

@@ -170,14 +170,14 @@ def resolve_end(word: str, view: Names) -> End:
             return End(EndKind.SERVICE, task.service_name, Place.of(task, target.node_name).slot)
 
 
-def named_by(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
+def ends_named_by(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
     """Return the services and slots that these faults name, keyed by each way of writing them."""
     ends = [end for rule in rules if rule for side in rule.sides for end in side if end.kind is EndKind.SERVICE]
     ends += [End(EndKind.SERVICE, end.name) for end in ends]
-    return {word: end for end in ends for word in (str(end), word_for(end))}
+    return {word: end for end in ends for word in (str(end), argument_for(end))}
 
 
-def resolve_healed(word: str, view: Names, named: Mapping[str, End]) -> End:
+def resolve_heal_target(word: str, view: Names, named: Mapping[str, End]) -> End:
     """Resolve an argument of `heal`. A target `named` by a fault works even if it was removed or no manager answers."""
     return named[word] if word in named and not means_node(word, view) else resolve_end(word, view)
 
@@ -204,7 +204,7 @@ def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[En
     return tuple(tuple(ends[word] for word in side) for side in sides)
 
 
-def word_for(end: End) -> str:
+def argument_for(end: End) -> str:
     """Return an argument that `resolve_end` resolves unambiguously to this end."""
     if end.kind is EndKind.NODE:
         return end.name

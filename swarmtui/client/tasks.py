@@ -106,7 +106,7 @@ async def signal_target(
     for task in tasks:
         await _signal(state.connections, task, action)
     if action in ("kill", "stop"):
-        await until_ended(state, tasks, with_grace=action == "stop")
+        await wait_until_ended(state, tasks, with_grace=action == "stop")
 
 
 async def _signal(connections: Connections, task: Task, action: SignalAction) -> None:
@@ -119,7 +119,7 @@ async def _signal(connections: Connections, task: Task, action: SignalAction) ->
         raise Refused("task", refused)
 
 
-async def until_ended(state: ReplicatedState, tasks: Sequence[Task], *, with_grace: bool) -> None:
+async def wait_until_ended(state: ReplicatedState, tasks: Sequence[Task], *, with_grace: bool) -> None:
     """Wait until the store records that these tasks of one service have ended. Give up silently if it does not."""
     ids = {task.id for task in tasks}
     grace_ns = max(task.spec.container_spec.stop_grace_period_ns for task in tasks) if with_grace else 0

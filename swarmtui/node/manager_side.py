@@ -22,7 +22,7 @@ from swarmtui.node.replication.peers import Peers
 from swarmtui.node.replication.wiring import Wiring
 from swarmtui.node.replication.writes import Forward, Writes
 from swarmtui.node.reporting.events import Events
-from swarmtui.node.reporting.refusals import data_of, in_real_time
+from swarmtui.node.reporting.refusals import event_data, in_real_time
 from swarmtui.node.reporting.store_events import report_store_changes
 from swarmtui.node.sessions import Sessions
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -301,7 +301,7 @@ class ManagerSide:
             "election",
             f"{text}: {in_real_time(effect.why)}",
             term=effect.term,
-            data={**data_of(effect), **(elected if effect.votes else {})},
+            data={**event_data(effect), **(elected if effect.votes else {})},
         )
         self._role_since = trio.current_time()
         self._has_followed = self._has_followed or effect.leader not in ("", self.node.id)

@@ -25,7 +25,7 @@ from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.observers import Observers
 from swarmtui.node.reporting.refusals import Refusals
 from swarmtui.node.role_switch import RoleSwitch
-from swarmtui.node.secret_delivery import give_value
+from swarmtui.node.secret_delivery import provide_value
 from swarmtui.node.sessions import Sessions
 from swarmtui.objects.dispatch import (
     Assignment,
@@ -124,7 +124,7 @@ class Node:
 
     def _provide_value(self, node_id: str, wanted: ValueWanted) -> ValueGiven | None:
         side = self._side
-        return give_value(side.store, self._directory.path, node_id, wanted) if side is not None else None
+        return provide_value(side.store, self._directory.path, node_id, wanted) if side is not None else None
 
     def _read_credentials(self) -> Credentials:
         return load_credentials(self._directory.path / "node.pem", self._directory.path / "ca.pem")

@@ -15,7 +15,7 @@ class _Unavailable(Exception):
     """The value cannot be delivered. The message becomes the task's error."""
 
 
-def give_value(store: Store, directory: Path, node_id: str, wanted: ValueWanted) -> ValueGiven | None:
+def provide_value(store: Store, directory: Path, node_id: str, wanted: ValueWanted) -> ValueGiven | None:
     """Return the requested secret or config, decrypted with the key in this manager's `directory`.
 
     Return None rather than a refusal if the node is not entitled to it: a deposed leader may not know the task yet, and

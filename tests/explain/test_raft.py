@@ -14,7 +14,7 @@ from swarmtui.explain.events import explain_event
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts, Standing
 from swarmtui.explain.nodes import explain_node
-from swarmtui.node.reporting.refusals import data_of
+from swarmtui.node.reporting.refusals import event_data
 from swarmtui.objects.events import EVENT_KINDS, Event
 from swarmtui.raft.commit_history import COMMITS_KEPT, CommitHistory
 from swarmtui.raft.effects import Narrate, Role, RoleChanged
@@ -27,11 +27,11 @@ SEQ = itertools.count(1)
 
 def narrated(node: str, what: str, why: Why | None = None, term: int = 7, **operands: object) -> Event:
     effect, seq = Narrate("election" if "vote" in what else "raft", what, term, 0, operands, why), next(SEQ)
-    return Event(seq / 100, node, seq, effect.topic, str(effect), term, data=data_of(effect))
+    return Event(seq / 100, node, seq, effect.topic, str(effect), term, data=event_data(effect))
 
 
 def became(node: str, role: Role, why: Why = TIMER, term: int = 7, **more: object) -> Event:
-    seq, data = next(SEQ), {**data_of(RoleChanged(role, term, "", why)), **more}
+    seq, data = next(SEQ), {**event_data(RoleChanged(role, term, "", why)), **more}
     return Event(seq / 100, node, seq, "election", f"{node} {role}: {why}", term, data=data)
 
 

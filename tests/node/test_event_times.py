@@ -18,4 +18,4 @@ async def test_an_age_in_an_event_is_in_real_time(monkeypatch, autojump_clock):
     await trio.sleep(10)
     why = Why("living-leader/itself", voter="n1", age_ms=400)
     assert str(refusals.in_real_time(why)).endswith("8000 ms ago")
-    assert describe_reason(Event(0.0, "n1", 1, "election", "", data=refusals.figures(why))).endswith("8.0 s ago")
+    assert describe_reason(Event(0.0, "n1", 1, "election", "", data=refusals.reason_data(why))).endswith("8.0 s ago")

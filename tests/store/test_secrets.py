@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.node.secret_delivery import give_value
+from swarmtui.node.secret_delivery import provide_value
 from swarmtui.objects.dispatch import ValueGiven, ValueWanted
 from swarmtui.objects.operations import Advance, Create, Remove, Transaction, Update, Verdict
 from swarmtui.objects.records import Secret, Service, Task, TaskStatus, UpdateStatus
@@ -47,7 +47,7 @@ def test_a_duplicate_generation_or_an_unencrypted_secret_is_refused(log) -> None
 
 def test_a_node_is_given_what_its_live_task_names_and_nothing_else(log, tmp_path) -> None:
     def answer(node: str = "n1", task: str = "t1", id: str = "x1") -> ValueGiven | None:
-        return give_value(log.store, tmp_path, node, ValueWanted("session", task, id))
+        return provide_value(log.store, tmp_path, node, ValueWanted("session", task, id))
 
     key = SecretsKey()
     log.do(*(Create(Secret(id=id, name=id, data=key.encrypt(id, b"value"))) for id in ("x1", "x2")))

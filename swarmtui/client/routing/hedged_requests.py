@@ -23,15 +23,15 @@ SILENT_S = 0.3  # for a status request; a manager that misses this is treated as
 T = TypeVar("T")
 
 
-async def until_silent(cluster: Connections, node: str) -> None:
+async def wait_until_silent(cluster: Connections, node: str) -> None:
     """Wait until the node has sent nothing for a moment and then also fails to answer a status request."""
     while True:
-        await _until_quiet(cluster, node)
+        await _wait_until_quiet(cluster, node)
         if await cluster.report(node, SILENT_S) is None:
             return
 
 
-async def _until_quiet(cluster: Connections, node: str) -> None:
+async def _wait_until_quiet(cluster: Connections, node: str) -> None:
     """Wait until the node has sent nothing for QUIET_S. Queued data is read first, in case this process stalled."""
     quiet_at = trio.current_time() + QUIET_S
     while trio.current_time() < quiet_at:
@@ -106,13 +106,13 @@ class HedgedRequest(Generic[T]):
 
     async def _hedge_when_quiet(self, name: str, nursery: trio.Nursery) -> None:
         if name not in self.cluster.suspects:
-            await _until_quiet(self.cluster, name)
+            await _wait_until_quiet(self.cluster, name)
             self._late = name
         self._ask_all_others(nursery)
 
     async def _watch_for_silence(self, name: str) -> None:
         """Mark the manager as silent if it stops responding before it has answered."""
-        await until_silent(self.cluster, name)
+        await wait_until_silent(self.cluster, name)
         if name not in self._answers:
             self._silent.add(name)
             self._finish_if_done()

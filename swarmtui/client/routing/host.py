@@ -17,9 +17,9 @@ from swarmtui.client.targets import (
     NoSuchTarget,
     ServiceTarget,
     TaskTarget,
-    named_by,
+    ends_named_by,
     resolve,
-    resolve_healed,
+    resolve_heal_target,
     resolve_sides,
 )
 from swarmtui.datadir.host_info import HostInfo, running_host
@@ -204,8 +204,8 @@ class HostClient:
         if self._are_nodes(words):
             return await self._run_command(Heal(words))
         names = await self._names()
-        named = named_by(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
-        ends = [resolve_healed(word, names, named) for word in words]
+        named = ends_named_by(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
+        ends = [resolve_heal_target(word, names, named) for word in words]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
         return await self._run_command(Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services))
 

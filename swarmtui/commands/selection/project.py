@@ -21,7 +21,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.client import discovery
-from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, no_cluster_yet
+from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, no_cluster_yet_message
 from swarmtui.client.errors import NoCluster
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
@@ -256,7 +256,7 @@ class _Selector:
             return None  # skip the slow check for includes, which could not change the result
         if (project := self._surroundings.nested_project(directory) if is_above else found) is None:
             return None
-        refusal = no_cluster_yet(project.paths[0], directory)
+        refusal = no_cluster_yet_message(project.paths[0], directory)
         return self._require_cluster(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))
 
     def _require_cluster(self, project: FoundFiles, missing: NoCluster) -> Path:

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 import attrs
 
 from swarmtui.client.errors import ClientError
-from swarmtui.client.targets import means_node, named_by, resolve_healed, resolve_sides, word_for
+from swarmtui.client.targets import argument_for, ends_named_by, means_node, resolve_heal_target, resolve_sides
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -111,7 +111,7 @@ async def run_partition(context: Context, arguments: Arguments) -> None:
     words = arguments.texts("nodes")
     groups = resolve_groups(words, await _fetch_view_for(context, words))
     text = await context.cluster.host.partition(
-        [[word_for(end) for end in group] for group in groups], for_s=arguments.get(FOR)
+        [[argument_for(end) for end in group] for group in groups], for_s=arguments.get(FOR)
     )
     context.out.show(Line(text or " / ".join(" ".join(map(str, group)) for group in groups), "Text"))
     await _report_coverage(context, text)
@@ -137,8 +137,8 @@ async def _set_link(context: Context, arguments: Arguments, amounts: Mapping[str
     source, target = _resolve_link_ends(arguments, await _fetch_view_for(context, _link_arguments(arguments)))
     one_way = arguments.flag("one_way")
     text = await context.cluster.host.link(
-        word_for(source),
-        word_for(target),
+        argument_for(source),
+        argument_for(target),
         one_way=one_way,
         cut=cut,
         delay_ms=amounts.get("delay_ms", 0.0),
@@ -209,9 +209,9 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
     words = arguments.texts("nodes")
     names: list[str] = []
     if words:
-        named = named_by(fault.traffic for fault in (await context.cluster.host.report(REPORT_TIMEOUT_S)).faults)
+        named = ends_named_by(fault.traffic for fault in (await context.cluster.host.report(REPORT_TIMEOUT_S)).faults)
         view = await _fetch_view_for(context, [word for word in words if word not in named])
-        names = [word_for(resolve_healed(word, view, named)) for word in words]
+        names = [argument_for(resolve_heal_target(word, view, named)) for word in words]
     text = await context.cluster.host.heal(names) or "healed"
     healed, _, refused = text.partition("; ")
     if refused and (advice := await recovery_advice(context.cluster)):

@@ -9,7 +9,7 @@ from textual.binding import Binding, BindingType
 from textual.containers import Vertical
 from textual.widgets import Label
 
-from swarmtui.client.targets import word_for
+from swarmtui.client.targets import argument_for
 from swarmtui.console.keys.commands import Invocation, Target, side_sentence
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.picture import Picture
@@ -63,7 +63,7 @@ class Partition(Dialog[Invocation | None]):
         one = [name for name in self.names if name in self.left]
         if not one or len(one) == len(self.names):
             return None
-        return Invocation(("partition", *(word_for(self.ends[name]) for name in one)))
+        return Invocation(("partition", *(argument_for(self.ends[name]) for name in one)))
 
     def _update_labels(self) -> None:
         def part(names: list[str]) -> str:

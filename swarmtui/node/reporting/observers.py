@@ -106,10 +106,10 @@ class Observers:
     async def observe(self, call: Observe) -> AsyncIterator[Mark | Event]:
         """Yield events and marks until closed or, without `follow`, until the buffered events are sent."""
         wakeup, status_changed = Wakeup(), Wakeup()
-        ring_moved = self._ring_both(wakeup, status_changed)
+        notify_changed = self._notify_both(wakeup, status_changed)
         self._events.listen(wakeup.ring)
         if call.marks:
-            self._mark_listeners.add(ring_moved)
+            self._mark_listeners.add(notify_changed)
         seq = self._events.seq if call.after_seq == 0 else max(0, call.after_seq)
         mark: Mark | None = None
         mark_due = trio.current_time() if call.marks else float("inf")
@@ -137,10 +137,10 @@ class Observers:
                     mark_due = trio.current_time()
         finally:
             self._events.unlisten(wakeup.ring)
-            self._mark_listeners.discard(ring_moved)
+            self._mark_listeners.discard(notify_changed)
 
     @staticmethod
-    def _ring_both(first: Wakeup, second: Wakeup) -> Callable[[], None]:
+    def _notify_both(first: Wakeup, second: Wakeup) -> Callable[[], None]:
         def ring() -> None:
             first.ring()
             second.ring()

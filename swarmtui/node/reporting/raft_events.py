@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.log_lines import entry_text
-from swarmtui.node.reporting.refusals import ConsensusRefusals, data_of, in_real_time
+from swarmtui.node.reporting.refusals import ConsensusRefusals, event_data, in_real_time
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Node
 from swarmtui.raft.core import RaftCore
@@ -33,13 +33,13 @@ class RaftEvents:
             self._refusals.tell(what, effect.why, effect.term)
         elif effect.entries:  # format now, so that the event buffer does not keep the entries' data alive
             data = {
-                **data_of(effect),
+                **event_data(effect),
                 "entries": [[one.index, one.term, entry_text(one, self._store)] for one in effect.entries],
             }
             self._events.tell(effect.topic, str(effect), term=effect.term, index=effect.index, data=data)
         else:
             line = attrs.evolve(effect, why=in_real_time(effect.why)) if effect.why else effect
-            self._events.tell(effect.topic, line, term=effect.term, index=effect.index, data=data_of(effect))
+            self._events.tell(effect.topic, line, term=effect.term, index=effect.index, data=event_data(effect))
 
     def with_target_named(self, why: Why) -> Why:
         heir = why.operands.get("heir")

@@ -38,7 +38,7 @@ class Refusals:
         self._events.tell("refused", str(refusal), data={"rule": refusal.rule, "address": refusal.address})
 
 
-def figures(why: Why | None) -> dict[str, Any]:
+def reason_data(why: Why | None) -> dict[str, Any]:
     """Return a reason as event data: its rule and operands, and the slow-motion factor `pace` that scales its times."""
     if why is None:
         return {}
@@ -87,12 +87,12 @@ class ConsensusRefusals:
             return
         self._reported_at[name] = now
         suppressed = self._suppressed.pop(name, 0)
-        data = {"what": what, "untold": suppressed, **figures(why)}
+        data = {"what": what, "untold": suppressed, **reason_data(why)}
         self._events.tell("refused", _RefusalText(what, in_real_time(why), suppressed), term=term, data=data)
 
 
-def data_of(effect: Narrate | RoleChanged) -> Mapping[str, Any]:
+def event_data(effect: Narrate | RoleChanged) -> Mapping[str, Any]:
     """Return the event data for an effect of the Raft core."""
     if isinstance(effect, Narrate):
-        return {"what": effect.what, **effect.operands, **figures(effect.why)}
-    return {"role": str(effect.role), "leader": effect.leader, "cause": effect.cause, **figures(effect.why)}
+        return {"what": effect.what, **effect.operands, **reason_data(effect.why)}
+    return {"role": str(effect.role), "leader": effect.leader, "cause": effect.cause, **reason_data(effect.why)}
