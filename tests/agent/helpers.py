@@ -6,34 +6,21 @@ import json
 import secrets
 import subprocess
 import sys
-import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
+from functools import partial
 from pathlib import Path
 
 import psutil
 import trio
 
 from swarmtui.agent.launcher.client import LauncherLink, start_launcher
+from tests import waiting
 
 ROOT = Path(__file__).parents[2]
 WAIT_LIMIT_S = 15.0
-
-
-def wait_until(condition: Callable[[], object], what: str, limit_s: float = WAIT_LIMIT_S) -> None:
-    """Poll until the condition holds, or fail after `limit_s`."""
-    deadline = time.monotonic() + limit_s
-    while not condition():
-        assert time.monotonic() < deadline, f"after {limit_s} s still not: {what}"
-        time.sleep(0.01)
-
-
-async def until(condition: Callable[[], object], what: str, limit_s: float = WAIT_LIMIT_S) -> None:
-    with trio.move_on_after(limit_s):
-        while not condition():
-            await trio.sleep(0.005)
-        return
-    raise AssertionError(f"after {limit_s} s still not: {what}")
+wait_for = partial(waiting.wait_for, timeout_s=WAIT_LIMIT_S, interval_max_s=0.01)
+until = partial(waiting.until, timeout_s=WAIT_LIMIT_S)
 
 
 @asynccontextmanager
@@ -112,7 +99,7 @@ class NodeProcess:
         assert self.process.stdout is not None
         self.process.stdout.close()
         try:
-            wait_until(lambda: is_gone(self.launcher), "the launcher to end")
+            wait_for("the launcher to end", lambda: is_gone(self.launcher))
         finally:
             with suppress(psutil.NoSuchProcess):
                 self._launcher.kill()

@@ -19,8 +19,9 @@ from pathlib import Path
 import attrs
 import psutil
 
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 ROUND_TRIPS, CONNECTIONS = 5000, 500
 VALUE_BYTES, VALUES = 32 * 1024 * 1024, 8

@@ -16,9 +16,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
 from tests.container_engine import IMAGE, own_engine
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 CLIENTS = 4
 RETRY_S = 0.05

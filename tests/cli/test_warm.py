@@ -12,8 +12,8 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 
 import psutil
@@ -25,6 +25,7 @@ from swarmtui.commands.registry import REGISTRY
 from swarmtui.util import local_sockets
 from swarmtui.util.local_sockets import fingerprint
 from tests.cli.warm_process import NOT_RUN
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="commands are ordinary processes elsewhere")
 
@@ -33,11 +34,7 @@ PROGRAM = (sys.executable, "-m", "tests.cli.warm_process")
 LIMIT_S = 20
 
 
-def wait(until: Callable[[], object]) -> None:
-    deadline = time.monotonic() + LIMIT_S
-    while not until():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
+wait = partial(wait_for, "the processes", timeout_s=LIMIT_S, interval_max_s=0.01)
 
 
 def state_of(pid: int) -> str:

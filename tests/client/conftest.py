@@ -11,6 +11,7 @@ import os
 import time
 from collections import Counter
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 
 import attrs
@@ -63,21 +64,18 @@ from swarmtui.wire.responder import answer_calls
 from swarmtui.wire.rpc import CallRejected
 from swarmtui.wire.rules import NOT_A_MANAGER
 from swarmtui.wire.task_calls import OutputLine, OutputLines, TaskOutput
+from tests import waiting
 from tests.ports import free_port
 
 MANAGERS = ("n1", "n2", "n3", "n4", "n5")
 
 _issued: dict[tuple, bytes] = {}  # cached, because issuing certificates takes a third of a test's time
 
+until = partial(waiting.until, settle=True)
+
 
 def node_id(name: str) -> str:
     return name.ljust(25, "0")
-
-
-async def until(condition) -> None:
-    with trio.fail_after(10):
-        while not condition():
-            await trio.testing.wait_all_tasks_blocked(0.005)
 
 
 def be_host(directory: Path, address: str) -> None:

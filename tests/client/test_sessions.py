@@ -13,6 +13,7 @@ from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.records import KeyValue
 from swarmtui.store import sessions as stored
 from swarmtui.wire.node_calls import Fate, Outcome, Propose
+from tests.client.conftest import until
 
 
 @pytest.fixture
@@ -20,12 +21,6 @@ def hasty(monkeypatch):
     """Make the watchdog check for a new leader sooner."""
     monkeypatch.setattr(write_watchdog, "LATE_AFTER_S", 0.02)
     monkeypatch.setattr(write_watchdog, "POLL_INTERVAL_S", 0.02)
-
-
-async def until(condition) -> None:
-    with trio.fail_after(10):
-        while not condition():
-            await trio.testing.wait_all_tasks_blocked(0.005)
 
 
 def lead(world, name: str) -> None:

@@ -23,12 +23,12 @@ from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import GetStatus
 from tests.container_engine import OwnEngine
 from tests.forked import forks
+from tests.waiting import wait_for
 
 T = TypeVar("T")
 ROOT = Path(__file__).parents[2]
 RESTLESS = Path(__file__).with_name("restless")
-PATIENCE_S = 30.0  # the default timeout, generous for slow machines
-LOOK_S, LOOK_MAX_S = 0.02, 0.3  # the poll interval doubles, because a poll may contact every node
+PATIENCE_S = 30.0  # a timeout that is generous for slow machines
 GONE_S = 5.0  # for the last process to exit after `down` returns
 
 BARE = """
@@ -37,20 +37,6 @@ name = "{name}"
 managers = {managers}
 workers = {workers}
 """
-
-
-def wait_for(what: str, look: Callable[[], T], patience_s: float = PATIENCE_S) -> T:
-    """Poll until `look` returns something true, and return it. On a timeout, fail with the last value seen."""
-    deadline = time.monotonic() + patience_s
-    seen: Any = None
-    pause_s = LOOK_S
-    while time.monotonic() < deadline:
-        seen = look()
-        if seen:
-            return seen
-        time.sleep(pause_s)
-        pause_s = min(2 * pause_s, LOOK_MAX_S)
-    pytest.fail(f"{what} did not come about in {patience_s:g} s; last seen: {seen!r}")
 
 
 def is_alive(process: psutil.Process) -> bool:
@@ -273,7 +259,7 @@ def ended(real: RealCluster) -> None:
         real.run("down", expect=None)
     deadline = time.monotonic() + GONE_S
     while (left := real.everything()) and time.monotonic() < deadline:
-        time.sleep(LOOK_S)
+        time.sleep(0.02)
     real.kill_everything()
     assert not left, f"still running after down: {left}"
 

@@ -19,7 +19,8 @@ from swarmtui.wire.channels import Channel
 from swarmtui.wire.dial import dial
 from swarmtui.wire.node_calls import Fate, GetStatus, Propose, SetLinkFaults, StopNode
 from swarmtui.wire.rpc import Caller, CallRefused
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -11,8 +11,9 @@ from collections.abc import Iterable, Iterator
 import attrs
 import pytest
 
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

@@ -7,10 +7,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
 from tests.container_registry import own_registry
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import box, compose, page
 from tests.container_engine import OwnEngine, why_unavailable
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,

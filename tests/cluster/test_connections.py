@@ -18,7 +18,8 @@ from swarmtui.wire.certificates import load_credentials
 from swarmtui.wire.connection import Connection
 from swarmtui.wire.dial import TooManyConnections, dial
 from tests.certificates import identity_of_pem
-from tests.cluster.conftest import BARE, RealCluster, is_whole, wait_for
+from tests.cluster.conftest import BARE, RealCluster, is_whole
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -10,10 +10,11 @@ from collections.abc import Iterator
 import pytest
 
 from swarmtui.engine.blocked_peers import HELPER_IMAGE
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
 from tests.cluster.test_containers import box, compose, page
 from tests.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,

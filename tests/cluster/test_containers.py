@@ -9,9 +9,10 @@ from urllib.request import urlopen
 import psutil
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
 

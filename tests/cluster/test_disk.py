@@ -15,8 +15,9 @@ import swarmtui
 from swarmtui.client.errors import ClientError
 from swarmtui.host.provision.create import create_cluster
 from swarmtui.project.cluster_file import bare_cluster_file
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.cluster.hanging_disk import FILE
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -7,9 +7,10 @@ import stat
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import box, compose
 from tests.container_engine import OwnEngine, why_unavailable
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,

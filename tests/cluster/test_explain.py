@@ -9,8 +9,9 @@ import trio
 
 from swarmtui.explain.events import explain_event
 from swarmtui.explain.facts import Facts
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

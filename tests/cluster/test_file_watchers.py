@@ -7,7 +7,8 @@ from pathlib import Path
 import pytest
 
 from swarmtui.datadir.output_directory import find_output
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import compose
 from tests.container_engine import IMAGE, OwnEngine, why_unavailable
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,

@@ -10,10 +10,11 @@ import pytest
 
 from swarmtui.commands.images.build_context import BuildContext
 from swarmtui.project.compose.build import Build
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import box, compose, start_command
 from tests.commands.images.test_build import IGNORED, make_files
 from tests.container_engine import IMAGE, OwnEngine, why_unavailable
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,

@@ -4,7 +4,8 @@ import concurrent.futures
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -5,8 +5,9 @@ import signal
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, RunningTask, wait_for
+from tests.cluster.conftest import RealCluster, RunningTask
 from tests.tiers import slow
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

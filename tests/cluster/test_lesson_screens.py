@@ -10,8 +10,9 @@ from typing import TypeVar
 import pytest
 
 from swarmtui.commands.teaching.catalogue import packaged_lessons
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.console.real_terminal import RealTerminal, on_terminal
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

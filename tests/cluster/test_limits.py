@@ -5,7 +5,8 @@ import json
 import pytest
 
 from swarmtui.agent.launcher.cgroups import enforcement
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -9,7 +9,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

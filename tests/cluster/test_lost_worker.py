@@ -5,7 +5,8 @@ from __future__ import annotations
 import psutil
 import pytest
 
-from tests.cluster.conftest import FILE, RealCluster, wait_for
+from tests.cluster.conftest import FILE, RealCluster
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 
@@ -27,5 +28,5 @@ def test_a_worker_that_was_away_while_the_managers_were_replaced_comes_back(clus
         wait_for("n1 down", lambda: cluster.node("n1")["status"] == "down")
     assert cluster.node("n3")["status"] == "down"
     cluster.run("heal", "n3")
-    wait_for("n3 ready", lambda: cluster.node("n3")["status"] == "ready", patience_s=5.0)
+    wait_for("n3 ready", lambda: cluster.node("n3")["status"] == "ready", timeout_s=5.0)
     wait_for("the end of what was replaced", lambda: not any(psutil.pid_exists(task.pid) for task in lost))

@@ -20,8 +20,9 @@ from swarmtui.raft.configuration import decode_configuration
 from swarmtui.raft.entries import EntryKind
 from swarmtui.storage.log import RaftStorage
 from swarmtui.wire.node_calls import GetStatus, NodeReport
-from tests.cluster.conftest import FILE, RealCluster, ended, is_whole, wait_for
+from tests.cluster.conftest import FILE, RealCluster, ended, is_whole
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -9,10 +9,11 @@ from collections.abc import Iterator
 import attrs
 import pytest
 
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
 from tests.cluster.test_containers import box, compose
 from tests.container_engine import own_engine, why_unavailable
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,

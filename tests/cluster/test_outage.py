@@ -7,8 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.conftest import is_whole, wait_for
+from tests.cluster.conftest import is_whole
 from tests.dropped_packets import isolated_cluster, why_unavailable
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,

@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from swarmtui.client.locks import LockLost
-from tests.cluster.conftest import wait_for
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.soak]
 

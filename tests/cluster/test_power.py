@@ -7,7 +7,8 @@ import signal
 import psutil
 import pytest
 
-from tests.cluster.conftest import FILE, RealCluster, is_whole, wait_for
+from tests.cluster.conftest import FILE, RealCluster, is_whole
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

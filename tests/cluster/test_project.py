@@ -6,8 +6,9 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.ports import free_port, free_ports
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

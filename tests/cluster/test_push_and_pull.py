@@ -6,10 +6,10 @@ import subprocess
 
 import pytest
 
-from tests.cluster.conftest import wait_for
 from tests.cluster.test_containers import box, compose
 from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 MISSING = why_unavailable() or ("" if shutil.which("docker-registry") else "docker-registry is not installed")
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.skipif(bool(MISSING), reason=MISSING)]

@@ -20,7 +20,8 @@ import swarmtui
 from swarmtui.client import ClientError, Conflict, LockHeld, LockLost, NoCluster, blocking
 from swarmtui.client.proxy import PARTS
 from swarmtui.objects.operations import Remove, Transaction
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 ROOT = Path(__file__).parents[2]

@@ -13,7 +13,8 @@ import swarmtui
 from swarmtui.client import lookups
 from swarmtui.client.errors import NoLeader, NoQuorum
 from swarmtui.wire.rpc import Caller
-from tests.cluster.conftest import PATIENCE_S, RealCluster, wait_for
+from tests.cluster.conftest import PATIENCE_S, RealCluster
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

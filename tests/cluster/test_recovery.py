@@ -9,7 +9,8 @@ import pytest
 from swarmtui.client.errors import Conflict
 from swarmtui.storage.backup import check_backup
 from swarmtui.storage.recovery import INDEXES_SKIPPED
-from tests.cluster.conftest import FILE, RealCluster, ended, wait_for
+from tests.cluster.conftest import FILE, RealCluster, ended
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.conftest import FILE, RealCluster, wait_for
+from tests.cluster.conftest import FILE, RealCluster
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -8,8 +8,9 @@ import psutil
 import pytest
 
 from swarmtui.datadir.host_info import running_host
-from tests.cluster.conftest import RealCluster, is_alive, wait_for
+from tests.cluster.conftest import RealCluster, is_alive
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

@@ -20,9 +20,10 @@ import pytest
 import swarmtui
 from swarmtui.client import Refused
 from swarmtui.datadir.output_directory import find_output
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
 from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.promises.released import FORMAT_1
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

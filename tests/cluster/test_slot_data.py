@@ -10,9 +10,10 @@ from pathlib import Path
 import psutil
 import pytest
 
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
 from tests.cluster.test_containers import box, compose
 from tests.container_engine import OwnEngine
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

@@ -7,7 +7,8 @@ import subprocess
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -6,10 +6,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.docker_swarm.real_swarm import RealSwarm
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 needs_engine = pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())

@@ -22,9 +22,10 @@ import swarmtui
 from swarmtui.client import NotHealthy, Refused, StartFailed
 from swarmtui.client.temporary import OWNER_MODULE
 from swarmtui.objects.states import TaskState
-from tests.cluster.conftest import RealCluster, ended, is_alive, wait_for
+from tests.cluster.conftest import RealCluster, ended, is_alive
 from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 slow = pytest.mark.slow

@@ -5,9 +5,10 @@ from __future__ import annotations
 import pytest
 
 from tests.bench.bench_start_first import FILE, SERVER, is_answered, load, serving, update_and_drain
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.container_engine import why_unavailable
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 needs_engine = pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())

@@ -7,8 +7,9 @@ import urllib.request
 import psutil
 import pytest
 
-from tests.cluster.conftest import RealCluster, is_alive, wait_for
+from tests.cluster.conftest import RealCluster, is_alive
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -7,11 +7,12 @@ import subprocess
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import box, compose
 from tests.cluster.test_volumes import volumes
 from tests.compose.runner import why_no_compose
 from tests.container_engine import IMAGE, OwnEngine
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,

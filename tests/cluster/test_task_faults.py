@@ -11,8 +11,9 @@ import pytest
 
 from swarmtui.client.errors import Refused
 from swarmtui.wire.host_calls import FaultReport
-from tests.cluster.conftest import PATIENCE_S, RealCluster, ended, wait_for
+from tests.cluster.conftest import PATIENCE_S, RealCluster, ended
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

@@ -11,7 +11,8 @@ import trio
 import swarmtui
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import Consistency, ListRecords, Records
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

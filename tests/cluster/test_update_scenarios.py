@@ -14,7 +14,8 @@ from swarmtui.client.requests.writes import error_of
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
 from swarmtui.objects.updates import respecified
 from swarmtui.wire.node_calls import Fate, Propose
-from tests.cluster.conftest import BARE, RealCluster, ended, is_whole, wait_for
+from tests.cluster.conftest import BARE, RealCluster, ended, is_whole
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.soak, pytest.mark.timeout(180)]
 

@@ -11,9 +11,10 @@ import pytest
 import trio
 
 from swarmtui.commands.machine import held_volumes
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import box, compose
 from tests.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,

@@ -15,9 +15,10 @@ from pathlib import Path
 import psutil
 import pytest
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.host.helpers import alive
 from tests.tiers import slow
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,

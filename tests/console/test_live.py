@@ -28,7 +28,8 @@ from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.start import open_console
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

@@ -16,8 +16,9 @@ import os
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -25,6 +26,7 @@ import httpcore
 import pytest
 
 from tests.container_engine import IMAGE, START_TIMEOUT_S, STOP_TIMEOUT_S, busybox_archive, why_unavailable
+from tests.waiting import wait_for
 
 SUBNET = "10.77.0"
 BRIDGE_ADDRESS = f"{SUBNET}.254"
@@ -53,11 +55,7 @@ exec unshare --pid --fork --kill-child --mount-proc sh -c '"$@" & head -n 1; exi
 """
 
 
-def wait_until(what: str, condition: Callable[[], object], limit_s: float = START_TIMEOUT_S) -> None:
-    deadline = time.monotonic() + limit_s
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out waiting for {what}"
-        time.sleep(0.1)
+wait_until = partial(wait_for, timeout_s=START_TIMEOUT_S, interval_max_s=0.1)
 
 
 class SwarmNode:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
@@ -43,16 +43,6 @@ def fresh_host_command(directory: Path) -> Sequence[str]:
 
 def small_file(managers: int = 3, workers: int = 1) -> ClusterFile:
     return bare_cluster_file("test", managers, workers)
-
-
-async def until(condition: Callable[[], object], what: str, limit_s: float = LIMIT_S) -> None:
-    """Wait until the condition holds, or fail the test after `limit_s`."""
-    with trio.move_on_after(limit_s):
-        while True:
-            if condition():
-                return
-            await trio.sleep(0.01)
-    raise AssertionError(f"not within {limit_s:g} s: {what}")
 
 
 def alive(pid: int) -> bool:

@@ -14,7 +14,8 @@ from swarmtui.objects.events import Event
 from swarmtui.wire.host_calls import CutLinks, GetHost, Heal, PowerNode, SetLink, Undo
 from swarmtui.wire.node_calls import GetStatus, Observe
 from swarmtui.wire.rpc import CallRefused
-from tests.host.helpers import LIMIT_S, Machine, alive, stopped, until
+from tests.host.helpers import LIMIT_S, Machine, alive, stopped
+from tests.waiting import until
 
 pytestmark = pytest.mark.cluster
 

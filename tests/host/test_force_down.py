@@ -13,7 +13,8 @@ from swarmtui.commands.machine.force_down import clean_up_after_host, signal_shu
 from swarmtui.commands.machine.start_host import HostFailed, wait_gone
 from swarmtui.datadir.host_info import is_held, running_host
 from swarmtui.wire.host_calls import PowerNode, ShutDown
-from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, marked, until
+from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, marked
+from tests.waiting import until
 
 pytestmark = pytest.mark.cluster
 

@@ -24,9 +24,9 @@ from swarmtui.objects.specs import ContainerSpec, EndpointSpec, PortConfig, Repl
 from swarmtui.objects.states import NodeRole, TaskState
 from swarmtui.wire.host_calls import PublishedPort
 from swarmtui.wire.node_calls import RecordsChanged
-from tests.host.helpers import until
 from tests.host.test_port_targets import COMPOSE
 from tests.ports import needs_ipv6
+from tests.waiting import until
 
 Serve = Callable[[trio.SocketStream], Awaitable[None]]
 CLUSTER_ID = "ports"

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
+from tests.waiting import wait_for
 
 FILE = """
 [cluster]

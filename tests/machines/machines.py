@@ -20,9 +20,10 @@ from pathlib import Path
 import attrs
 import psutil
 
-from tests.cluster.conftest import RealCluster, wait_for
+from tests.cluster.conftest import RealCluster
 from tests.machines import day
 from tests.machines.controls import Controls, Skipped
+from tests.waiting import wait_for
 
 ROOT = Path(__file__).parents[2]
 SHIMS = Path(__file__).with_name("shims")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 import pytest
@@ -19,6 +20,7 @@ from swarmtui.objects.records import Cluster, Node, NodeDescription, Service, Ta
 from swarmtui.objects.states import NodeRole, NodeState, TaskState
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
+from tests import waiting
 from tests.manager.minicluster import make_spec
 
 MANIFEST = Manifest(
@@ -100,10 +102,7 @@ class FakePort:
         return [message for _, message in self.sent if isinstance(message, kind)]
 
 
-async def until(condition: Any) -> None:
-    with trio.fail_after(30):
-        while not condition():
-            await trio.sleep(0.005)
+until = partial(waiting.until, timeout_s=30)
 
 
 async def test_the_manager_creates_the_cluster_runs_a_task_and_detects_a_dead_node(

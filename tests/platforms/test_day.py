@@ -13,9 +13,10 @@ import pytest
 
 from swarmtui.commands.machine.port_holders import cluster_at_port
 from swarmtui.platforms import IS_MACOS
-from tests.cluster.conftest import RealCluster, ended, is_alive, is_whole, wait_for
+from tests.cluster.conftest import RealCluster, ended, is_alive, is_whole
 from tests.console.real_terminal import on_terminal
 from tests.platforms.as_macos import ROOT, can_isolate, run_pytest
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.timeout(600)]
 

@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
 from tests.promises.released import FORMAT_1, expected
 from tests.promises.surface import json_fields, released
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 

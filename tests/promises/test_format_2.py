@@ -8,8 +8,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
 from tests.promises.released import FORMAT_2, expected
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 

@@ -26,7 +26,7 @@ from swarmtui.agent.launcher.frames import FRAME_BYTES_MAX, FrameReader, pack
 from swarmtui.agent.launcher.trees import kill, send
 from swarmtui.agent.task.sweep import find_marked, kill_marked, kill_marked_blocking
 from swarmtui.platforms.processes import read_process
-from tests.agent.helpers import ROOT, Sleepers, is_gone, running_launcher, until, wait_until
+from tests.agent.helpers import ROOT, Sleepers, is_gone, running_launcher, until, wait_for
 from tests.tiers import linux_only
 
 pytestmark = pytest.mark.cluster
@@ -175,7 +175,7 @@ async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path
             await child.ended()
             assert len(other.pids()) == DETACHED_COUNT
             assert len(sleepers.pids()) <= 1  # The orphan without an environment may be attributed to either task.
-        wait_until(lambda: not sleepers.pids() + other.pids(), "the launcher's end to take all of them")
+        wait_for("the launcher's end to take all of them", lambda: not sleepers.pids() + other.pids())
     finally:
         other.kill()
 
@@ -326,38 +326,38 @@ async def test_a_launcher_ignores_sigterm_sigint_and_sighup(tmp_path: Path, numb
 
 def test_killing_a_node_kills_all_its_processes(sleepers: Sleepers, start_node) -> None:
     node = start_node("c", detached_sleepers(sleepers) + "wait", detached_sleepers(sleepers) + "wait")
-    wait_until(lambda: len(sleepers.pids()) == 2 * DETACHED_COUNT, "all of them to run")
+    wait_for("all of them to run", lambda: len(sleepers.pids()) == 2 * DETACHED_COUNT)
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: not sleepers.pids(), "all of them to be gone")
+    wait_for("all of them to be gone", lambda: not sleepers.pids())
 
 
 def test_killing_a_node_kills_processes_that_are_stopped_or_ignore_signals(sleepers: Sleepers, start_node) -> None:
     node = start_node("c", f"trap '' TERM HUP INT; {detached_sleepers(sleepers)} wait")
-    wait_until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
+    wait_for("all of them to run", lambda: len(sleepers.pids()) == DETACHED_COUNT)
     for pid in sleepers.pids():
         os.kill(pid, signal.SIGSTOP)
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: not sleepers.pids(), "all of them to be gone")
+    wait_for("all of them to be gone", lambda: not sleepers.pids())
 
 
 @linux_only("a subreaper")
 def test_killing_a_node_kills_processes_that_keep_changing_sessions(tmp_path: Path, start_node) -> None:
     hoppers = Hoppers(tmp_path)
     node = start_node("c", f"env -i {shlex.join(hoppers.argv(0, setsid=True))} & sleep 600")
-    wait_until(lambda: hoppers.count() > 10, "it to hop")
+    wait_for("it to hop", lambda: hoppers.count() > 10)
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: is_gone(node.launcher), "the launcher to find nothing any more")
+    wait_for("the launcher to find nothing any more", lambda: is_gone(node.launcher))
     assert hoppers.are_gone()
 
 
 @linux_only("a subreaper")
 def test_killing_a_paused_node_with_a_paused_launcher_kills_all_its_processes(sleepers: Sleepers, start_node) -> None:
     node = start_node("c", detached_sleepers(sleepers) + "wait")
-    wait_until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
+    wait_for("all of them to run", lambda: len(sleepers.pids()) == DETACHED_COUNT)
     for pid in (node.pid, node.launcher, *sleepers.pids()):
         os.kill(pid, signal.SIGSTOP)
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: not sleepers.pids(), "all of them to be gone")
+    wait_for("all of them to be gone", lambda: not sleepers.pids())
 
 
 @linux_only("the setsid command")
@@ -365,11 +365,11 @@ def test_when_launcher_and_node_are_killed_at_once_the_sweep_finds_the_rest(slee
     cluster = "cluster" + secrets.token_hex(4)
     sleeper = sleepers.sleeper()
     node = start_node(cluster, f"setsid {sleeper} & (setsid {sleeper} &) ; exec {sleeper}")
-    wait_until(lambda: len(sleepers.pids()) == 3, "all of them to run")
+    wait_for("all of them to run", lambda: len(sleepers.pids()) == 3)
     os.kill(node.pid, signal.SIGSTOP)  # Keep the node from cleaning up in between.
     os.kill(node.launcher, signal.SIGKILL)
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: len(sleepers.pids()) == 2, "the kernel to kill the first process")
+    wait_for("the kernel to kill the first process", lambda: len(sleepers.pids()) == 2)
     assert find_marked(cluster, "another node") == []
     assert find_marked("another cluster") == []
     assert sorted(process.pid for process in find_marked(cluster, "node")) == sorted(sleepers.pids())
@@ -401,13 +401,13 @@ def test_the_sweep_finds_processes_that_overwrote_their_environment(sleepers: Sl
     cluster = "cluster" + secrets.token_hex(4)
     wiped = f"{sys.executable} -S -E -c {shlex.quote(WIPED)} {sleepers.token}"
     node = start_node(cluster, f"{wiped}; setsid {wiped}; exec sleep 600")
-    wait_until(lambda: [environment_of(pid) for pid in sleepers.pids()] == [b"", b""], "both to run and have none left")
+    wait_for("both to run and have none left", lambda: [environment_of(pid) for pid in sleepers.pids()] == [b"", b""])
     os.kill(node.pid, signal.SIGSTOP)
     os.kill(node.launcher, signal.SIGKILL)
     os.kill(node.pid, signal.SIGKILL)
     assert find_marked(cluster, "another node") == []
     assert find_marked("another cluster") == []
-    wait_until(lambda: len(find_marked(cluster, "node")) == 2, "the first process to be gone")
+    wait_for("the first process to be gone", lambda: len(find_marked(cluster, "node")) == 2)
     assert len(kill_marked_blocking(cluster)) == 2
     assert sleepers.pids() == []
 

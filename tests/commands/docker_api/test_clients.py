@@ -31,9 +31,10 @@ from swarmtui.objects.specs import (
     UpdateConfig,
 )
 from swarmtui.objects.states import MountType, PublishMode, Runtime
-from tests.cluster.conftest import PATIENCE_S, is_whole, wait_for
+from tests.cluster.conftest import PATIENCE_S, is_whole
 from tests.commands.docker_api.conftest import served_cluster, started
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.slow,

@@ -12,10 +12,11 @@ import docker
 import pytest
 from docker.types import RestartPolicy, UpdateConfig
 
-from tests.cluster.conftest import BARE, wait_for
+from tests.cluster.conftest import BARE
 from tests.commands.docker_api.conftest import served_cluster
 from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.docker_swarm.real_swarm import real_swarm
+from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.slow,

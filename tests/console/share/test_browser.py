@@ -7,10 +7,11 @@ import shutil
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, ended, wait_for
+from tests.cluster.conftest import RealCluster, ended
 from tests.console.real_terminal import RealTerminal, on_terminal
 from tests.console.share.viewer import changes_until, request
 from tests.console.test_election_diagram import RECORDING
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.cluster]
 

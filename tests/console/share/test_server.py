@@ -14,8 +14,9 @@ from swarmtui.commands.options.share import ShareAddress, parse_share_address
 from swarmtui.console.share import server
 from swarmtui.console.share.frames import frame_of
 from swarmtui.console.share.session import sharing
-from tests.cluster.conftest import PATIENCE_S, wait_for
+from tests.cluster.conftest import PATIENCE_S
 from tests.console.share.viewer import changes_until, request
+from tests.waiting import wait_for
 
 
 @pytest.fixture

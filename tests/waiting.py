@@ -1,0 +1,38 @@
+"""Polls a condition until it holds, and fails the test after a timeout."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import TypeVar
+
+import pytest
+import trio
+import trio.testing
+
+T = TypeVar("T")
+FIRST_INTERVAL_S, INTERVAL_MAX_S = 0.02, 0.3  # the interval doubles, because a poll may contact every node
+TRIO_INTERVAL_S = 0.005
+
+
+def wait_for(what: str, poll: Callable[[], T], timeout_s: float = 30.0, interval_max_s: float = INTERVAL_MAX_S) -> T:
+    """Block until `poll` returns something true, and return it."""
+    deadline, interval_s = time.monotonic() + timeout_s, FIRST_INTERVAL_S
+    while not (seen := poll()):
+        if time.monotonic() >= deadline:
+            pytest.fail(f"timed out after {timeout_s:g} s waiting for {what}; last seen: {seen!r}")
+        time.sleep(min(interval_s, interval_max_s))
+        interval_s = min(2 * interval_s, interval_max_s)
+    return seen
+
+
+async def until(
+    poll: Callable[[], T], what: str = "the condition", timeout_s: float = 10.0, *, settle: bool = False
+) -> T:
+    """Wait in trio until `poll` returns something true, and return it. `settle` polls only when all tasks are idle."""
+    pause = trio.testing.wait_all_tasks_blocked if settle else trio.sleep
+    with trio.move_on_after(timeout_s):
+        while not (seen := poll()):
+            await pause(TRIO_INTERVAL_S)
+        return seen
+    raise AssertionError(f"timed out after {timeout_s:g} s: {what}")
