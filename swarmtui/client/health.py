@@ -21,7 +21,7 @@ from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import TaskState
@@ -50,7 +50,7 @@ def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
     if service.is_job:
         run = run_progress(service, own)
         return "" if run.is_complete else f"{service.name}: {run}" + (f": {run.error}" if run.error else "")
-    current = [task for task in own if is_clean(task, service, snapshot.nodes.get(task.node_id))]
+    current = [task for task in own if matches_spec(task, service, snapshot.nodes.get(task.node_id))]
     completed = completed_count(current)
     healthy = completed + sum(_is_healthy(task, snapshot) for task in current)
     wanted = replicas_of(service.mode)

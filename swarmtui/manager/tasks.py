@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from swarmtui.manager.allocator import pending_status
 from swarmtui.objects.compose_containers import keeps_container
 from swarmtui.objects.jobs import job_status_of
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
 from swarmtui.objects.secret_references import without_values
@@ -97,8 +97,8 @@ def new_task(
     last_port = failures = restarts = 0
     for task in sorted(history, key=creation_order):
         last_port = task.status.port or task.port_hint or last_port
-        failures = consecutive_failures(task) if ended_by_itself(task) and is_clean(task, service) else 0
-        restarts = task.restarts + ended_by_itself(task) if is_clean(task, service) else 0
+        failures = consecutive_failures(task) if ended_by_itself(task) and matches_spec(task, service) else 0
+        restarts = task.restarts + ended_by_itself(task) if matches_spec(task, service) else 0
     return Task(
         id=id,
         service_id=service.id,

@@ -15,7 +15,7 @@ import attrs
 
 from swarmtui.objects.counting import without_removed_slots
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import is_clean, is_revived
+from swarmtui.objects.matching import is_revived, matches_spec
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NOT_STARTED, Service, Task, TaskStatus
 from swarmtui.objects.states import RestartCondition, TaskState
 
@@ -106,7 +106,7 @@ def list_exits(service: Service, tasks: Iterable[Task]) -> list[TaskExit]:
         looping = {task.name for task in run.active if task.restarts >= EXITS_MIN}
         tasks = [task for task in tasks if task.name in looping]
     tasks = without_removed_slots(service, (task for task in tasks if task.service_id == service.id))
-    own = (task for task in tasks if is_clean(task, service))
+    own = (task for task in tasks if matches_spec(task, service))
     own = (task for task in own if not is_revived(task, service) and not _predates_update(task, service))
     return [end for end in map(unrequested_exit, own) if end is not None]
 

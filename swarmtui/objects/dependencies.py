@@ -17,7 +17,7 @@ import attrs
 
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import is_clean, is_revived
+from swarmtui.objects.matching import is_revived, matches_spec
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
 from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
@@ -46,7 +46,7 @@ def seconds_until_met(dependency: Dependency, known: RecordLookup) -> float:
     service = known.service(dependency.service)
     if service is None or service.wants_none or service.schedule:
         return 0.0
-    own = [task for task in known.tasks(service.id) if is_clean(task, service, known.node(task.node_id))]
+    own = [task for task in known.tasks(service.id) if matches_spec(task, service, known.node(task.node_id))]
     own = [task for task in own if not is_revived(task, service)]
     if not dependency.required and any(_failed(task) for task in own):
         return 0.0

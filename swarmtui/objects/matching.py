@@ -13,7 +13,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import resumed
 
 
-def is_clean(task: Task, service: Service, node: Node | None = None) -> bool:
+def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool:
     """Whether the task matches the service's current spec or, for a job, belongs to its current run.
 
     If only the placement constraints changed, the task still matches if `node` is given and satisfies the new ones.
@@ -38,7 +38,7 @@ def with_slots_revived(service: Service, own: Sequence[Task]) -> Service:
 
     A paused update is resumed if no task of the old version is still running.
     """
-    if all(is_clean(task, service) for task in own if task.desired_state <= TaskState.RUNNING):
+    if all(matches_spec(task, service) for task in own if task.desired_state <= TaskState.RUNNING):
         service = resumed(service)
     return attrs.evolve(service, revived=max([service.revived, *(task.version for task in own)]))
 

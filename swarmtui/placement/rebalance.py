@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.objects.constraints import node_attribute
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Move, Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import TaskState
@@ -46,7 +46,7 @@ def plan_moves(
             runs
             and node_usage is not None
             and is_available(node_usage.node)
-            and is_clean(task, service, node_usage.node)
+            and matches_spec(task, service, node_usage.node)
         ):
             movable.setdefault(task.node_id, []).append(task)
     balance = _Balance(sample_of(service), usage, now)

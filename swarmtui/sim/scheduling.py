@@ -19,7 +19,7 @@ from swarmtui.manager.nodes import is_down
 from swarmtui.manager.reconciler import cluster_of
 from swarmtui.manager.tasks import SlotKey, slot_key
 from swarmtui.objects.dispatch import DispatchMessage
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Cluster, Node, Service, Task, UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, TaskState
@@ -198,7 +198,7 @@ def _outdated_tasks(store: Store, service: Service, since: int) -> list[str]:
     return [
         task.id
         for task in store.tasks(service_id=service.id)
-        if task.desired_state <= TaskState.RUNNING and not is_clean(task, service, store.get(Node, task.node_id))
+        if task.desired_state <= TaskState.RUNNING and not matches_spec(task, service, store.get(Node, task.node_id))
         if task.slot or task.node_id not in paused
     ]
 

@@ -9,7 +9,7 @@ from swarmtui.docker_swarm.errors import Refused
 from swarmtui.docker_swarm.logs import open_logs
 from swarmtui.docker_swarm.poller import PollTiming
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from tests.docker_swarm.fake_engine import fake_engine, write_context
 from tests.docker_swarm.observing import observing
 from tests.docker_swarm.real_swarm import wait_until
@@ -48,7 +48,7 @@ async def responses(context):
         snapshot = await swarm.snapshot()
         services = {one.id: one for one in snapshot.services}
         assert all(task.service_spec_version == services[task.service_id].spec_version for task in snapshot.tasks)
-        assert all(is_clean(task, services[task.service_id]) for task in snapshot.tasks)
+        assert all(matches_spec(task, services[task.service_id]) for task in snapshot.tasks)
         tasks = {
             (one.service_name, one.slot, one.job_iteration, one.status.state, one.desired_state)
             for one in snapshot.tasks

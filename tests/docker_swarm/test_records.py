@@ -7,7 +7,7 @@ from swarmtui.docker_swarm.snapshot import SnapshotBuilder
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.counting import down_nodes, replica_counts
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Cluster
 from tests.docker_swarm.fake_state import FakeState
 
@@ -75,7 +75,7 @@ async def test_a_changed_value_makes_tasks_outdated():
     for value, is_current in (("A=1", True), ("A=2", False)):
         service["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] = [value]
         snapshot = await snapshot_of(state)
-        assert is_clean(snapshot.tasks[0], snapshot.services[0]) is is_current
+        assert matches_spec(snapshot.tasks[0], snapshot.services[0]) is is_current
 
 
 @pytest.mark.parametrize("placement", [{"MaxReplicas": 2}, {"Constraints": ["engine.labels.disk==ssd"]}])
@@ -83,7 +83,7 @@ async def test_a_task_that_docker_keeps_after_a_change_of_placement_is_current(p
     state = FakeState()
     state.add_service("web")["Spec"]["TaskTemplate"]["Placement"] = placement
     snapshot = await snapshot_of(state)
-    assert is_clean(snapshot.tasks[0], snapshot.services[0], snapshot.nodes[0])
+    assert matches_spec(snapshot.tasks[0], snapshot.services[0], snapshot.nodes[0])
 
 
 @pytest.mark.parametrize("mode", ["replicated-job", "global-job"])

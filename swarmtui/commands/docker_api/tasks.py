@@ -12,7 +12,7 @@ from swarmtui.commands.query.filters import Match, label_matches, task_filters
 from swarmtui.commands.query.inspect_json import to_engine
 from swarmtui.commands.query.views import Tables
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 
@@ -41,7 +41,7 @@ def _filters(tables: Tables) -> Mapping[str, Match[Task]]:
         return label_matches(service.spec.labels if service else task.spec.container_spec.labels, wanted)
 
     def is_up_to_date(task: Task, _: str) -> bool:
-        return task.service_id in services and is_clean(task, services[task.service_id], nodes.get(task.node_id))
+        return task.service_id in services and matches_spec(task, services[task.service_id], nodes.get(task.node_id))
 
     return {
         **task_filters({}, tables.node_names),

@@ -14,7 +14,7 @@ from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.counting import down_nodes, may_be_final, without_removed_slots
 from swarmtui.objects.crashing import failure_hint
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import is_clean, is_revived
+from swarmtui.objects.matching import is_revived, matches_spec
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
@@ -190,7 +190,7 @@ def _is_running(task: Task) -> bool:
 def _has_ended_for_good(task: Task, service: Service, node: Node | None) -> bool:
     """Whether the task has ended and will not be restarted, so that it keeps its slot until an update."""
     stays = task.status.state.is_terminal and task.desired_state is TaskState.SHUTDOWN
-    return stays and is_clean(task, service, node) and bool(task.slot or _takes_global_task(node, service))
+    return stays and matches_spec(task, service, node) and bool(task.slot or _takes_global_task(node, service))
 
 
 def _will_be_replaced(task: Task, service: Service) -> bool:
@@ -217,7 +217,7 @@ def _ended_slot_progress(name: str, task: Task) -> SlotProgress:
 
 
 def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Mapping[str, Node]) -> SlotProgress:
-    clean = [task for task in tasks if is_clean(task, service, nodes.get(task.node_id))]
+    clean = [task for task in tasks if matches_spec(task, service, nodes.get(task.node_id))]
     task = max(
         clean or tasks, key=lambda task: (task.desired_state, task.status.state <= TaskState.RUNNING, task.spec_version)
     )

@@ -28,7 +28,7 @@ from swarmtui.commands.waiting.stop_start import (
     start_lost_services,
     start_or_report_stopped,
 )
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.specs import with_forced_update
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile
@@ -136,7 +136,7 @@ async def _restart_changed_programs(context: Context, programs: Mapping[str, str
     by_service = tables.tasks_by_service()
     for service in tables.services:
         runs = any(
-            TaskState.STARTING <= task.status.state <= TaskState.RUNNING and is_clean(task, service)
+            TaskState.STARTING <= task.status.state <= TaskState.RUNNING and matches_spec(task, service)
             for task in by_service[service.id]
         )
         if service.name in programs and runs and not service.is_job:

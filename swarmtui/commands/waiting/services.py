@@ -24,7 +24,7 @@ from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, failure_hint, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.health import enabled_health_check, fails_health_check
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import ReplicatedMode
@@ -149,7 +149,7 @@ class _ServiceWait:
         self._ended_before = ended if self._ended_before is None else self._ended_before
         if self._outcome.is_open:
             return
-        wanted = (task for task in own if task.desired_state is TaskState.RUNNING and is_clean(task, service))
+        wanted = (task for task in own if task.desired_state is TaskState.RUNNING and matches_spec(task, service))
         if unhealthy := next(filter(fails_health_check, wanted), None):  # an unhealthy task that is not being replaced
             raise CommandFailed(f"{service.name} is {unhealthy.status.error}; see: swarmtui logs {service.name}")
         if not ended <= self._ended_before:

@@ -46,7 +46,7 @@ def drain_step(slots: Slots, slot: Slot) -> Step | None:
         return _begin_move(slots, slot, UpdateOrder.START_FIRST, node.name, Cause.DRAINED.value)
     if any(map(slots.is_lost, successors)):
         return slots.restart(attrs.evolve(slot, runnable=successors))
-    if outdated := [task for task in successors if not slots.is_clean(task)]:
+    if outdated := [task for task in successors if not slots.matches_spec(task)]:
         return Step(set_all_desired(outdated, TaskState.SHUTDOWN))
     return _hand_over(slots, old, successors[-1])
 
@@ -57,7 +57,7 @@ def _is_exhausted(slots: Slots, slot: Slot, drained_at: int) -> bool:
     return (
         last.spec_version > drained_at
         and ended_by_itself(last)
-        and slots.is_clean(last)
+        and slots.matches_spec(last)
         and not may_restart(last, Cause.ENDED, slot.tasks, slots.service, slots.cluster)
     )
 
@@ -143,7 +143,7 @@ def _why_abort(slots: Slots, slot: Slot) -> str:
     for task in slot.runnable:
         if slots.is_lost(task):
             return f"{task.name} exited: {why_ended(task)}" if ended_by_itself(task) else f"{task.name} lost its node"
-        if not slots.is_clean(task):
+        if not slots.matches_spec(task):
             return "the service was updated"
         if is_unhealthy(task) or (task.status.state is TaskState.PENDING and task.status.error):
             return f"{task.name}: {task.status.error}"

@@ -18,7 +18,7 @@ from swarmtui.manager.orchestrator.update_outcomes import deciding_task, monitor
 from swarmtui.manager.orchestrator.update_status import is_under_way
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, slot_key, slot_tasks
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import OPERATIONS_MAX, Remove
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import TaskState
@@ -107,7 +107,9 @@ class Reaper(Reconciler):
         since = service.update_status.since if service.update_status is not None else 0
         staying = [task for task in by_age if task.desired_state < TaskState.REMOVE]
         return deciding_task(
-            monitored_tasks(staying, since, lambda task: is_clean(task, service, self.store.get(Node, task.node_id)))
+            monitored_tasks(
+                staying, since, lambda task: matches_spec(task, service, self.store.get(Node, task.node_id))
+            )
         )
 
     def _history_limit(self, service: Service | None) -> int:

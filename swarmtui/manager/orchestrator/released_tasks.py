@@ -20,7 +20,7 @@ from swarmtui.manager.orchestrator.restart import Cause, delay_s, restart_cause
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, is_stopped, slot_key, slot_tasks
 from swarmtui.objects.dependencies import RecordLookup, seconds_until_met, unmet_dependencies
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
@@ -153,7 +153,7 @@ class Releaser(Reconciler):
         delay = 0.0
         service = self.store.get(Service, task.service_id)
         older = [other for other in others if creation_order(other) < creation_order(task)]
-        if service is not None and older and is_clean(older[-1], service):  # an outdated task causes no delay
+        if service is not None and older and matches_spec(older[-1], service):  # an outdated task causes no delay
             node = self.store.get(Node, older[-1].node_id) if older[-1].node_id else None
             cause = restart_cause(older[-1], node)
             if cause is not None:

@@ -28,7 +28,7 @@ from swarmtui.manager.reconciler import (
 )
 from swarmtui.manager.sizes import tasks_per_transaction
 from swarmtui.manager.tasks import has_ended, is_runnable, set_all_desired, set_desired, slot_key, slot_tasks
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Require, Update
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.specs import GlobalMode, ReplicatedMode
@@ -158,7 +158,7 @@ class Orchestrator(Reconciler):
             and any(
                 task.desired_state is TaskState.RUNNING
                 and not has_ended(task)
-                and is_clean(task, other, self.store.get(Node, task.node_id))
+                and matches_spec(task, other, self.store.get(Node, task.node_id))
                 for task in self.store.tasks(service_id=other.id)
             )
         ]

@@ -33,7 +33,7 @@ from swarmtui.manager.tasks import (
     has_ended,
     is_runnable,
 )
-from swarmtui.objects.matching import is_clean, is_revived
+from swarmtui.objects.matching import is_revived, matches_spec
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import RestartCondition, TaskState
@@ -103,7 +103,7 @@ def attempts_before(task: Task, slot_tasks: Iterable[Task], service: Service, cl
         and creation_order(other) < creation_order(task)
         and ended_by_itself(other)
         and since <= other.status.timestamp <= until
-        and is_clean(other, service)
+        and matches_spec(other, service)
         and not is_revived(other, service)
     )
 

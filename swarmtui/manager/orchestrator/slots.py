@@ -27,7 +27,7 @@ from swarmtui.manager.tasks import (
 )
 from swarmtui.objects.fixed_ports import has_one_task
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
@@ -179,10 +179,12 @@ class Slots:
         """Whether this is the slot's only clean runnable task. In a start-first update it is retried although the old
         task runs.
         """
-        return self.is_clean(task) and not any(self.is_clean(other) for other in slot.runnable if other.id != task.id)
+        return self.matches_spec(task) and not any(
+            self.matches_spec(other) for other in slot.runnable if other.id != task.id
+        )
 
-    def is_clean(self, task: Task) -> bool:
-        return is_clean(task, self.service, self.node(task.node_id))
+    def matches_spec(self, task: Task) -> bool:
+        return matches_spec(task, self.service, self.node(task.node_id))
 
     def _was_throttled(self, task: Task) -> bool:
         return task.id in self._ended_since
@@ -232,7 +234,7 @@ class Slots:
 
     def _is_replaced_by_update(self, task: Task) -> bool:
         was_interrupted = task.by_update and not task.status.passed_monitor and not ended_by_itself(task)
-        return not self.is_clean(task) or (was_interrupted and self._is_updating)
+        return not self.matches_spec(task) or (was_interrupted and self._is_updating)
 
     @cached_property
     def skips_monitoring(self) -> bool:
@@ -252,7 +254,7 @@ class Slots:
         return (
             has_open_update(self.service)
             or awaits_update(self.service)
-            or any(slot.occupied and not self.is_clean(slot.tasks[-1]) for slot in self._grouped)
+            or any(slot.occupied and not self.matches_spec(slot.tasks[-1]) for slot in self._grouped)
         )
 
     @cached_property

@@ -156,9 +156,9 @@ class _Rollout:
         busy = {slot for slot in self._busy if had_node(slots, slot)}
         if self._needs_caution:
             busy |= {slot for slot in self._wanted if is_failing(slots, slot)}
-        busy |= {slot for slot in self._restarting if any(map(slots.is_clean, slot.runnable))}
+        busy |= {slot for slot in self._restarting if any(map(slots.matches_spec, slot.runnable))}
         steps, deadline = self._start_replacements(len(busy))
-        is_first = not any(slots.is_clean(task) for slot in self._wanted for task in slot.tasks[-1:])
+        is_first = not any(slots.matches_spec(task) for slot in self._wanted for task in slot.tasks[-1:])
         return UpdatePlan(steps, deadline=deadline, begins=is_first)
 
     def plan_update(self, outcomes: Outcomes) -> UpdatePlan:
@@ -236,7 +236,7 @@ class _Rollout:
         if is_under_way(service):
             return [task for task in tasks if task.by_update and task.spec_version > since]
         if self._slots.skips_monitoring and not self.is_all_new:
-            return [task for task in tasks if self._slots.is_clean(task)]
+            return [task for task in tasks if self._slots.matches_spec(task)]
         return []
 
     def _proves_version(self, task: Task, finished_at: float) -> bool:
@@ -245,7 +245,7 @@ class _Rollout:
             enabled_health_check(task.spec.container_spec) is not None
             or finished_at + HEALTHY_AFTER_S <= slots.moment.now
         )
-        return is_healthy and is_up(task) and not slots.is_lost(task) and slots.is_clean(task)
+        return is_healthy and is_up(task) and not slots.is_lost(task) and slots.matches_spec(task)
 
     def _healthy_at(self, task: Task) -> float:
         """Return when a running task without a health check counts as healthy, or 0 for any other task."""
@@ -281,7 +281,7 @@ def _awaits_outcomes(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
 
 def _has_recovered(slots: Slots, slot: Slot) -> bool:
     """Whether the slot runs a healthy clean task that has passed its monitor period, if it has one."""
-    up = [task for task in slot.runnable if is_up(task) and slots.is_clean(task)]
+    up = [task for task in slot.runnable if is_up(task) and slots.matches_spec(task)]
     return any(task.status.passed_monitor or not task.monitor_s for task in up)
 
 
@@ -290,7 +290,7 @@ def _is_interrupted(slots: Slots, slot: Slot) -> bool:
     `parallelism`.
     """
     return is_under_way(slots.service) and any(
-        task.by_update and task.monitor_s and slots.is_clean(task) and outcome_of(task) is Outcome.PENDING
+        task.by_update and task.monitor_s and slots.matches_spec(task) and outcome_of(task) is Outcome.PENDING
         for task in slot.runnable
     )
 

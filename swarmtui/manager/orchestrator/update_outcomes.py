@@ -52,7 +52,7 @@ def outcome_of(task: Task) -> Outcome:
     return Outcome.FAILED if ended_by_itself(task) or fails_health_check(task) else Outcome.PENDING
 
 
-def monitored_tasks(by_age: Sequence[Task], since: int, is_clean: Callable[[Task], bool]) -> list[Task]:
+def monitored_tasks(by_age: Sequence[Task], since: int, matches_spec: Callable[[Task], bool]) -> list[Task]:
     """Return the slot's tasks that count for the update that began at version `since`.
 
     These are the clean, monitored tasks that were created since then or were still running then. Earlier failures do
@@ -63,7 +63,7 @@ def monitored_tasks(by_age: Sequence[Task], since: int, is_clean: Callable[[Task
         is_alive = is_runnable(task) and not has_ended(task)
         return task.spec_version > since or is_alive or (task is by_age[-1] and task.version > since)
 
-    return [task for task in by_age if task.monitor_s and counts(task) and is_clean(task)]
+    return [task for task in by_age if task.monitor_s and counts(task) and matches_spec(task)]
 
 
 def deciding_task(monitored: Sequence[Task]) -> Task | None:
@@ -74,7 +74,7 @@ def outcomes_of(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcomes:
     pending: list[Slot] = []
     failed: list[Task] = []
     for slot in wanted:
-        monitored = monitored_tasks(slot.tasks, since, slots.is_clean)
+        monitored = monitored_tasks(slot.tasks, since, slots.matches_spec)
         if (decides := deciding_task(monitored)) is not None:
             if outcome_of(decides) is Outcome.FAILED:
                 failed.append(decides)
@@ -86,7 +86,7 @@ def outcomes_of(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcomes:
 
 
 def _is_lost_for_good(slots: Slots, slot: Slot, task: Task) -> bool:
-    if task is not slot.tasks[-1] or any(map(slots.is_clean, slot.runnable)):
+    if task is not slot.tasks[-1] or any(map(slots.matches_spec, slot.runnable)):
         return False
     cause = restart_cause(task, slots.node(task.node_id)) or Cause.STOPPED
     return not may_restart(task, cause, slot.tasks, slots.service, slots.cluster)

@@ -48,7 +48,7 @@ def stage_of(slots: Slots, slot: Slot) -> Stage:
 
 def new_task_of(slots: Slots, slot: Slot) -> Task | None:
     """Return the clean task that should take over the slot, if there is one."""
-    clean = [task for task in _current_tasks(slot) if slots.is_clean(task)]
+    clean = [task for task in _current_tasks(slot) if slots.matches_spec(task)]
     return _most_advanced(clean) if clean else None
 
 
@@ -59,13 +59,13 @@ def waits_for_dependency(slots: Slots, slot: Slot) -> bool:
 
 
 def has_old_task(slots: Slots, slot: Slot) -> bool:
-    return not all(map(slots.is_clean, _current_tasks(slot)))
+    return not all(map(slots.matches_spec, _current_tasks(slot)))
 
 
 def tasks_to_shut_down(slots: Slots, slot: Slot, new: Task, config: UpdateConfig) -> list[Task]:
     """Return the tasks other than `new` that should be shut down now."""
     keeps_old = config.order is UpdateOrder.START_FIRST and not is_up(new)
-    return [task for task in slot.runnable if task is not new and (slots.is_clean(task) or not keeps_old)]
+    return [task for task in slot.runnable if task is not new and (slots.matches_spec(task) or not keeps_old)]
 
 
 def is_failing(slots: Slots, slot: Slot) -> bool:
@@ -78,7 +78,7 @@ def is_failing(slots: Slots, slot: Slot) -> bool:
 
 def had_node(slots: Slots, slot: Slot) -> bool:
     """Whether the slot has a node, or had one before its task was replaced."""
-    last_old = next((task for task in reversed(slot.tasks) if not slots.is_clean(task)), None)
+    last_old = next((task for task in reversed(slot.tasks) if not slots.matches_spec(task)), None)
     return has_node(slot) or (last_old is not None and bool(last_old.node_id))
 
 
@@ -89,7 +89,7 @@ def is_up(task: Task) -> bool:
 def is_outdated(slots: Slots, slot: Slot) -> bool:
     """Whether the slot has an outdated task. An empty slot counts if the service changed while its node was away."""
     tasks = _current_tasks(slot) or (slot.tasks[-1:] if slot.tasks and awaits_update(slots.service) else ())
-    return not all(map(slots.is_clean, tasks))
+    return not all(map(slots.matches_spec, tasks))
 
 
 def has_node(slot: Slot) -> bool:
@@ -132,7 +132,7 @@ def _is_done(slots: Slots, slot: Slot) -> bool:
     if len(slot.runnable) != 1:
         return False
     (task,) = slot.runnable
-    return task.status.state is TaskState.RUNNING and slots.is_clean(task)
+    return task.status.state is TaskState.RUNNING and slots.matches_spec(task)
 
 
 def _most_advanced(tasks: Sequence[Task]) -> Task:
@@ -145,7 +145,7 @@ def _attempts_at_version(slots: Slots, slot: Slot) -> list[Task]:
     """
     tried: list[Task] = []
     for task in reversed(slot.tasks):
-        if not slots.is_clean(task):
+        if not slots.matches_spec(task):
             break
         tried.append(task)
     return tried[::-1]
@@ -168,4 +168,4 @@ def _needs_retry(slots: Slots, slot: Slot) -> bool:
     if not is_under_way(slots.service) or last.version > start_version(slots.service):
         return False
     has_failed = bool(last.monitor_s) and outcome_of(last) is not Outcome.PASSED
-    return has_failed and slots.is_clean(last) and not any(map(slots.is_clean, slot.runnable))
+    return has_failed and slots.matches_spec(last) and not any(map(slots.matches_spec, slot.runnable))

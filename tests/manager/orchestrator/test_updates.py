@@ -14,7 +14,7 @@ from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from swarmtui.manager.orchestrator.update_and_rollback import is_under_way
-from swarmtui.objects.matching import is_clean
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Create, Result, Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service, Task
@@ -189,7 +189,7 @@ class Updates(MiniCluster):
         return found
 
     def clean(self, task: Task, service: Service) -> bool:
-        return is_clean(task, service, self.store.get(Node, task.node_id) if task.node_id else None)
+        return matches_spec(task, service, self.store.get(Node, task.node_id) if task.node_id else None)
 
     def check_over(self, service: Service) -> None:
         """Assert that no outdated task is runnable when the update completes."""
