@@ -23,7 +23,7 @@ from swarmtui.objects.secret_references import (
     with_references,
 )
 from swarmtui.objects.specs import FileReference, ServiceSpec
-from swarmtui.objects.updates import respecified, resumed
+from swarmtui.objects.updates import resumed, with_spec
 from swarmtui.wire.node_calls import Consistency
 
 if TYPE_CHECKING:
@@ -235,4 +235,4 @@ def _with_value(service: Service, value: Secret | Config) -> Service:
         return attrs.evolve(reference, id=value.id) if is_meant else reference
 
     spec = with_references(service.spec, follow)
-    return service if spec is service.spec else resumed(respecified(service, spec))
+    return service if spec is service.spec else resumed(with_spec(service, spec))

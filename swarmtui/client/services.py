@@ -25,7 +25,7 @@ from swarmtui.objects.specs import (
     ServiceSpec,
     TaskSpec,
 )
-from swarmtui.objects.updates import respecified, started, stopped
+from swarmtui.objects.updates import started, stopped, with_spec
 from swarmtui.parsing.command_text import read_program
 
 
@@ -111,9 +111,9 @@ class Services:
             return attrs.evolve(new, task_template=with_image_label(new.task_template, before=spec.task_template))
 
         if not exactly:
-            await change_spec(self._state, found, changed, respecified)
+            await change_spec(self._state, found, changed, with_spec)
             return
-        wanted = respecified(found, changed(found.spec))
+        wanted = with_spec(found, changed(found.spec))
         await self._state.transact(Transaction((spec_update(found, wanted),)))
 
     async def scale(self, service: str, replicas: int) -> None:

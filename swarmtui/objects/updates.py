@@ -119,7 +119,7 @@ def is_only_restarted(service: Service) -> bool:
 # ---- commands ----
 
 
-def respecified(service: Service, spec: ServiceSpec) -> Service:
+def with_spec(service: Service, spec: ServiceSpec) -> Service:
     """Apply `update` or `scale`. A spec that only increments `force_update` is a restart."""
     if tasks_digest(spec) == tasks_digest(with_forced_update(service.spec)):
         service = restarted(service)
@@ -192,7 +192,7 @@ def rolled_back(service: Service, wall: float, why: str = "") -> Service:
 
 def forced(service: Service, spec: ServiceSpec) -> Service:
     """Apply `force`, along with any other changes in `spec`. New tasks resolve the image's name again."""
-    changed = attrs.evolve(respecified(service, spec), image_id="")
+    changed = attrs.evolve(with_spec(service, spec), image_id="")
     return _with_update(changed) if is_only_restarted(changed) and not changed.wants_none else resumed(changed)
 
 

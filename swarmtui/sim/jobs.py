@@ -10,7 +10,7 @@ from swarmtui.objects.jobs import NEVER_RUN, is_run_requested, job_status_of
 from swarmtui.objects.records import JobStatus, Service, Task
 from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode, ServiceMode, with_forced_update
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import respecified, rolled_back, started, stopped
+from swarmtui.objects.updates import rolled_back, started, stopped, with_spec
 from swarmtui.raft.errors import require
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.store import Store
@@ -49,8 +49,8 @@ class Jobs:
             return rolled_back(job, self.scheduling.wall)
         if chance < 0.6 and isinstance(job.mode, ReplicatedJobMode):
             mode = attrs.evolve(job.mode, replicas=self.rng.randint(0, SLOTS_MAX))
-            return respecified(job, attrs.evolve(job.spec, mode=mode))
-        return respecified(job, with_forced_update(job.spec))
+            return with_spec(job, attrs.evolve(job.spec, mode=mode))
+        return with_spec(job, with_forced_update(job.spec))
 
     def for_recovery(self, job: Service) -> Service:
         """Return the job as the recovery phase wants it: started, and unscheduled after one more scheduled run."""

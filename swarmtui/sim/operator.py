@@ -25,7 +25,7 @@ from swarmtui.objects.specs import (
     with_forced_update,
 )
 from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, NodeRole, NodeState, UpdateOrder
-from swarmtui.objects.updates import forced, respecified, resumed, rolled_back
+from swarmtui.objects.updates import forced, resumed, rolled_back, with_spec
 from swarmtui.sim.agents import SimulatedAgent
 from swarmtui.sim.jobs import JOB_MODES, Jobs
 from swarmtui.sim.machine import StoreMachine
@@ -105,8 +105,8 @@ class Operator:
             self.cluster.counts["updates"] += 1
             if self.rng.random() < 0.7:
                 return Update(forced(service, spec), version=service.version)
-            return Update(respecified(service, spec), version=service.version)
-        return Update(respecified(service, spec), spec_version=service.spec_version)
+            return Update(with_spec(service, spec), version=service.version)
+        return Update(with_spec(service, spec), spec_version=service.spec_version)
 
     def _initial_operations(self) -> tuple[Operation, ...]:
         """Return the operations that create the cluster record, the nodes and the first services."""

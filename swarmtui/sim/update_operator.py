@@ -28,12 +28,12 @@ from swarmtui.objects.states import Availability, FailureAction, RestartConditio
 from swarmtui.objects.updates import (
     awaits_update,
     forced,
-    respecified,
     restarted,
     resumed,
     rolled_back,
     started,
     stopped,
+    with_spec,
 )
 from swarmtui.sim.agents import SimulatedAgent
 from swarmtui.sim.node_faults import NodeFaults
@@ -97,7 +97,7 @@ class UpdateOperator:
     def _with_tasks(self, service: Service) -> Service:
         if service.stopped:
             return started(service)
-        return respecified(service, attrs.evolve(service.spec, mode=self._replicas()))
+        return with_spec(service, attrs.evolve(service.spec, mode=self._replicas()))
 
     def _random_lifecycle_command(self, service: Service) -> Service:
         order = self.rng.choice([restarted, restarted, started, stopped, resumed, _forced, _scaled_to_zero])
@@ -119,8 +119,8 @@ class UpdateOperator:
         if chance < 0.15 and service.previous_spec is not None:
             return rolled_back(service, self.scheduling.wall)
         if chance < 0.3 and isinstance(service.mode, ReplicatedMode):
-            return respecified(service, attrs.evolve(service.spec, mode=self._replicas()))
-        return respecified(
+            return with_spec(service, attrs.evolve(service.spec, mode=self._replicas()))
+        return with_spec(
             service, self._new_version(service.spec, self.rng.choice([Program.GOOD, Program.GOOD, *Program]))
         )
 
@@ -152,4 +152,4 @@ def _forced(service: Service) -> Service:
 def _scaled_to_zero(service: Service) -> Service:
     if not isinstance(service.mode, ReplicatedMode):
         return stopped(service)
-    return respecified(service, attrs.evolve(service.spec, mode=ReplicatedMode(0)))
+    return with_spec(service, attrs.evolve(service.spec, mode=ReplicatedMode(0)))

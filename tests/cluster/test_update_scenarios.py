@@ -12,7 +12,7 @@ from swarmtui.client.changes import change_spec
 from swarmtui.client.errors import Conflict
 from swarmtui.client.requests.writes import error_of
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
-from swarmtui.objects.updates import respecified
+from swarmtui.objects.updates import with_spec
 from swarmtui.wire.node_calls import Fate, Propose
 from tests.cluster.conftest import BARE, RealCluster, ended, is_whole
 from tests.waiting import wait_for
@@ -116,7 +116,7 @@ def change_concurrently(real: RealCluster, *changes) -> int:
 
     async def person(manager: SingleManagerClient, change) -> None:
         try:
-            await change_spec(manager, found, change, respecified)
+            await change_spec(manager, found, change, with_spec)
         except Conflict as conflict:
             conflicts.append(conflict)
 

@@ -10,7 +10,7 @@ from swarmtui.explain.services import explain_service
 from swarmtui.objects.events import Event
 from swarmtui.objects.operations import Update
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import respecified
+from swarmtui.objects.updates import with_spec
 from tests.explain.test_tasks import facts_of, started
 from tests.manager.minicluster import Program, make_spec
 
@@ -19,7 +19,7 @@ def after_update(program: Program):
     cluster = started(1, 1)
     cluster.programs["web new"] = program
     service = facts_of(cluster).services["id-web"]
-    cluster.apply(Update(respecified(service, make_spec("web", 1, args=("new",))), version=service.version))
+    cluster.apply(Update(with_spec(service, make_spec("web", 1, args=("new",))), version=service.version))
     cluster.run(20)
     facts = facts_of(cluster)
     return explain_service(facts.services["id-web"], facts)

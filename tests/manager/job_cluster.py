@@ -15,7 +15,7 @@ from swarmtui.objects.specs import (
     ServiceMode,
     with_forced_update,
 )
-from swarmtui.objects.updates import respecified
+from swarmtui.objects.updates import with_spec
 from tests.manager.minicluster import MiniCluster, Program, make_spec
 
 HOUR_S, DAY_S = 3600.0, 86400.0
@@ -68,7 +68,7 @@ class Jobs(MiniCluster):
         self.apply(Update(change(self.job), version=self.job.version))
 
     def edit(self, **fields: object) -> None:
-        self.order(lambda job: respecified(job, attrs.evolve(job.spec, **fields)))
+        self.order(lambda job: with_spec(job, attrs.evolve(job.spec, **fields)))
 
     def force(self) -> None:
-        self.order(lambda job: respecified(job, with_forced_update(job.spec)))
+        self.order(lambda job: with_spec(job, with_forced_update(job.spec)))

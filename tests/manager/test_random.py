@@ -16,7 +16,7 @@ from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Node, Service
 from swarmtui.objects.specs import Dependency, GlobalMode, UpdateConfig
 from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, NodeState, TaskState, UpdateOrder
-from swarmtui.objects.updates import respecified, rolled_back
+from swarmtui.objects.updates import rolled_back, with_spec
 from tests.manager.minicluster import MiniCluster, Program
 
 NODES = ("n1", "n2", "n3", "n4")
@@ -91,7 +91,7 @@ class Chaos:
         if self.exists(name):
             found = self.cluster.store.get(Service, f"id-{name}")
             assert found is not None
-            changed = respecified(found, change(found).spec)
+            changed = with_spec(found, change(found).spec)
             self.cluster.apply(Update(changed, spec_version=found.spec_version))
 
     def do_policy(self, name: str, action: FailureAction) -> None:

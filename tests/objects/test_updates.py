@@ -33,13 +33,13 @@ def apply(service: Service, *commands: Command) -> Service:
 def update(version: str, image: str = "app") -> Command:
     def command(service: Service) -> Service:
         template = attrs.evolve(service.spec.task_template, container_spec=ContainerSpec(image, (version,)))
-        return updates.respecified(service, attrs.evolve(service.spec, task_template=template))
+        return updates.with_spec(service, attrs.evolve(service.spec, task_template=template))
 
     return command
 
 
 def scale(replicas: int) -> Command:
-    return lambda service: updates.respecified(service, attrs.evolve(service.spec, mode=ReplicatedMode(replicas)))
+    return lambda service: updates.with_spec(service, attrs.evolve(service.spec, mode=ReplicatedMode(replicas)))
 
 
 def set_state(state: UpdateState) -> Command:
@@ -82,7 +82,7 @@ COMMANDS: dict[str, dict[str, Command]] = {
     "force": {"force": force},
     "restart": {
         "restart": updates.restarted,
-        "restart by spec": lambda service: updates.respecified(service, with_forced_update(service.spec)),
+        "restart by spec": lambda service: updates.with_spec(service, with_forced_update(service.spec)),
     },
     "start": {"start": updates.started, "stop and start": lambda one: updates.started(apply(one, updates.stopped))},
     "stop": {"stop": updates.stopped},

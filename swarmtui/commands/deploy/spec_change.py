@@ -9,7 +9,7 @@ from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.updates import respecified
+from swarmtui.objects.updates import with_spec
 
 
 async def change_spec(context: Context, word: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
@@ -21,7 +21,7 @@ async def change_spec(context: Context, word: str, change: Callable[[ServiceSpec
     from swarmtui.client.changes import change_spec as write_change
 
     service = find_service(word, (await fetch(context, "service")).services)
-    written = await write_change(context.cluster, service, change, respecified)
+    written = await write_change(context.cluster, service, change, with_spec)
     if written.spec == service.spec:
         await fetch(context, "service", consistent=True)  # a no-op must also fail without a quorum
     return written

@@ -27,7 +27,7 @@ from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import Runtime
-from swarmtui.objects.updates import forced, has_open_update, respecified, resumed
+from swarmtui.objects.updates import forced, has_open_update, resumed, with_spec
 
 
 async def list_all(context: Context, request: Request) -> Response:
@@ -127,7 +127,7 @@ def _with_spec(service: Service, spec: ServiceSpec) -> Service:
         return resumed(service)
     if spec.task_template.force_update != service.spec.task_template.force_update:
         return forced(service, spec)
-    changed = respecified(service, spec)
+    changed = with_spec(service, spec)
     if not has_open_update(service):  # The docker command would mistake the earlier update's status for this one's.
         return attrs.evolve(changed, update_status=None)
     return changed if attrs.evolve(service.spec, mode=spec.mode) == spec else resumed(changed)

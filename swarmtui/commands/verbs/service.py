@@ -50,7 +50,7 @@ from swarmtui.objects.image_pins import names_same_image
 from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.updates import forced, respecified, with_newer_image
+from swarmtui.objects.updates import forced, with_newer_image, with_spec
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.service import ServiceInputs
@@ -159,7 +159,7 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
             return with_newer_image(service, newer, spec)
         if is_forced:
             return forced(service, spec)
-        return service if spec == service.spec else respecified(service, spec)
+        return service if spec == service.spec else with_spec(service, spec)
 
     return await change_service(context.cluster, found, updated)
 

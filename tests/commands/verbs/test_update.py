@@ -14,7 +14,7 @@ from swarmtui.objects.operations import Update
 from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode, UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateOrder, UpdateState
-from swarmtui.objects.updates import MANUAL_ROLLBACK, respecified, rolled_back, tasks_digest
+from swarmtui.objects.updates import MANUAL_ROLLBACK, rolled_back, tasks_digest, with_spec
 from tests.commands.fakes import FakeCluster
 
 FAILED = "due to failure or early termination of task web.1: exit status 1"
@@ -86,7 +86,7 @@ async def test_rollback_fails_if_the_spec_changed_concurrently(run_command, clus
     async def late(transaction):
         cluster.transact = transact
         changed = attrs.evolve(found.spec, labels={"new": "1"})
-        cluster.write(Update(respecified(found, changed), spec_version=found.spec_version))
+        cluster.write(Update(with_spec(found, changed), spec_version=found.spec_version))
         return await transact(transaction)
 
     cluster.transact = late

@@ -11,7 +11,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, TaskState, UpdateOrder, UpdateState
-from swarmtui.objects.updates import respecified, rolled_back
+from swarmtui.objects.updates import rolled_back, with_spec
 from tests.manager.minicluster import MiniCluster, Program, make_spec
 from tests.manager.orchestrator.update_helpers import (
     ROLL_BACK,
@@ -176,7 +176,7 @@ def test_scaling_during_an_update_survives_its_rollback(cluster: MiniCluster) ->
     cluster.run(1.0)
     service = web(cluster)
     scaled = attrs.evolve(service.spec, mode=ReplicatedMode(5))
-    cluster.apply(Update(respecified(service, scaled), spec_version=service.spec_version))
+    cluster.apply(Update(with_spec(service, scaled), spec_version=service.spec_version))
     cluster.run(20.0)
     assert versions(cluster) == ["old"] * 5
 
@@ -217,7 +217,7 @@ def test_an_update_is_not_judged_by_the_tasks_of_the_one_before(cluster: MiniClu
     config = UpdateConfig(delay_ns=60 * SECOND_NS)
     template = attrs.evolve(service.spec.task_template, force_update=1)
     spec = attrs.evolve(service.spec, update_config=config, task_template=template)
-    cluster.apply(Update(respecified(service, spec), spec_version=service.spec_version))
+    cluster.apply(Update(with_spec(service, spec), spec_version=service.spec_version))
     cluster.run(1.0)
     renewed = [task for task in cluster.running() if task.spec.force_update]
     assert len(renewed) == 1
@@ -253,7 +253,7 @@ def test_what_was_rolled_back_does_not_count_as_changed_by_hand(cluster: MiniClu
     cluster.run(1.0)
     cluster.programs["web bad"] = Program(ends=0.5, code=1)
     (service,) = cluster.store.all(Service)
-    by_hand = Update(respecified(service, with_digest_label(bad)), version=service.version)
+    by_hand = Update(with_spec(service, with_digest_label(bad)), version=service.version)
     cluster.apply(plan_change(service, bad).operation if by_file else by_hand)
     cluster.run(20.0)
     (service,) = cluster.store.all(Service)

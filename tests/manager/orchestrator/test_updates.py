@@ -20,7 +20,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode, UpdateConfig
 from swarmtui.objects.states import FailureAction, TaskState, UpdateOrder, UpdateState
-from swarmtui.objects.updates import respecified
+from swarmtui.objects.updates import with_spec
 from tests.manager.minicluster import MiniCluster, Program
 
 NODES = ("n1", "n2", "n3", "n4")
@@ -101,7 +101,7 @@ class Updates(MiniCluster):
         self.renewals += 1
         service = self.current()
         template = attrs.evolve(service.spec.task_template, force_update=self.renewals)
-        self.edit(respecified(service, attrs.evolve(service.spec, task_template=template)))
+        self.edit(with_spec(service, attrs.evolve(service.spec, task_template=template)))
 
     def do_renew_and_wait(self, seconds: float) -> None:
         self.do_renew()

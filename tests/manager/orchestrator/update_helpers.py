@@ -9,7 +9,7 @@ from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, TaskState, UpdateOrder
-from swarmtui.objects.updates import respecified
+from swarmtui.objects.updates import with_spec
 from tests.manager.minicluster import MiniCluster, Program, make_spec
 
 ROLL_BACK = UpdateConfig(failure_action=FailureAction.ROLLBACK)
@@ -46,7 +46,7 @@ def deploy(cluster: MiniCluster, version: str, replicas: int | None = 3, **optio
     """Update the service's spec as a client would."""
     service = web(cluster)
     spec = make_spec("web", replicas, args=(version,), **options)
-    cluster.apply(spec_update(service, respecified(service, spec)))
+    cluster.apply(spec_update(service, with_spec(service, spec)))
 
 
 def change_service(cluster: MiniCluster, change: ServiceChange, seconds: float = 0.0) -> None:
@@ -56,7 +56,7 @@ def change_service(cluster: MiniCluster, change: ServiceChange, seconds: float =
 
 
 def scale(replicas: int) -> ServiceChange:
-    return lambda service: respecified(service, attrs.evolve(service.spec, mode=ReplicatedMode(replicas)))
+    return lambda service: with_spec(service, attrs.evolve(service.spec, mode=ReplicatedMode(replicas)))
 
 
 def power_cut(cluster: MiniCluster) -> None:
