@@ -7,13 +7,12 @@ can therefore copy and concatenate them without decoding.
 from __future__ import annotations
 
 import struct
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 import attrs
 import msgspec
 
 from swarmtui.objects.codec import MalformedObject
-from swarmtui.objects.one_put import OnePut
 
 TRANSACTIONS_FORMAT = 2
 TRANSACTIONS_MAX = 100_000  # per call or entry
@@ -45,15 +44,6 @@ class Bundle:
         """Wrap a received array, validating its header. Raises MalformedObject."""
         return cls(_read_count(array), array)
 
-    @property
-    def elements(self) -> memoryview:
-        """The concatenated transactions, without the array header."""
-        return memoryview(self.array)[_ARRAY_HEAD.size :]
-
-    def puts(self) -> list[OnePut] | None:
-        """Decode the transactions if all are in the `OnePut` form, or else return None."""
-        return _decode_puts(self.array)
-
     def parts(self) -> list[bytes]:
         """Split the array into encoded transactions. Raises MalformedObject."""
         return _split_array(self.array)
@@ -74,15 +64,7 @@ def _read_count(array: Buffer) -> int:
     return int(count)
 
 
-_unpack_puts = msgspec.msgpack.Decoder(list[OnePut]).decode
 _unpack_parts = msgspec.msgpack.Decoder(list[msgspec.Raw]).decode
-
-
-def _decode_puts(array: Buffer) -> list[OnePut] | None:
-    try:
-        return _unpack_puts(array)
-    except (msgspec.DecodeError, UnicodeError, RecursionError):
-        return None
 
 
 def _split_array(array: Buffer) -> list[bytes]:
@@ -96,26 +78,9 @@ def _split_array(array: Buffer) -> list[bytes]:
 
 
 def encode_transactions(transactions: Sequence[bytes], time: float) -> bytes:
-    """Encode the data of a TRANSACTIONS log entry from encoded transactions."""
-    return encode_entry(len(transactions), transactions, time)
-
-
-def encode_entry(count: int, pieces: Iterable[Buffer], time: float) -> bytes:
-    """Encode the data of a TRANSACTIONS log entry: format (u8), the leader's time (f64), and the array.
-
-    Each piece holds one or more encoded transactions, `count` in total.
-    """
-    return b"".join((_ENTRY_HEAD.pack(TRANSACTIONS_FORMAT, time), _ARRAY_HEAD.pack(_ARRAY_32, count), *pieces))
-
-
-def decode_puts(data: bytes) -> tuple[float, list[OnePut]] | None:
-    """Decode an entry into the leader's time and its transactions if all are `OnePut`s, or else return None."""
-    try:
-        time, array = _split_entry(data)
-    except MalformedObject:
-        return None
-    puts = _decode_puts(array)
-    return None if puts is None else (time, puts)
+    """Encode the data of a TRANSACTIONS log entry: format (u8), the leader's time (f64), and the array."""
+    array_head = _ARRAY_HEAD.pack(_ARRAY_32, len(transactions))
+    return b"".join((_ENTRY_HEAD.pack(TRANSACTIONS_FORMAT, time), array_head, *transactions))
 
 
 def decode_transactions(data: bytes) -> tuple[float, list[bytes]]:

@@ -44,19 +44,11 @@ class Batcher:
         """Add a transaction, or return False if it must go into the next entry. An empty entry accepts any
         transaction.
         """
-        return self._try_add(1, encoded_bytes, objects, is_first=not self._count)
-
-    def add_all(self, count: int, encoded_bytes: int, objects: Collection[tuple[str, str]]) -> bool:
-        """Add `count` transactions that write distinct objects, or return False unless they all fit."""
-        return self._try_add(count, encoded_bytes, objects, is_first=False)
-
-    def _try_add(self, count: int, encoded_bytes: int, objects: Collection[tuple[str, str]], *, is_first: bool) -> bool:
-        size = self._bytes + encoded_bytes
-        full = size > self._bytes_max or self._count + count > ENTRY_TRANSACTIONS_MAX
-        if not is_first and (full or not self._written.isdisjoint(objects)):
+        full = self._bytes + encoded_bytes > self._bytes_max or self._count >= ENTRY_TRANSACTIONS_MAX
+        if self._count and (full or not self._written.isdisjoint(objects)):
             return False
-        self._bytes = size
-        self._count += count
+        self._bytes += encoded_bytes
+        self._count += 1
         self._written.update(objects)
         return True
 

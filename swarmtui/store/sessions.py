@@ -18,8 +18,7 @@ exceeds its own limits loses the older half of its results, as if the client had
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Iterable, Sequence
-from operator import lt
+from collections.abc import Iterable
 from typing import Any
 
 import attrs
@@ -94,34 +93,10 @@ class Sessions:
             self._discard(session, min(lowest, serial))
         return session
 
-    def enter_all(
-        self, id: int, serials: Sequence[int], lowest: int, since: int, index: int
-    ) -> ClientSession | Result | None:
-        """Like `enter`, for several requests of one session. Return None if they must be entered one at a time."""
-        session = self.enter(id, serials[0], lowest, since, index)
-        if len(serials) == 1:
-            return session
-        if isinstance(session, Result):
-            return None
-        known = session.results
-        is_plain = all(map(lt, serials, serials[1:])) and known.keys().isdisjoint(serials) and lowest <= serials[0]
-        fits = len(known) + len(serials) <= SESSION_RESULTS_MAX and self._results + len(serials) <= RESULTS_MAX
-        return session if is_plain and fits else None
-
-    def keep_all(self, session: ClientSession, serials: Sequence[int], results: Sequence[Result]) -> None:
-        """Store the results of requests that `enter_all` admitted."""
-        first = results[0]
-        if _is_plain(first) and results.count(first) == len(results) > 1:
-            session.results.update(dict.fromkeys(serials, first.index))
-            self._results += len(results)
-            return
-        for serial, result in zip(serials, results, strict=True):
-            self.keep(session, serial, result)
-
     def keep(self, session: ClientSession, serial: int, result: Result) -> None:
         """Store a request's result, and enforce the size limits."""
         results = session.results
-        if _is_plain(result):
+        if result.verdict is Verdict.DONE and not result.skipped:
             results[serial] = result.index
         else:
             results[serial] = result
@@ -197,11 +172,6 @@ def session_of_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]:
     if not all(type(number) is int for number in (id, since, lowest)):
         raise TypeError(f"session {id!r} has fields of the wrong type")
     return id, since, float(used), lowest, {_check_serial(serial): _decode_result(kept) for serial, kept in results}
-
-
-def _is_plain(result: Result) -> bool:
-    """Whether the result is a success that its index describes completely."""
-    return result.verdict is Verdict.DONE and not result.skipped
 
 
 def _encode_result(kept: Kept) -> Any:

@@ -114,26 +114,15 @@ class Shards:
 
     def put(self, key: str, row: KeyValue) -> KeyValue | None:
         """Write a row and return the one that it replaces, if any."""
-        part = self.part_of(key)
+        part = self._parts[hash(key) & _MASK]
         before = part.get(key)
         if before is not None and self.is_viewed:
             self.put_aside(before)
         part[key] = row
         if before is None:
-            self.added(key)
+            self.length += 1
+            self._order.add(key)
         return before
-
-    def part_of(self, key: str) -> Part:
-        """Return the dictionary for a key, so that the caller can read and write it with one lookup.
-
-        The caller must call `added` after inserting a key, and `put_aside` before replacing a row while `is_viewed`.
-        """
-        return self._parts[hash(key) & _MASK]
-
-    def added(self, key: str) -> None:
-        """Count and index a key that was inserted into its dictionary."""
-        self.length += 1
-        self._order.add(key)
 
     @property
     def is_viewed(self) -> bool:

@@ -3,34 +3,25 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Collection, Iterable, Sequence
-from itertools import groupby
-from operator import attrgetter
+from collections.abc import Collection, Iterable, Sequence
 from typing import Any, TypeVar, cast
 
 from msgspec.structs import astuple
 
 from swarmtui.objects import codec
-from swarmtui.objects.one_put import OnePut, decode_one_put
-from swarmtui.objects.operations import Put, Result, Transaction, Verdict
+from swarmtui.objects.operations import Result, Transaction, Verdict
 from swarmtui.objects.records import Config, KeyValue, Node, Record, Secret, Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.transactions import decode_puts, decode_transactions
+from swarmtui.objects.transactions import decode_transactions
 from swarmtui.store.sessions import Sessions
 from swarmtui.store.snapshot import Frozen, read_snapshot
 from swarmtui.store.tables import KV, NamedTable, Tables
 from swarmtui.store.transaction_rules import judge
-from swarmtui.store.watch import WATCH_CHANGES_MAX, History, KeysPut, RawChanges, Watch
+from swarmtui.store.watch import WATCH_CHANGES_MAX, Change, History, Watch
 
 R = TypeVar("R", bound=Record)
 
 FEATURE_LEVEL = 1
-
-Call = tuple[int, int, int]
-"""What requests of one call of a client have in common: session, lowest and since (`store.sessions`)."""
-
-_CALL: Callable[[OnePut], Call] = attrgetter("session", "lowest", "since")
-_SERIAL: Callable[[OnePut], int] = attrgetter("serial")
 
 
 class OutOfOrder(Exception):
@@ -55,25 +46,21 @@ class Store:
         """Applies a TRANSACTIONS entry: one Result for each transaction in it, in order. Bad data is a Result as well:
         one for the whole entry if not even its transactions can be told apart. Raises OutOfOrder."""
         self._advance(index, term)
-        changes: list[RawChanges] = []
+        try:
+            time, transactions = decode_transactions(data)
+        except codec.MalformedObject as error:
+            return [Result(Verdict.INVALID, index, str(error))]
+        self._sessions.advance(time)
         results: list[Result] = []
-        if (entry := decode_puts(data)) is not None:
-            time, puts = entry
-            self._sessions.advance(time)
-            for call, asked in groupby(puts, _CALL):
-                results += self._apply_puts(call, list(asked), index, time, changes)
-        else:
-            try:
-                time, transactions = decode_transactions(data)
-            except codec.MalformedObject as error:
-                return [Result(Verdict.INVALID, index, str(error))]
-            self._sessions.advance(time)
-            results = [self._apply_one(encoded, index, time, changes) for encoded in transactions]
+        changes: list[Change] = []
+        for encoded in transactions:
+            result, written = self._apply_one(encoded, index, time)
+            results.append(result)
+            changes += written
         if changes:
             self._history.add(index, changes, len(data))
-            touched = {change[0] for change in changes}
             for watch in tuple(self._watches):
-                watch.offer(index, changes, touched, len(data))
+                watch.offer(index, changes, len(data))
         return results
 
     def skip(self, index: int, term: int) -> None:
@@ -88,76 +75,21 @@ class Store:
         self.index = index
         self.term = term
 
-    def _apply_one(self, encoded: bytes, index: int, time: float, changes: list[RawChanges]) -> Result:
-        """A transaction of whatever kind."""
-        put = decode_one_put(encoded)
-        if put is not None:
-            return self._apply_puts(_CALL(put), (put,), index, time, changes)[0]
+    def _apply_one(self, encoded: bytes, index: int, time: float) -> tuple[Result, list[Change]]:
+        """Decode and apply a transaction, unless its client session shows that it is a duplicate or has expired."""
         try:
-            asked = codec.decode(encoded, Transaction)
+            transaction = codec.decode(encoded, Transaction)
         except codec.MalformedObject as error:
-            return Result(Verdict.INVALID, index, str(error))
-        if not asked.session:
-            return self._judge(asked, index, time, changes)
-        session = self._sessions.enter(asked.session, asked.serial, asked.lowest, asked.since, index)
+            return Result(Verdict.INVALID, index, str(error)), []
+        if not transaction.session:
+            return judge(self._tables, transaction, index, time)
+        serial = transaction.serial
+        session = self._sessions.enter(transaction.session, serial, transaction.lowest, transaction.since, index)
         if isinstance(session, Result):
-            return session
-        result = self._judge(asked, index, time, changes)
-        self._sessions.keep(session, asked.serial, result)
-        return result
-
-    def _apply_puts(
-        self, call: Call, asked: Sequence[OnePut], index: int, time: float, changes: list[RawChanges]
-    ) -> list[Result]:
-        """Transactions of one call that are one Put each, as most are: their session is looked up and kept once for all."""
-        session_id, lowest, since = call
-        if not session_id:
-            return self._put(asked, index, time, changes)
-        serials = list(map(_SERIAL, asked))
-        session = self._sessions.enter_all(session_id, serials, lowest, since, index)
-        if isinstance(session, Result):
-            return [session]
-        if session is None:
-            return [self._apply_puts(call, (one,), index, time, changes)[0] for one in asked]
-        results = self._put(asked, index, time, changes)
-        self._sessions.keep_all(session, serials, results)
-        return results
-
-    def _judge(self, transaction: Transaction, index: int, time: float, changes: list[RawChanges]) -> Result:
-        result, written = judge(self._tables, transaction, index, time)
-        changes.extend(written)
-        return result
-
-    def _put(self, asked: Sequence[OnePut], index: int, time: float, changes: list[RawChanges]) -> list[Result]:
-        """`judge` of each, without the objects in between; the rarer cases take the long way, which answers the same
-        (tests/store holds one against the other)."""
-        done = Result(Verdict.DONE, index)
-        results = [done] * len(asked)
-        rows: list[KeyValue] = []
-        keys = self._tables.kv.shards
-        part_of, is_viewed = keys.part_of, keys.is_viewed
-        for place, one in enumerate(asked):
-            key, expected = one.key, one.expected
-            part = part_of(key)
-            before = part.get(key)
-            if before is None and not expected:
-                after = part[key] = KeyValue(key, index, time, time, one.value)
-                keys.added(key)
-            elif before is None or before.version == index or before.lease or expected not in (None, before.version):
-                if rows:  # they are told in the order in which they came about
-                    changes.append(KeysPut(KV, rows))
-                    rows = []
-                results[place] = self._judge(Transaction((Put(key, one.value, expected),)), index, time, changes)
-                continue
-            else:
-                if is_viewed:
-                    keys.put_aside(before)
-                # One text of a key, not two.
-                after = part[key] = KeyValue(before.id, index, before.created_at, time, one.value)
-            rows.append(after)
-        if rows:
-            changes.append(KeysPut(KV, rows))
-        return results
+            return session, []
+        result, changes = judge(self._tables, transaction, index, time)
+        self._sessions.keep(session, serial, result)
+        return result, changes
 
     # ---- reading
 
@@ -213,7 +145,7 @@ class Store:
                 watch.miss(self.index, f"the change history starts at index {self._history.begins_after + 1}")
             else:
                 for index, changes in remembered:
-                    watch.offer(index, changes, {change[0] for change in changes})
+                    watch.offer(index, changes)
         return watch
 
     def without_effect(self, first: int, last: int) -> frozenset[int]:

@@ -29,8 +29,8 @@ from swarmtui.objects.operations import (
 from swarmtui.objects.records import Config, KeyValue, Lease, Record, Secret, Service, Task, stamped
 from swarmtui.objects.secret_references import ids_in_use, references_of
 from swarmtui.store.differences import changed_since, spec_of
-from swarmtui.store.tables import KV, Table, Tables
-from swarmtui.store.watch import KeysPut, RawChanges
+from swarmtui.store.tables import Table, Tables
+from swarmtui.store.watch import Change
 
 
 class Refusal(Exception):
@@ -117,14 +117,14 @@ class Draft:
         for service in self._vacated:
             self.tables.service.claim_ports(service)
 
-    def changes(self) -> list[RawChanges]:
+    def changes(self) -> list[Change]:
         return [
-            KeysPut(KV, [after]) if isinstance(after, KeyValue) else (table.name, before, after)
+            Change(self.index, table.name, None if isinstance(after, KeyValue) else before, after)
             for table, before, after in self._written
         ]
 
 
-def judge(tables: Tables, transaction: Transaction, index: int, time: float) -> tuple[Result, list[RawChanges]]:
+def judge(tables: Tables, transaction: Transaction, index: int, time: float) -> tuple[Result, list[Change]]:
     """Apply a transaction atomically, and return its Result and its changes."""
     draft = Draft(tables, index, time)
     try:

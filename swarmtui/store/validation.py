@@ -40,7 +40,6 @@ from swarmtui.objects.specs import (
     replicas_of,
 )
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.transactions import Bundle
 from swarmtui.store.batching import KV, written
 
 ID_LENGTH_MAX = 64
@@ -86,20 +85,6 @@ def examine(encoded: bytes) -> tuple[str | None, Collection[tuple[str, str]]]:
     except codec.MalformedObject as error:
         return str(error), ()
     return check(transaction, len(encoded)), written(transaction)
-
-
-def examine_all(bundle: Bundle) -> Collection[tuple[str, str]] | None:
-    """Return the objects that a bundle writes if it holds only valid Puts of distinct keys.
-
-    Otherwise return None, and the caller must `examine` each transaction.
-    """
-    if len(bundle.array) > VALUE_BYTES_MAX:
-        return None
-    puts = bundle.puts()
-    if puts is None or not all(map(_is_certainly_valid, puts)):
-        return None
-    objects = {(KV, one.key) for one in puts}
-    return objects if len(objects) == len(puts) else None
 
 
 def _is_certainly_valid(one: OnePut) -> bool:

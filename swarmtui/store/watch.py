@@ -10,13 +10,11 @@ of changes. It must then reread the store before any further entry is applied, a
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Collection, Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Collection, Sequence
 
 import attrs
 
-from swarmtui.objects.records import KeyValue, Record
-from swarmtui.store.tables import KV
+from swarmtui.objects.records import Record
 
 WATCH_CHANGES_MAX = 10_000  # queued in one watch
 WATCH_BYTES_MAX = 64 * 1024 * 1024  # total size of the entries whose changes are queued in one watch
@@ -28,8 +26,8 @@ HISTORY_BYTES_MAX = 8 * 1024 * 1024  # total size of the entries whose changes a
 class Change:
     """A write of one object by the entry at `index`.
 
-    `before` is None for a creation, and `after` for a removal. For a key that was put, `before` is always None (see
-    KeysPut).
+    `before` is None for a creation, and `after` for a removal. For a key that was put, `before` is always None, so
+    that the history does not keep replaced values in memory.
     """
 
     index: int
@@ -51,37 +49,6 @@ class Resync:
     reason: str
 
 
-RecordChange = tuple[str, Record | None, Record | None]
-"""(table, before, after) of one object."""
-
-
-class KeysPut(NamedTuple):
-    """The new rows of consecutive Puts.
-
-    Under load an entry holds hundreds, and one Change object for each would be a large part of the cost of applying it.
-    The replaced rows are not kept: no watcher needs them, and they are cheapest to free while still in the CPU cache.
-    """
-
-    table: str
-    rows: list[KeyValue]
-
-
-RawChanges = RecordChange | KeysPut
-"""Changes as `apply` records them. They become Change objects only when a watcher takes them."""
-
-
-def _count(raw: RawChanges) -> int:
-    return len(raw.rows) if isinstance(raw, KeysPut) else 1
-
-
-def _changes(index: int, raw: RawChanges) -> Iterator[Change]:
-    if not isinstance(raw, KeysPut):
-        yield Change(index, *raw)
-        return
-    for row in raw.rows:
-        yield Change(index, KV, None, row)
-
-
 class Watch:
     """One watcher's queue of changes."""
 
@@ -92,14 +59,13 @@ class Watch:
         self._close = close
         self._tables = None if tables is None else frozenset(tables)
         self._limit = limit
-        self._waiting: list[tuple[int, RawChanges]] = []
-        self._count = 0  # queued changes
-        self._bytes = 0  # total size of their entries
+        self._waiting: list[Change] = []
+        self._bytes = 0  # total size of the queued changes' entries
         self._resync: Resync | None = None
         self._notified = False  # `wake` was called since the last `take`
 
     def __len__(self) -> int:
-        return self._count
+        return len(self._waiting)
 
     @property
     def wake(self) -> Callable[[], None]:
@@ -120,39 +86,34 @@ class Watch:
         if self._resync is not None:
             missed, self._resync = self._resync, None
             return missed
-        waiting, self._waiting, self._count, self._bytes = self._waiting, [], 0, 0
-        return [change for index, raw in waiting for change in _changes(index, raw)]
+        waiting, self._waiting, self._bytes = self._waiting, [], 0
+        return waiting
 
     def close(self) -> None:
         """Stop receiving changes."""
         self._close(self)
-        self._waiting, self._count = [], 0
+        self._waiting = []
 
-    def offer(self, index: int, changes: Sequence[RawChanges], touched: Collection[str], size: int = 0) -> None:
-        """Queue an entry's changes to the watched tables. `touched` names the tables that it changed, and `size` is its
-        size.
-        """
+    def offer(self, index: int, changes: Sequence[Change], size: int = 0) -> None:
+        """Queue an entry's changes to the watched tables. `size` is the entry's size in bytes."""
         if self._resync is not None:
             self._resync = Resync(index, self._resync.reason)
             return
-        tables = self._tables
-        if tables is not None and tables.isdisjoint(touched):
+        watched = [change for change in changes if self._tables is None or change.table in self._tables]
+        if not watched:
             return
-        for raw in changes:
-            if tables is None or raw[0] in tables:
-                self._waiting.append((index, raw))
-                self._count += _count(raw)
+        self._waiting += watched
         self._bytes += size
         if self._bytes > WATCH_BYTES_MAX:
             self.miss(index, f"{self._bytes} bytes of changes were queued, the limit is {WATCH_BYTES_MAX}")
-        elif self._count > self._limit:
-            self.miss(index, f"{self._count} changes were queued, the limit is {self._limit}")
-        elif self._count:
+        elif len(self._waiting) > self._limit:
+            self.miss(index, f"{len(self._waiting)} changes were queued, the limit is {self._limit}")
+        else:
             self._notify()
 
     def miss(self, index: int, reason: str) -> None:
         """Replace the queued changes with a Resync."""
-        self._waiting, self._count, self._bytes = [], 0, 0
+        self._waiting, self._bytes = [], 0
         self._resync = Resync(index, reason)
         self._notify()
 
@@ -170,24 +131,24 @@ class History:
     """The most recent changes, so that a watch can start in the past."""
 
     def __init__(self) -> None:
-        self._entries: deque[tuple[int, Sequence[RawChanges], int]] = deque()
+        self._entries: deque[tuple[int, Sequence[Change], int]] = deque()
         self._changes = 0
         self._bytes = 0
         self.begins_after = 0  # all changes after this index are retained
 
-    def add(self, index: int, changes: Sequence[RawChanges], size: int) -> None:
+    def add(self, index: int, changes: Sequence[Change], size: int) -> None:
         """Retain an entry's changes, and evict the oldest beyond the limits. The entry's `size` bounds their memory
         use.
         """
         self._entries.append((index, changes, size))
-        self._changes += sum(map(_count, changes))
+        self._changes += len(changes)
         self._bytes += size
         while self._changes > HISTORY_CHANGES_MAX or self._bytes > HISTORY_BYTES_MAX:
             self.begins_after, forgotten, size = self._entries.popleft()
-            self._changes -= sum(map(_count, forgotten))
+            self._changes -= len(forgotten)
             self._bytes -= size
 
-    def since(self, after: int) -> list[tuple[int, Sequence[RawChanges]]] | None:
+    def since(self, after: int) -> list[tuple[int, Sequence[Change]]] | None:
         """Return the changes after index `after`, or None if some are no longer retained."""
         if after < self.begins_after:
             return None

@@ -44,8 +44,6 @@ def refusal_reason(role: PeerRole, call: Call) -> str:
 
 def _check_task_bundle(bundle: Bundle) -> str:
     """Return the reason why a task may not submit this bundle, or "". Checks the exact bytes that would be applied."""
-    if bundle.puts() is not None:
-        return ""
     try:
         return next(filter(None, map(_check_task_transaction, bundle.parts())), "")
     except MalformedObject as error:

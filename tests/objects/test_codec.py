@@ -18,7 +18,6 @@ from swarmtui.objects.operations import Operation, Put, Remove, Result, Transact
 from swarmtui.objects.records import AnyRecord, KeyValue, Service, Task, UpdateStatus, fields_of
 from swarmtui.objects.specs import GlobalMode, ServiceMode, ServiceSpec, TaskSpec
 from swarmtui.objects.states import UpdateState
-from swarmtui.objects.transactions import Bundle
 from tests.objects.strategies import stored
 
 st.register_type_strategy(str, st.text(st.characters(exclude_categories=("Cs",)), max_size=8))
@@ -200,7 +199,6 @@ def test_other_transactions_are_encoded_as_maps(operations: tuple[Operation, ...
 def test_an_invalid_one_put_array_is_rejected(encoded_value: list[object]) -> None:
     data = msgspec.msgpack.encode(encoded_value)
     assert codec.decode_one_put(data) is None
-    assert Bundle.of([codec.encode(Transaction((Put("a", b""),))), data]).puts() is None
     with pytest.raises(MalformedObject):
         codec.decode(data, Transaction)
 

@@ -8,11 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects import codec
 from swarmtui.objects import transactions as transactions_module
 from swarmtui.objects.codec import MalformedObject, encode
 from swarmtui.objects.operations import Put, Remove, Transaction
-from swarmtui.objects.transactions import Bundle, decode_puts, decode_transactions, encode_entry, encode_transactions
+from swarmtui.objects.transactions import Bundle, decode_transactions, encode_transactions
 
 puts = st.builds(lambda key, value: encode(Transaction((Put(key, value),))), st.text(max_size=3), st.binary(max_size=3))
 others = st.just(encode(Transaction((Remove("kv", "a"),))))
@@ -22,18 +21,8 @@ others = st.just(encode(Transaction((Remove("kv", "a"),))))
 def test_a_bundle_splits_into_its_transactions(transactions: list[bytes]) -> None:
     bundle = Bundle.of(transactions)
     assert bundle.parts() == transactions
-    assert bytes(bundle.elements) == b"".join(transactions)
     assert bundle.count == len(transactions)
     assert Bundle.read(bundle.array) == bundle
-    ones = [codec.decode_one_put(one) for one in transactions]
-    assert bundle.puts() == (None if None in ones else ones)
-
-
-@given(st.lists(st.lists(puts, max_size=3), max_size=4))
-def test_concatenated_bundles_encode_like_their_transactions(calls: list[list[bytes]]) -> None:
-    bundles = [Bundle.of(call) for call in calls]
-    entry = encode_entry(sum(bundle.count for bundle in bundles), [bundle.elements for bundle in bundles], 5.0)
-    assert entry == encode_transactions([one for call in calls for one in call], 5.0)
 
 
 @pytest.mark.parametrize("array", [b"", b"\xdd\x00\x00", b"\x90", b"\xdc\x00\x01\xc0\xc0", b"\xdd\x00\x00\x00\x02\xc0"])
@@ -47,7 +36,6 @@ def test_a_bundle_with_an_invalid_header_is_rejected(array: bytes) -> None:
 )
 def test_a_bundle_with_invalid_contents_is_rejected_when_split(array: bytes) -> None:
     bundle = Bundle.read(array)
-    assert bundle.puts() is None
     with pytest.raises(MalformedObject):
         bundle.parts()
 
@@ -56,14 +44,11 @@ def test_a_bundle_with_invalid_contents_is_rejected_when_split(array: bytes) -> 
 def test_an_entry_survives_a_round_trip(encoded: list[bytes], time: float) -> None:
     entry = encode_transactions(encoded, time)
     assert decode_transactions(entry) == (time, encoded)
-    ones = [codec.decode_one_put(one) for one in encoded]
-    assert decode_puts(entry) == (None if None in ones else (time, ones))
 
 
 @given(st.lists(puts | others, max_size=5), st.floats(allow_nan=False))
 def test_a_format_1_entry_is_decoded(encoded: list[bytes], time: float) -> None:
     assert decode_transactions(old_entry(encoded, time)) == (time, encoded)
-    assert decode_puts(old_entry(encoded, time)) is None
 
 
 def old_entry(transactions: list[bytes], time: float) -> bytes:
@@ -79,7 +64,6 @@ def test_a_truncated_or_padded_entry_is_rejected() -> None:
     # These two prefixes are valid entries.
     cuts += [old[:length] for length in range(len(old)) if length not in (9, first)]
     for cut in (*cuts, whole + b"\xc0", old + b"\xc0"):
-        assert decode_puts(cut) is None
         with pytest.raises(MalformedObject):
             decode_transactions(cut)
 
@@ -88,7 +72,6 @@ def test_an_entry_with_too_many_transactions_is_rejected(monkeypatch: pytest.Mon
     monkeypatch.setattr(transactions_module, "TRANSACTIONS_MAX", 2)
     three = [encode(Transaction((Put(key, b"v"),))) for key in "abc"]
     for entry in (encode_transactions(three, 2.0), old_entry(three, 2.0)):
-        assert decode_puts(entry) is None
         with pytest.raises(MalformedObject, match=r"3 transactions .*(at most|the limit is) 2"):
             decode_transactions(entry)
     short = encode_transactions([], 2.0)

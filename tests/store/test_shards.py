@@ -158,7 +158,7 @@ def test_a_view_can_be_released_during_a_write(log: Log, monkeypatch: pytest.Mon
 
     monkeypatch.setattr(Shards, "put_aside", beside_the_thread)
     log.entry(*[Transaction((Put(name, b"2"),)) for name in names])
-    assert len(steps) == 50
+    assert len(steps) == 11  # later writes see that the view is released
     assert steps[10]
     assert [row.value for row in log.store.keys("key-")] == [b"2"] * 50
 

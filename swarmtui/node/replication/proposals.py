@@ -21,12 +21,12 @@ import attrs
 from swarmtui.node.wakeup import Promise, Wakeup
 from swarmtui.objects.codec import MalformedObject, encode
 from swarmtui.objects.operations import Result, Transaction, Verdict
-from swarmtui.objects.transactions import Buffer, Bundle, encode_entry
+from swarmtui.objects.transactions import Bundle, encode_transactions
 from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.entries import EntryKind
 from swarmtui.raft.inputs import Input, Proposed
 from swarmtui.store.batching import Batcher
-from swarmtui.store.validation import examine, examine_all
+from swarmtui.store.validation import examine
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import Fate, Outcome
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, OVERWRITTEN
@@ -58,7 +58,7 @@ class _CallSlice:
     call: PendingCall
     first: int
     count: int = 0
-    pieces: list[Buffer] = attrs.field(factory=list)
+    pieces: list[bytes] = attrs.field(factory=list)
 
 
 _AppendedEntry = tuple[int, list[_CallSlice]]
@@ -79,7 +79,7 @@ class _OpenEntry:
 
     def close(self, time: float) -> bytes:
         """Encode the entry's data, and drop the slices' copies of it."""
-        data = encode_entry(self.count, [piece for call_slice in self.slices for piece in call_slice.pieces], time)
+        data = encode_transactions([piece for call_slice in self.slices for piece in call_slice.pieces], time)
         for call_slice in self.slices:
             call_slice.pieces = []
         return data
@@ -183,15 +183,8 @@ class Proposals:
         return _OpenEntry(Batcher(self._entry_bytes_max))
 
     def _add_to_entries(self, call: PendingCall, bundle: Bundle, entries: list[_OpenEntry]) -> None:
-        """Add a call's transactions to the open entries, starting new entries as needed and refusing invalid ones.
-
-        Usually the whole bundle fits in the last entry and is added without being split.
-        """
+        """Add a call's transactions to the open entries, starting new entries as needed and refusing invalid ones."""
         entry = entries[-1]
-        written_by_all = examine_all(bundle)
-        if written_by_all is not None and entry.batcher.add_all(bundle.count, len(bundle.array), written_by_all):
-            entry.slices.append(_CallSlice(call, 0, bundle.count, [bundle.elements]))
-            return
         try:
             transactions = bundle.parts()
         except MalformedObject as error:
