@@ -25,7 +25,7 @@ FEATURE_LEVEL = 1
 
 
 class OutOfOrder(Exception):
-    """An entry was given twice or before its turn: a bug of the caller, and no replica can go on from it."""
+    """An entry was applied twice or out of order. This is a bug in the caller, and the replica must stop."""
 
 
 class Store:
@@ -43,8 +43,10 @@ class Store:
     # ---- the log
 
     def apply(self, index: int, term: int, data: bytes) -> list[Result]:
-        """Applies a TRANSACTIONS entry: one Result for each transaction in it, in order. Bad data is a Result as well:
-        one for the whole entry if not even its transactions can be told apart. Raises OutOfOrder."""
+        """Apply a TRANSACTIONS entry, notify the watches, and return one Result per transaction. Raises OutOfOrder.
+
+        Malformed data gives an INVALID Result: a single one if the entry cannot be split into transactions.
+        """
         self._advance(index, term)
         try:
             time, transactions = decode_transactions(data)
@@ -64,7 +66,7 @@ class Store:
         return results
 
     def skip(self, index: int, term: int) -> None:
-        """An entry that changes nothing here: a leader's first, a configuration. Raises OutOfOrder."""
+        """Advance past an entry that does not affect the store, such as a no-op. Raises OutOfOrder."""
         self._advance(index, term)
 
     def _advance(self, index: int, term: int) -> None:
@@ -100,14 +102,14 @@ class Store:
         return cast("list[R]", self._tables.by_name[cls.TABLE].all())
 
     def key_rows(self, keys: Sequence[str]) -> list[KeyValue | None]:
-        """Of each key its row, None where there is none."""
+        """Return each key's row, or None for a missing key."""
         return list(map(self._tables.kv.shards.get, keys))
 
     def count(self, cls: type[Record]) -> int:
         return len(self._tables.by_name[cls.TABLE])
 
     def by_name(self, cls: type[R], name: str) -> R | None:
-        """The object that people call so, in any case of letters. Of nodes, whose names need not be unique, the first."""
+        """Find an object by its case-insensitive name. Node names need not be unique, so the first match wins."""
         if cls is Node:
             wanted = name.lower()
             nodes = self._tables.node.rows.values()
@@ -125,18 +127,20 @@ class Store:
         observed: TaskState | None = None,
         desired: TaskState | None = None,
     ) -> list[Task]:
-        """The tasks that agree with everything named, found by index."""
+        """Return the tasks that match all the given filters."""
         return self._tables.task.find(service_id, node_id, slot, observed, desired)
 
     def keys(self, prefix: str = "") -> list[KeyValue]:
-        """The keys of `kv` that begin so, sorted."""
+        """Return the `kv` rows whose keys have this prefix, sorted by key."""
         return self._tables.kv.with_prefix(prefix)
 
     def watch(
         self, after: int | None = None, limit: int = WATCH_CHANGES_MAX, tables: Collection[str] | None = None
     ) -> Watch:
-        """The changes of every index above `after` (None: from now on), of these tables (None: of all). Begins with a
-        Resync if they are not all remembered any more."""
+        """Watch the changes after index `after` (default: from now on) to `tables` (default: all).
+
+        The watch starts with a Resync if the history does not reach back that far.
+        """
         watch = Watch(self._forget, tables, limit)
         self._watches.append(watch)
         if after is not None and after < self.index:
@@ -149,8 +153,10 @@ class Store:
         return watch
 
     def without_effect(self, first: int, last: int) -> frozenset[int]:
-        """Of these indexes the applied ones whose entries changed nothing: refused, or done before. One whose changes are
-        not remembered any more is left out."""
+        """Return the indexes in [first, last] whose entries changed nothing, such as refusals and duplicates.
+
+        Entries that are not applied yet or no longer in the history are left out.
+        """
         known_from, last = max(first, self._history.begins_after + 1), min(last, self.index)
         changed = {index for index, _ in self._history.since(known_from - 1) or ()}
         return frozenset(range(known_from, last + 1)) - changed
@@ -159,20 +165,20 @@ class Store:
         if watch in self._watches:
             self._watches.remove(watch)
 
-    # ---- the whole
+    # ---- snapshots
 
     def freeze(self) -> Frozen:
-        """The store as it is now, for a snapshot: no object is touched, and of `kv` not even the dictionaries."""
+        """Return an immutable view of the store for a snapshot. No record is copied."""
         tables = {name: table.freeze(self.index) for name, table in self._tables.by_name.items()}
         leased = self._tables.kv.leased()
         return Frozen(self.index, self.term, self.feature_level, tables, self._sessions.freeze(), leased)
 
     def restore(self, chunks: Iterable[bytes]) -> None:
-        """Becomes what a snapshot holds. Raises MalformedSnapshot, and then nothing has changed."""
+        """Replace the contents with a serialized snapshot. On MalformedSnapshot nothing changes."""
         self.adopt(read_snapshot(chunks))
 
     def adopt(self, frozen: Frozen) -> None:
-        """Becomes what was frozen or read. Watches take a Resync."""
+        """Replace the contents with a frozen store, and send every watch a Resync."""
         tables = Tables()
         tables.load(frozen.tables, frozen.leased)
         sessions = Sessions()
@@ -184,7 +190,7 @@ class Store:
             watch.miss(self.index, f"a snapshot of index {self.index} replaced the store")
 
     def digest(self) -> str:
-        """A checksum of everything in the store but its index: equal on replicas that applied the same entries."""
+        """Return a checksum of the contents. It is equal on replicas that applied the same entries."""
         sha = hashlib.sha256()
         frozen = self.freeze()
         sessions = frozen.sessions
