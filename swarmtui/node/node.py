@@ -196,7 +196,7 @@ class Node:
     async def _reload_role(self) -> str:
         """Reload the certificate and role from the directory and apply them. Return "" or the reason for a failure."""
         try:
-            self._directory.read_again()
+            self._directory.reload()
             self._credentials.replace_with(self._read_credentials())
         except (StorageError, NotCertified, OSError) as error:
             return str(error)

@@ -105,7 +105,7 @@ class SimulatedFile:
             raise
         self._content.sync()
 
-    def look_at_disk(self) -> None:
+    def drop_cache(self) -> None:
         self.sync()
         self._content.seen = bytearray(self._content.durable)
 

@@ -52,7 +52,7 @@ class NodeDirectory:
         found = (path for path in self.path.glob("raft*") if path.is_dir() and path != kept)
         return sorted(path for path in found if path.name.partition("-")[0] == "raft")
 
-    def read_again(self) -> None:
+    def reload(self) -> None:
         """Reload `node.json` after the host has changed it. Raises ForeignDirectory or NewerFormat."""
         self.birth = _read_identity(self.path / BIRTH_FILE)
 

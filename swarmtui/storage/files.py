@@ -28,7 +28,7 @@ class File(Protocol):
         """Read `length` bytes, or fewer at the end of the file."""
         ...
 
-    def look_at_disk(self) -> None:
+    def drop_cache(self) -> None:
         """Drop the file's cached pages, so that later reads return what is really on disk.
 
         After a failed sync the kernel marks the unwritten pages clean and keeps serving them (Rebello et al., USENIX
@@ -119,7 +119,7 @@ class RealFile:
     def read_at(self, offset: int, length: int) -> bytes:
         return os.pread(self._descriptor, length, offset)
 
-    def look_at_disk(self) -> None:
+    def drop_cache(self) -> None:
         self.sync()  # only clean pages can be dropped
         system.drop_cache(self._descriptor)
 

@@ -54,7 +54,7 @@ def reached_by(now: float) -> tuple[int, int]:
 
 
 @attrs.frozen
-class Holding:
+class LogSummary:
     """A summary of one manager's log."""
 
     last_index: int
@@ -71,7 +71,7 @@ class Holding:
         return (self.last_term, self.last_index)
 
 
-def summarize_log(restored: Restored) -> Holding:
+def summarize_log(restored: Restored) -> LogSummary:
     """Summarise a recovered log, for display and for choosing a survivor."""
     snapshot = restored.snapshot
     known = {member.id for member in restored.configuration.members}
@@ -82,7 +82,7 @@ def summarize_log(restored: Restored) -> Holding:
             known |= {member.id for member in configuration.members}
     last = restored.entries[-1] if restored.entries else snapshot
     assert last is not None  # a log has its first entry or a snapshot
-    return Holding(
+    return LogSummary(
         last_index=last.index,
         last_term=last.term,
         commit=max(restored.hard_state.commit, snapshot.index if snapshot is not None else 0),
@@ -93,7 +93,7 @@ def summarize_log(restored: Restored) -> Holding:
     )
 
 
-def epoch_of(summary: Holding, member: Member) -> tuple[int, int, Configuration]:
+def epoch_of(summary: LogSummary, member: Member) -> tuple[int, int, Configuration]:
     """Return the index, term and configuration of a new epoch with `member` as its only voter. Raises NoSurvivor."""
     before = summary.configuration
     if member.id in before.removed and before.member(member.id) is None:

@@ -150,7 +150,7 @@ def _read_file(files: FileOps, path: Path, *, from_disk: bool) -> bytes:
     file = files.open(path)
     try:
         if from_disk:
-            file.look_at_disk()
+            file.drop_cache()
         return file.read_at(0, size)
     finally:
         file.close()

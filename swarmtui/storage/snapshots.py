@@ -243,7 +243,7 @@ class SnapshotFiles:
         sha = hashlib.sha256()
         try:
             if known:
-                file.look_at_disk()
+                file.drop_cache()
             size = min(self.files.size(path), mark.size_bytes) if known else 0
             for start in range(0, size, READ_BYTES):
                 sha.update(file.read_at(start, min(READ_BYTES, size - start)))

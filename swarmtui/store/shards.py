@@ -32,21 +32,21 @@ def _empty_parts() -> list[Part]:
 
 
 class FrozenShards(Mapping[str, KeyValue]):
-    """A view of the rows at `index`. `aside` holds the rows that have been replaced or removed since."""
+    """A view of the rows at `index`. `preserved` holds the rows that have been replaced or removed since."""
 
     def __init__(self, parts: list[Part], index: int, length: int, order: FrozenKeys) -> None:
         self.parts = parts
         self.index = index
         self.length = length
         self.order = order
-        self.aside = _empty_parts()
+        self.preserved = _empty_parts()
         self.is_released = False
         self.spare: Shards | None = None  # the viewed map, if it has no writer and `thaw` may take it over
 
     def __getitem__(self, key: str) -> KeyValue:
         number = hash(key) & _MASK
         row = self.parts[number].get(key)
-        return self.aside[number][key] if row is None or row.version > self.index else row
+        return self.preserved[number][key] if row is None or row.version > self.index else row
 
     def __iter__(self) -> Iterator[str]:
         return chain.from_iterable(self.order.blocks)
@@ -84,7 +84,7 @@ class FrozenShards(Mapping[str, KeyValue]):
         """
         self.is_released = True
         self.spare = None
-        for parts in (self.aside, self.parts):
+        for parts in (self.preserved, self.parts):
             rows = 0
             for number in range(PARTS):
                 rows += len(parts[number])
@@ -117,7 +117,7 @@ class Shards:
         part = self._parts[hash(key) & _MASK]
         before = part.get(key)
         if before is not None and self.is_viewed:
-            self.put_aside(before)
+            self.preserve_for_snapshots(before)
         part[key] = row
         if before is None:
             self.length += 1
@@ -131,14 +131,14 @@ class Shards:
             self._views = [view for view in self._views if (frozen := view()) is not None and not frozen.is_released]
         return bool(self._views)
 
-    def put_aside(self, row: KeyValue) -> None:
+    def preserve_for_snapshots(self, row: KeyValue) -> None:
         """Save a row in the views that include it. Call this before replacing the row, so that readers never miss
         it.
         """
         for view in self._views:
             frozen = view()
             if frozen is not None and row.version <= frozen.index:
-                frozen.aside[hash(row.id) & _MASK][row.id] = row
+                frozen.preserved[hash(row.id) & _MASK][row.id] = row
 
     def extend(self, keys: Sequence[str], rows: Sequence[KeyValue]) -> None:
         """Add rows with new keys. This is fast if the keys are sorted and follow all existing ones."""
@@ -155,7 +155,7 @@ class Shards:
     def remove(self, key: str) -> None:
         part = self._parts[hash(key) & _MASK]
         if self.is_viewed:
-            self.put_aside(part[key])
+            self.preserve_for_snapshots(part[key])
         del part[key]
         self.length -= 1
         self._order.remove(key)

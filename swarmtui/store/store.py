@@ -16,7 +16,7 @@ from swarmtui.objects.transactions import decode_transactions
 from swarmtui.store.sessions import Sessions
 from swarmtui.store.snapshot import Frozen, read_snapshot
 from swarmtui.store.tables import KV, NamedTable, Tables
-from swarmtui.store.transaction_rules import judge
+from swarmtui.store.transaction_rules import apply_transaction
 from swarmtui.store.watch import WATCH_CHANGES_MAX, Change, History, Watch
 
 R = TypeVar("R", bound=Record)
@@ -47,7 +47,7 @@ class Store:
 
         Malformed data gives an INVALID Result: a single one if the entry cannot be split into transactions.
         """
-        self._advance(index, term)
+        self._advance_index(index, term)
         try:
             time, transactions = decode_transactions(data)
         except codec.MalformedObject as error:
@@ -56,7 +56,7 @@ class Store:
         results: list[Result] = []
         changes: list[Change] = []
         for encoded in transactions:
-            result, written = self._apply_one(encoded, index, time)
+            result, written = self._apply_request(encoded, index, time)
             results.append(result)
             changes += written
         if changes:
@@ -67,9 +67,9 @@ class Store:
 
     def skip(self, index: int, term: int) -> None:
         """Advance past an entry that does not affect the store, such as a no-op. Raises OutOfOrder."""
-        self._advance(index, term)
+        self._advance_index(index, term)
 
-    def _advance(self, index: int, term: int) -> None:
+    def _advance_index(self, index: int, term: int) -> None:
         if index != self.index + 1:
             raise OutOfOrder(f"entry {index} cannot follow {self.index}")
         if term < self.term:
@@ -77,19 +77,19 @@ class Store:
         self.index = index
         self.term = term
 
-    def _apply_one(self, encoded: bytes, index: int, time: float) -> tuple[Result, list[Change]]:
+    def _apply_request(self, encoded: bytes, index: int, time: float) -> tuple[Result, list[Change]]:
         """Decode and apply a transaction, unless its client session shows that it is a duplicate or has expired."""
         try:
             transaction = codec.decode(encoded, Transaction)
         except codec.MalformedObject as error:
             return Result(Verdict.INVALID, index, str(error)), []
         if not transaction.session:
-            return judge(self._tables, transaction, index, time)
+            return apply_transaction(self._tables, transaction, index, time)
         serial = transaction.serial
         session = self._sessions.enter(transaction.session, serial, transaction.lowest, transaction.since, index)
         if isinstance(session, Result):
             return session, []
-        result, changes = judge(self._tables, transaction, index, time)
+        result, changes = apply_transaction(self._tables, transaction, index, time)
         self._sessions.keep(session, serial, result)
         return result, changes
 
@@ -141,14 +141,14 @@ class Store:
 
         The watch starts with a Resync if the history does not reach back that far.
         """
-        watch = Watch(self._forget, tables, limit)
+        watch = Watch(self._remove_watch, tables, limit)
         self._watches.append(watch)
         if after is not None and after < self.index:
-            remembered = self._history.since(after)
-            if remembered is None:
+            retained = self._history.since(after)
+            if retained is None:
                 watch.miss(self.index, f"the change history starts at index {self._history.begins_after + 1}")
             else:
-                for index, changes in remembered:
+                for index, changes in retained:
                     watch.offer(index, changes)
         return watch
 
@@ -161,7 +161,7 @@ class Store:
         changed = {index for index, _ in self._history.since(known_from - 1) or ()}
         return frozenset(range(known_from, last + 1)) - changed
 
-    def _forget(self, watch: Watch) -> None:
+    def _remove_watch(self, watch: Watch) -> None:
         if watch in self._watches:
             self._watches.remove(watch)
 
@@ -199,9 +199,9 @@ class Store:
         for name, rows in frozen.tables.items():
             for id in sorted(rows):
                 row = rows[id]
-                sha.update(codec.encode((name, id, _plain(row) if name == KV else codec.plain(row))))
+                sha.update(codec.encode((name, id, _row_fields(row) if name == KV else codec.plain(row))))
         return sha.hexdigest()
 
 
-def _plain(row: KeyValue) -> tuple[Any, ...]:
+def _row_fields(row: KeyValue) -> tuple[Any, ...]:
     return astuple(row)[1:]

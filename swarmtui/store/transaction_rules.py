@@ -124,7 +124,7 @@ class Draft:
         ]
 
 
-def judge(tables: Tables, transaction: Transaction, index: int, time: float) -> tuple[Result, list[Change]]:
+def apply_transaction(tables: Tables, transaction: Transaction, index: int, time: float) -> tuple[Result, list[Change]]:
     """Apply a transaction atomically, and return its Result and its changes."""
     draft = Draft(tables, index, time)
     try:

@@ -2,7 +2,7 @@
 
 The default soft limit is low (1,024, or 256 on macOS) because of select(2), so the host, nodes and launchers each raise
 their own. Their children should get the user's original limit: they are started either before `raise_limit` or through
-`as_given`. The launcher restores the limit for each task.
+`with_original_limit`. The launcher restores the limit for each task.
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ resource.setrlimit(resource.RLIMIT_NOFILE, (int(sys.argv[1]), resource.getrlimit
 os.execvp(sys.argv[2], sys.argv[2:])
 """
 
-_given: int | None = None
+_original_limit: int | None = None
 
 
 def raise_limit() -> None:
     """Raise the soft limit to WANTED, or as far as an unprivileged process may."""
-    global _given
+    global _original_limit
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if _given is None:
-        _given = soft
+    if _original_limit is None:
+        _original_limit = soft
     for wanted in (WANTED, WANTED_AT_LEAST):
         if hard != resource.RLIM_INFINITY:
             wanted = min(wanted, hard)
@@ -47,17 +47,17 @@ def raise_limit() -> None:
             continue  # the system has a hidden, lower limit
 
 
-def given() -> int:
+def original_limit() -> int:
     """Return the limit that this process started with."""
-    return resource.getrlimit(resource.RLIMIT_NOFILE)[0] if _given is None else _given
+    return resource.getrlimit(resource.RLIMIT_NOFILE)[0] if _original_limit is None else _original_limit
 
 
-def as_given(command: Sequence[str]) -> list[str]:
+def with_original_limit(command: Sequence[str]) -> list[str]:
     """Wrap a command so that it runs with the original limit. The wrapper execs it, so the pid stays the same."""
     now = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
-    if now == given():
+    if now == original_limit():
         return [*command]
-    return [sys.executable, "-I", "-S", "-c", _LOWERED, str(given()), *command]
+    return [sys.executable, "-I", "-S", "-c", _LOWERED, str(original_limit()), *command]
 
 
 def for_connections() -> int:

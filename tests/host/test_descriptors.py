@@ -12,9 +12,9 @@ ask = [sys.executable, "-c", "import os, resource; print(os.getpid(), *resource.
     "os.environ.get('spring.datasource.url'), os.environ.get('with-dash'))"]
 descriptors.raise_limit()
 descriptors.raise_limit()
-print(resource.getrlimit(resource.RLIMIT_NOFILE)[0], descriptors.given(), descriptors.for_connections())
+print(resource.getrlimit(resource.RLIMIT_NOFILE)[0], descriptors.original_limit(), descriptors.for_connections())
 odd = {"spring.datasource.url": "jdbc", "with-dash": "1"}
-child = subprocess.Popen(descriptors.as_given(ask), stdout=subprocess.PIPE, text=True, env={**os.environ, **odd})
+child = subprocess.Popen(descriptors.with_original_limit(ask), stdout=subprocess.PIPE, text=True, env={**os.environ, **odd})
 pid, soft, hard, *found = child.communicate()[0].split()
 print(int(pid) == child.pid, soft, hard, *found)
 """

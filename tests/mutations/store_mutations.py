@@ -217,11 +217,11 @@ MUTATIONS = (
         rule="who reads what is frozen finds each row at every moment",
         file="swarmtui/store/shards.py",
         old="""        if self.is_viewed:
-            self.put_aside(part[key])
+            self.preserve_for_snapshots(part[key])
         del part[key]""",
         new="""        row = part.pop(key)
         if self.is_viewed:
-            self.put_aside(row)""",
+            self.preserve_for_snapshots(row)""",
         tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
     Mutation(

@@ -28,7 +28,7 @@ def test_a_survivor_starts_a_new_epoch_and_old_members_learn_of_their_removal():
 def test_an_epoch_that_does_not_remove_the_old_members_is_noticed(monkeypatch: pytest.MonkeyPatch):
     epoch_of = recovery.epoch_of
 
-    def forgiving(holding: recovery.Holding, member: recovery.Member) -> tuple[int, int, recovery.Configuration]:
+    def forgiving(holding: recovery.LogSummary, member: recovery.Member) -> tuple[int, int, recovery.Configuration]:
         index, term, configuration = epoch_of(holding, member)
         return index, term, attrs.evolve(configuration, removed=())
 

@@ -35,5 +35,5 @@ def test_recovery_from_the_disk_loses_no_write():
 
 
 def test_recovery_from_the_page_cache_is_noticed(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(SimulatedFile, "look_at_disk", SimulatedFile.sync)
+    monkeypatch.setattr(SimulatedFile, "drop_cache", SimulatedFile.sync)
     assert any(map(failed, SEEDS))

@@ -70,7 +70,7 @@ def test_rows_and_their_dicts_are_not_tracked_by_the_garbage_collector() -> None
     shards.put("key", row("key", 2))  # sorts before the others, so its block is rebuilt
     dictionaries = [
         *frozen.parts,
-        *frozen.aside,
+        *frozen.preserved,
         *frozen.order.blocks,
         *shards.freeze(2).order.blocks,
     ]
@@ -87,13 +87,13 @@ def test_only_rows_that_a_live_view_includes_are_preserved() -> None:
         shards.put("key-00001", row("key-00001", index))
         shards.put("new", row("new", index))
     shards.remove("new")
-    assert list(chain(*frozen.aside)) == list(chain(*other.aside)) == ["key-00001"]
+    assert list(chain(*frozen.preserved)) == list(chain(*other.preserved)) == ["key-00001"]
     assert list(frozen) == ["key-00000", "key-00001", "key-00002"]
     assert "new" not in frozen
     assert [frozen[key].version for key in frozen] == [1, 1, 1]
     next(frozen.release_incrementally())
     shards.remove("key-00002")
-    assert not any(part.get("key-00002") for part in frozen.aside)
+    assert not any(part.get("key-00002") for part in frozen.preserved)
     assert other["key-00002"].version == 1
     assert shards.is_viewed
     del other
@@ -129,15 +129,15 @@ def test_a_row_is_preserved_before_it_is_replaced(log: Log, monkeypatch: pytest.
     for key in "abcd":
         log.do(Put(key, b"1"))
     frozen = log.store.freeze().tables["kv"]
-    put_aside, seen = Shards.put_aside, []
+    preserve_for_snapshots, seen = Shards.preserve_for_snapshots, []
 
     def watched(self: Shards, row: KeyValue) -> None:
         assert frozen[row.id] is row
-        put_aside(self, row)
+        preserve_for_snapshots(self, row)
         assert frozen[row.id] is row
         seen.append(row.id)
 
-    monkeypatch.setattr(Shards, "put_aside", watched)
+    monkeypatch.setattr(Shards, "preserve_for_snapshots", watched)
     log.do(Put("a", b"2"))  # a single Put
     log.do(Put("b", b"2"), Put("e", b"1"))  # a transaction with several operations
     log.do(Remove("kv", "c"))
@@ -150,13 +150,13 @@ def test_a_view_can_be_released_during_a_write(log: Log, monkeypatch: pytest.Mon
     names = [f"key-{number}" for number in range(50)]
     log.entry(*[Transaction((Put(name, b"1"),)) for name in names])
     frozen = log.store.freeze()
-    put_aside, letting_go, steps = Shards.put_aside, frozen.release_incrementally(), []
+    preserve_for_snapshots, letting_go, steps = Shards.preserve_for_snapshots, frozen.release_incrementally(), []
 
     def beside_the_thread(self: Shards, row: KeyValue) -> None:
         steps.append(list(letting_go) if len(steps) == 10 else [])
-        put_aside(self, row)
+        preserve_for_snapshots(self, row)
 
-    monkeypatch.setattr(Shards, "put_aside", beside_the_thread)
+    monkeypatch.setattr(Shards, "preserve_for_snapshots", beside_the_thread)
     log.entry(*[Transaction((Put(name, b"2"),)) for name in names])
     assert len(steps) == 11  # later writes see that the view is released
     assert steps[10]
@@ -168,7 +168,7 @@ def test_releasing_a_view_does_not_affect_the_map_or_other_views() -> None:
     frozen, other = shards.freeze(1), shards.freeze(1)
     shards.put("key-00007", row("key-00007", 2))
     list(frozen.release_incrementally())
-    assert not any((*frozen.parts, *frozen.aside))
+    assert not any((*frozen.parts, *frozen.preserved))
     assert not frozen.order.blocks
     shards.put("key-02000", row("key-02000", 2))
     assert [each.id for each in chain(*other.rows())] == [f"key-{number:05}" for number in range(2_000)]

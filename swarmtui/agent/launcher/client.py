@@ -25,7 +25,7 @@ from swarmtui.agent.launcher.trees import kill
 from swarmtui.platforms.parenthood import become_subreaper
 from swarmtui.platforms.process_table import below
 from swarmtui.platforms.processes import scan
-from swarmtui.util.descriptors import as_given
+from swarmtui.util.descriptors import with_original_limit
 from swarmtui.util.threads import run_in_thread
 
 REQUEST_LIMIT_S = 30.0  # The launcher normally responds within milliseconds.
@@ -109,7 +109,7 @@ def _start(node_name: str) -> tuple[subprocess.Popen[bytes], socket.socket]:
     try:
         with theirs, launcher_program() as (command, descriptors):
             process = subprocess.Popen(
-                as_given([*command, node_name or "node"]),
+                with_original_limit([*command, node_name or "node"]),
                 stdin=theirs.fileno(),
                 pass_fds=descriptors,
                 cwd="/",  # Do not keep a directory busy that the user may want to remove.

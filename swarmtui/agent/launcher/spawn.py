@@ -113,7 +113,9 @@ def _exec_child(
             os.dup2(os.open(os.devnull, os.O_RDONLY) if stream < 0 else stream, target, inheritable=True)
         if has_terminal:
             fcntl.ioctl(0, termios.TIOCSCTTY, 0)
-        resource.setrlimit(resource.RLIMIT_NOFILE, (descriptors.given(), resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
+        resource.setrlimit(
+            resource.RLIMIT_NOFILE, (descriptors.original_limit(), resource.getrlimit(resource.RLIMIT_NOFILE)[1])
+        )
         task_labels.set_label(label)
         step = "chdir"
         os.chdir(cwd)

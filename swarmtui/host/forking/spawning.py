@@ -22,7 +22,7 @@ import trio
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.forking.fork_server import MESSAGE_BYTES_MAX
 from swarmtui.platforms.linux_calls import open_process
-from swarmtui.util.descriptors import as_given
+from swarmtui.util.descriptors import with_original_limit
 from swarmtui.util.local_sockets import is_warm_enabled, warm_socket_path
 
 FORK_TIMEOUT_S = 15.0  # the fork server may still be importing on a slow machine
@@ -101,7 +101,12 @@ def spawn_fresh(command: Callable[[Path], Sequence[str]]) -> Spawn:
         read_end, write_end = os.pipe()
         try:
             process = subprocess.Popen(  # noqa: ASYNC220  a matter of milliseconds, and a thread may be refused
-                as_given(command(directory)), stdin=read_end, stdout=log, stderr=log, cwd="/", process_group=0
+                with_original_limit(command(directory)),
+                stdin=read_end,
+                stdout=log,
+                stderr=log,
+                cwd="/",
+                process_group=0,
             )
         except BaseException:
             os.close(write_end)

@@ -24,7 +24,7 @@ from swarmtui.storage.directory import open_node_directory
 from swarmtui.storage.directory_age import OlderDirectory, Seen, accept_as_current, check_age
 from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, StorageError
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.recovery import Holding, NoSurvivor, begin_epoch, epoch_of, summarize_log
+from swarmtui.storage.recovery import LogSummary, NoSurvivor, begin_epoch, epoch_of, summarize_log
 from swarmtui.store import Frozen, MalformedSnapshot, Store
 
 
@@ -95,7 +95,7 @@ def _inspect(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
         return found(Condition.DAMAGED, str(error).partition(";")[0])
 
 
-def _older_copy_error(directory: Path, raft: Path, node: NodeEntry, holding: Holding) -> str:
+def _older_copy_error(directory: Path, raft: Path, node: NodeEntry, holding: LogSummary) -> str:
     """Return why the node would refuse to start because its data is an older copy, or "" if it is not."""
     now = Seen(member=node.member_id, term=holding.term, commit=holding.commit)
     try:
@@ -105,7 +105,7 @@ def _older_copy_error(directory: Path, raft: Path, node: NodeEntry, holding: Hol
     return ""
 
 
-def _to_survey(node: NodeEntry, holding: Holding, why_older: str) -> Survey:
+def _to_survey(node: NodeEntry, holding: LogSummary, why_older: str) -> Survey:
     configuration = holding.configuration
     return Survey(
         name=node.name,
