@@ -34,11 +34,7 @@ from swarmtui.objects.states import NodeRole
 
 __all__ = ["CannotRun", "Program", "Project", "as_user", "one_off"]
 
-CLUSTER_VARIABLES = (
-    "SWARMTUI_CLUSTER",
-    "SWARMTUI_NODE_STATE",
-    "SWARMTUI_NODE",
-)  # removed if there is no cluster
+CLUSTER_VARIABLES = ("SWARMTUI_CLUSTER", "SWARMTUI_NODE_STATE", "SWARMTUI_NODE")  # removed if there is no cluster
 
 
 class CannotRun(Exception):

@@ -53,7 +53,7 @@ LOG_OPTIONS = (
     NO_RESOLVE,
 )
 LOG_FOREIGN = {
-    "--details": "there are no log driver details; use --no-trunc for task IDs, or --format json for all fields",
+    "--details": "there are no log driver details; use --no-trunc for task IDs, or --format json for all fields"
 }
 
 

@@ -8,10 +8,7 @@ from swarmtui.objects.quantities import parse_duration_s
 
 PULL_POLICIES = ("always", "missing", "never")
 DEPLOY_TIMEOUT = option(
-    "--timeout",
-    "With --docker: maximum time to wait (default: 10m)",
-    metavar="DURATION",
-    reader=parse_duration_s,
+    "--timeout", "With --docker: maximum time to wait (default: 10m)", metavar="DURATION", reader=parse_duration_s
 )
 
 

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.command import (
-    Completes,
-    option,
-)
+from swarmtui.commands.framework.command import Completes, option
 from swarmtui.objects.notations import check_name
 
 FILE_OPTIONS = (

@@ -24,13 +24,7 @@ from swarmtui.objects.fixed_ports import why_one_task
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.notations import check_service_name, check_signal, merge_env, parse_port_number, parse_replicas
 from swarmtui.objects.quantities import parse_duration_ns, parse_memory_bytes, parse_nano_cpus
-from swarmtui.objects.specs import (
-    ContainerSpec,
-    PortConfig,
-    ServiceSpec,
-    TaskSpec,
-    replicas_of,
-)
+from swarmtui.objects.specs import ContainerSpec, PortConfig, ServiceSpec, TaskSpec, replicas_of
 from swarmtui.objects.states import RestartCondition
 from swarmtui.objects.templates import as_template, check_template
 from swarmtui.parsing.env_file import read_env_file

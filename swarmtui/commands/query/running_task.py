@@ -4,12 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarmtui.commands.framework.command import (
-    Arguments,
-    Completes,
-    Context,
-    positional,
-)
+from swarmtui.commands.framework.command import Arguments, Completes, Context, positional
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.options.compose import REPLICA

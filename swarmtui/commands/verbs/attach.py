@@ -2,14 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.command import (
-    Arguments,
-    Command,
-    Context,
-    Risk,
-    flag,
-    option,
-)
+from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag, option
 from swarmtui.commands.framework.errors import FailedWith
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.running_task import TARGET, enter_task
@@ -64,11 +57,7 @@ COMMANDS: tuple[Command, ...] = (
             "so you can use breakpoint(). The detach keys leave the task running, as does Ctrl-C if the task has "
             "no terminal. If the task exits, its exit code is passed on."
         ),
-        parameters=(
-            DETACH_KEYS,
-            flag("--no-stdin", "Do not attach standard input"),
-            TARGET,
-        ),
+        parameters=(DETACH_KEYS, flag("--no-stdin", "Do not attach standard input"), TARGET),
         run=run_attach,
         risk=Risk.CHANGE,
         in_console=False,

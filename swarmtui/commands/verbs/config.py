@@ -2,13 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.command import (
-    Arguments,
-    Command,
-    Context,
-    Needs,
-    flag,
-)
+from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
 from swarmtui.commands.options.project import FILE_OPTIONS
 
 

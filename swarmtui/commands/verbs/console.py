@@ -2,13 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.command import (
-    Arguments,
-    Command,
-    Context,
-    Needs,
-    flag,
-)
+from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.follow_ups import OpenConsole, OpenDockerConsole
 from swarmtui.commands.options.share import SHARE_OPTIONS

@@ -4,16 +4,7 @@ from __future__ import annotations
 
 import shlex
 
-from swarmtui.commands.framework.command import (
-    YES,
-    Arguments,
-    Command,
-    Context,
-    Needs,
-    Risk,
-    flag,
-    option,
-)
+from swarmtui.commands.framework.command import YES, Arguments, Command, Context, Needs, Risk, flag, option
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.compose import REMOVE_ORPHANS, TIMEOUT

@@ -35,12 +35,7 @@ COMMANDS: tuple[Command, ...] = (
         detail=f"Filters: kind ({', '.join(EVENT_KINDS)}), node, object, text. A task's start or exit is reported "
         "twice: immediately by its node, and by the leader (recorded as …) once it is committed. If either "
         "node fails, the other's event remains.",
-        parameters=(
-            SINCE,
-            UNTIL,
-            flag("--no-follow", "Show past events and exit"),
-            EVENT_FILTER,
-        ),
+        parameters=(SINCE, UNTIL, flag("--no-follow", "Show past events and exit"), EVENT_FILTER),
         run=run_events,
         on_docker=run_docker_events,
         examples=("events --filter kind=election", "events --since 5m --no-follow", "events --since 5m --until 2m"),

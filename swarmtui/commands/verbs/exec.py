@@ -5,14 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from swarmtui.commands.framework.command import (
-    Arguments,
-    Command,
-    Context,
-    Parameter,
-    Risk,
-    flag,
-)
+from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal

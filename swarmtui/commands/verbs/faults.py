@@ -262,13 +262,7 @@ COMMANDS: tuple[Command, ...] = (
         name=("link",),
         summary="Make the link between two nodes, services or tasks slow or lossy",
         detail=f"{ENDS_HELP} Loss applies only to the nodes' own traffic.",
-        parameters=(
-            ONE_WAY,
-            FOR,
-            YES,
-            *ENDS_OF_LINK,
-            AMOUNTS,
-        ),
+        parameters=(ONE_WAY, FOR, YES, *ENDS_OF_LINK, AMOUNTS),
         run=run_link,
         risk=Risk.FAULT,
         undo="heal",
@@ -284,10 +278,5 @@ COMMANDS: tuple[Command, ...] = (
         run=run_heal,
         risk=Risk.CHANGE,
     ),
-    Command(
-        name=("undo",),
-        summary="Undo the last fault",
-        run=run_undo,
-        risk=Risk.CHANGE,
-    ),
+    Command(name=("undo",), summary="Undo the last fault", run=run_undo, risk=Risk.CHANGE),
 )

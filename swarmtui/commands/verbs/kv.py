@@ -163,13 +163,7 @@ async def run_watch(context: Context, arguments: Arguments) -> None:
 
 
 COMMANDS: tuple[Command, ...] = (
-    Command(
-        name=("kv", "get"),
-        summary="Print the value of a key",
-        parameters=(STALE, KEY),
-        run=run_get,
-        brief=True,
-    ),
+    Command(name=("kv", "get"), summary="Print the value of a key", parameters=(STALE, KEY), run=run_get, brief=True),
     Command(
         name=("kv", "put"),
         summary="Write a key and print its new version",
@@ -182,11 +176,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("kv", "cas"),
         summary="Write a key if its version matches (compare-and-swap)",
-        parameters=(
-            KEY,
-            VERSION,
-            VALUE,
-        ),
+        parameters=(KEY, VERSION, VALUE),
         run=run_cas,
         brief=True,
         risk=Risk.CHANGE,
@@ -212,10 +202,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Stream changes to keys",
         detail="Changes arrive in commit order, even if managers fail. If the watch falls thousands of changes "
         "behind, or starts from a very old version, it prints a note and skips to the net changes since then.",
-        parameters=(
-            AFTER,
-            positional("prefix", required=False),
-        ),
+        parameters=(AFTER, positional("prefix", required=False)),
         run=run_watch,
     ),
 )

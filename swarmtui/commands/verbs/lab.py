@@ -30,12 +30,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Step through simulated Raft, message by message",
         detail="Needs no cluster. Deliver or drop each message, crash nodes, step back, "
         "and switch off a safety rule to see what it prevents. Press ? for the keys.",
-        parameters=(
-            WITHOUT,
-            NODES,
-            *SHARE_OPTIONS,
-            SCENE,
-        ),
+        parameters=(WITHOUT, NODES, *SHARE_OPTIONS, SCENE),
         run=run_lab,
         needs=Needs.NOTHING,
         in_console=False,

@@ -11,10 +11,7 @@ KILL_AFTER_S = 1.5  # from SIGTERM to SIGKILL; must be less than the lock's grac
 MARGIN_S = 0.2  # the command is killed this long before the lease expires, even if this process hangs
 TIMEOUT = option("--timeout", "Maximum time to wait for the lock", metavar="DURATION", reader=parse_duration_s)
 TTL = option(
-    "--ttl",
-    "Time until a killed holder's lock expires; at least 5s",
-    metavar="DURATION",
-    reader=parse_duration_s,
+    "--ttl", "Time until a killed holder's lock expires; at least 5s", metavar="DURATION", reader=parse_duration_s
 )
 
 
@@ -41,11 +38,7 @@ async def run_lock(context: Context, arguments: Arguments) -> None:
             f"--ttl must be at least {TTL_MIN_S:g}s, because the command is stopped 2s before the lock expires"
         )
     async with context.cluster.kv.lock(name, timeout_s=timeout_s, ttl_s=ttl_s) as fence:
-        environment = {
-            **context.place.environment,
-            "SWARMTUI_LOCK": name,
-            "SWARMTUI_LOCK_VERSION": str(fence.version),
-        }
+        environment = {**context.place.environment, "SWARMTUI_LOCK": name, "SWARMTUI_LOCK_VERSION": str(fence.version)}
         code = await context.machine.run_program(
             arguments.texts("command"), environment, KILL_AFTER_S, lambda: fence.left_s() - MARGIN_S
         )

@@ -6,16 +6,7 @@ from collections.abc import Callable
 
 import attrs
 
-from swarmtui.commands.framework.command import (
-    YES,
-    Arguments,
-    Command,
-    Completes,
-    Context,
-    Risk,
-    flag,
-    positional,
-)
+from swarmtui.commands.framework.command import YES, Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import Effect, View, predict_demotion, predict_drain
 from swarmtui.commands.framework.errors import CommandFailed
@@ -227,14 +218,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("node", "ps"),
         summary="List the tasks on one or more nodes (default: all)",
-        parameters=(
-            FILTER,
-            QUIET,
-            NO_TRUNC,
-            NO_RESOLVE,
-            CONSISTENT,
-            attrs.evolve(NODES, required=False),
-        ),
+        parameters=(FILTER, QUIET, NO_TRUNC, NO_RESOLVE, CONSISTENT, attrs.evolve(NODES, required=False)),
         run=run_ps,
         on_docker=run_ps,
         brief=True,
@@ -242,15 +226,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("node", "update"),
         summary="Change a node's availability, labels, role or address",
-        parameters=(
-            AVAILABILITY,
-            LABEL_ADD,
-            LABEL_RM,
-            ROLE,
-            ADDRESS,
-            YES,
-            NODE,
-        ),
+        parameters=(AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE, ADDRESS, YES, NODE),
         run=run_update,
         on_docker=run_docker_update,
         risk=Risk.CHANGE,
@@ -263,13 +239,7 @@ COMMANDS: tuple[Command, ...] = (
         detail="A drained node gets no new tasks. As in Docker, tasks stop before their replacements start, and the "
         "command returns immediately. With --order start-first, each task runs until its replacement is "
         "healthy, and the command waits until the nodes are empty.",
-        parameters=(
-            DRAIN_ORDER,
-            DETACH,
-            TIMEOUT,
-            YES,
-            NODES,
-        ),
+        parameters=(DRAIN_ORDER, DETACH, TIMEOUT, YES, NODES),
         examples=("drain n3", "drain --order start-first n3"),
         run=run_drain,
         on_docker=run_docker_drain,

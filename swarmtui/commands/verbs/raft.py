@@ -254,20 +254,11 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("raft", "log"),
         summary="Show a node's latest log entries (default: the leader)",
-        parameters=(
-            TAIL,
-            flag("-a --all", "Show all entries that the node still holds"),
-            NODE,
-        ),
+        parameters=(TAIL, flag("-a --all", "Show all entries that the node still holds"), NODE),
         run=run_log,
         brief=True,
     ),
-    Command(
-        name=("raft", "state"),
-        summary="Show the Raft state that each manager reports",
-        run=run_state,
-        brief=True,
-    ),
+    Command(name=("raft", "state"), summary="Show the Raft state that each manager reports", run=run_state, brief=True),
     Command(
         name=("raft", "transfer"),
         summary="Transfer leadership to NODE, or to the most up-to-date follower",
@@ -290,12 +281,7 @@ COMMANDS: tuple[Command, ...] = (
         "The file is written atomically and only its owner can read it. Requires a quorum; if the majority "
         "is lost, use --stale to save what remains before swarm init --force-new-cluster.",
         parameters=(
-            option(
-                "--node",
-                "Manager to back up (default: the leader)",
-                metavar="NODE",
-                completes=Completes.NODE,
-            ),
+            option("--node", "Manager to back up (default: the leader)", metavar="NODE", completes=Completes.NODE),
             flag(
                 "--stale",
                 "Back up NODE, or the most up-to-date reachable manager, without a quorum; acknowledged writes may "

@@ -74,10 +74,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Record cluster activity to a file, until Ctrl-C",
         detail="The file contains no secrets, environment values or task logs. It does contain commands and their "
         "arguments, task errors, and the start of each kv value.",
-        parameters=(
-            positional("file", "File to create", completes=Completes.FILE),
-            DURATION,
-        ),
+        parameters=(positional("file", "File to create", completes=Completes.FILE), DURATION),
         run=run_record,
         on_docker=run_docker_record,
         needs=Needs.NOTHING,

@@ -339,11 +339,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("service", "scale"),
         summary="Scale one or more replicated services",
-        parameters=(
-            DETACH,
-            YES,
-            SCALES,
-        ),
+        parameters=(DETACH, YES, SCALES),
         run=run_scale,
         on_docker=run_docker_scale,
         risk=Risk.CHANGE,
