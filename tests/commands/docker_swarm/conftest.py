@@ -53,7 +53,7 @@ class Shell:
 
         self._monkeypatch.setattr("sys.stdin.isatty", lambda: True)
         self._monkeypatch.setattr("sys.stderr.isatty", lambda: True)
-        self._monkeypatch.setattr(run_command, "_ask_person", ask)
+        self._monkeypatch.setattr(run_command, "_confirm", ask)
 
 
 @pytest.fixture
