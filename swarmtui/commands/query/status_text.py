@@ -51,7 +51,7 @@ def format_status(
     term = f", term {status.term}" if is_local else ""
     lines = [
         f"{status.name}: {headline_text(status, troubles)}{leader}{term}",
-        f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_describe_write_availability(status)}",
+        f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_describe_writes(status)}",
     ]
     is_plain = is_local and quorum.voters == 1 and quorum.held  # hide Raft details for a single manager
     if is_plain:
@@ -96,7 +96,7 @@ def _describe_service(service: ServiceStatus) -> str:
     return f"{service.name} {word}"
 
 
-def _describe_write_availability(status: ClusterStatus) -> str:
+def _describe_writes(status: ClusterStatus) -> str:
     quorum = quorum_from_status(status)
     if quorum.health is QuorumHealth.NO_QUORUM:
         return "no writes until more are reachable"
