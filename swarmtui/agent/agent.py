@@ -311,7 +311,7 @@ class Agent:
             self._start_runner(task)
 
     def _start_runner(self, task: Task) -> None:
-        assert self._nursery is not None, "orders come only while the agent runs"
+        assert self._nursery is not None, "assignments arrive only while the agent runs"
         runner = TaskRunner(
             task,
             self._executor,

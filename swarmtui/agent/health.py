@@ -29,33 +29,33 @@ class HealthState(enum.StrEnum):
 class TaskHealth:
     """The health of a task that started at `now`, in monotonic seconds. `failure` is the last probe failure."""
 
-    def __init__(self, pace: HealthTiming, now: float) -> None:
+    def __init__(self, timing: HealthTiming, now: float) -> None:
         self.state = HealthState.STARTING
         self.next_probe_at = now
         self.failure = ""
-        self._pace = pace
+        self._timing = timing
         self._pause_s = FIRST_PAUSE_S
-        self._start_deadline = now + pace.start_period_s + pace.retries * pace.interval_s
+        self._start_deadline = now + timing.start_period_s + timing.retries * timing.interval_s
         self._failures = 0
 
     def record_probe(self, began: float, now: float, failure: str) -> None:
         """Record the result of a probe that ran from `began` to `now`. `failure` is its failure, or "" if it passed."""
-        if now - began > self._pace.timeout_s + LATE_S:
+        if now - began > self._timing.timeout_s + LATE_S:
             self.extend_start_period(now - began, now)
         elif not failure:
             self.state, self._failures = HealthState.HEALTHY, 0
-            self.next_probe_at = now + self._pace.interval_s
+            self.next_probe_at = now + self._timing.interval_s
         elif self.state is HealthState.STARTING:
             self.failure = failure
-            self.next_probe_at = now + min(self._pause_s, self._pace.start_interval_s)
+            self.next_probe_at = now + min(self._pause_s, self._timing.start_interval_s)
             self._pause_s *= 2
             if now >= self._start_deadline:
                 self.state = HealthState.UNHEALTHY
         else:
             self.failure = failure
             self._failures += 1
-            self.next_probe_at = now + self._pace.interval_s
-            if self._failures >= self._pace.retries:
+            self.next_probe_at = now + self._timing.interval_s
+            if self._failures >= self._timing.retries:
                 self.state = HealthState.UNHEALTHY
 
     def extend_start_period(self, lost_s: float, now: float) -> None:

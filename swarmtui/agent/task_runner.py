@@ -207,16 +207,16 @@ class TaskRunner:
             await self._drain(self.task)
         await workload.stop()
 
-    async def _stop_when_unhealthy(self, workload: Workload, pace: HealthTiming) -> None:
-        health = TaskHealth(pace, trio.current_time())
+    async def _stop_when_unhealthy(self, workload: Workload, timing: HealthTiming) -> None:
+        health = TaskHealth(timing, trio.current_time())
         while health.state is not HealthState.UNHEALTHY or not self._would_be_replaced():
             await trio.sleep_until(health.next_probe_at)
             if self._paused:
                 paused_at = trio.current_time()
                 await self._wait_until(lambda: not self._paused)
                 health.extend_start_period(trio.current_time() - paused_at, trio.current_time())
-            began, failure = trio.current_time(), f"the health check timed out after {pace.timeout_s:g} s"
-            with trio.move_on_after(pace.timeout_s):
+            began, failure = trio.current_time(), f"the health check timed out after {timing.timeout_s:g} s"
+            with trio.move_on_after(timing.timeout_s):
                 failure = await workload.probe()
             if self._should_stop():
                 return

@@ -39,7 +39,7 @@ class FakeContainers:
         self.events: list[str] = []
         self.cuts = ContainerCuts("cluster", self._list, lambda task: Place.of(task, "n1"), self.events.append)
         monkeypatch.setattr(container_cuts, "set_blocked_peers", self._set)
-        monkeypatch.setattr(container_cuts, "have_images", self._have_image)
+        monkeypatch.setattr(container_cuts, "ensure_images", self._have_image)
         for number, name in enumerate(("web", "db", "third"), start=2):
             self.start(f"{name}1", f".{number}")
 
