@@ -1,6 +1,11 @@
-from swarmtui.wire.authority import describe_certificate
-from swarmtui.wire.certificates import Identity, identity_of
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from swarmtui.wire.certificates import Identity, read_identity
 
 
 def identity_of_pem(pem: bytes) -> Identity:
-    return identity_of(describe_certificate(pem))
+    with TemporaryDirectory() as directory:
+        file = Path(directory) / "own.pem"
+        file.write_bytes(pem)
+        return read_identity(file)

@@ -22,7 +22,7 @@ from swarmtui.client.secrets import Values
 from swarmtui.client.services import Services
 from swarmtui.client.status import ClusterStatus
 from swarmtui.client.tasks import Tasks
-from swarmtui.datadir.certificates import credentials_of
+from swarmtui.datadir.credentials import credentials_of
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.one_put import OnePut

@@ -4,7 +4,8 @@ layout, files                the paths of all files, and helpers to read and wri
 manifest_file                `cluster.json`: the cluster's settings and local nodes
 host_info, host_lock         which host serves the directory; process_identity recognises its process
 directory_identity           whether the directory was moved or copied
-certificates, secrets_keys   certificate renewal, and the key that encrypts secrets
+credentials, certificates    loading and renewing certificates
+secrets_keys                 the key that encrypts secrets
 members                      whether a manager was removed from the cluster
 kept_files, left_out         which project files and services the next start uses
 output_directory, scratch    where task output and temporary files go; user_state is the per-user directory

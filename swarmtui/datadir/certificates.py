@@ -1,7 +1,7 @@
 """Renews certificates well before they expire, while the cluster keeps running.
 
 - The host renews those that are past half their lifetime. It checks hourly and after a clock jump (`Renewals`).
-- A client that owns the directory reissues its own expired certificate (`credentials_of`). After a months-long
+- A client that owns the directory reissues its own expired certificate (`credentials`). After a months-long
   suspension, the first command may run before the host's check.
 - Every process checks its certificate's file before each connection (`wire.certificates.Credentials`).
 """
@@ -15,17 +15,15 @@ import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from time import time as wall_time
 
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.files import replace_file
-from swarmtui.wire.authority import Authority
-from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials, needs_renewal
-from swarmtui.wire.roles import PeerRole
+from swarmtui.wire.authority import Authority, needs_renewal
+from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials
+from swarmtui.wire.roles import CLIENT_ROLES, PeerRole
 
-CLIENT_ROLES = (PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST)  # certificate holders other than nodes
 CHECK_INTERVAL_S = 3600.0
 
 
@@ -127,23 +125,9 @@ class Renewals:
         self._errors = errors
 
 
-def credentials_of(directory: Path, role: str, *, now: float | None = None) -> Credentials:
-    """Load the credentials for a role from a `.swarmtui/` or a task's directory. Raises NotCertified or OSError.
-
-    An expired or missing certificate is reissued if the authority's key is readable.
-    """
-    layout = Layout(directory)
+def reissue_credentials(layout: Layout, role: str, now: float | None = None) -> Credentials:
+    """Replace the certificate of one of the CLIENT_ROLES, and load it. Raises NotCertified or OSError."""
     certificate, authority = layout.certificate(role), layout.authority_certificate
-    try:
-        found = load_credentials(certificate, authority)
-        if found.identity.until > (wall_time() if now is None else now):
-            return found
-    except (OSError, NotCertified):
-        if not _may_issue(layout, role):
-            raise
-    else:
-        if not _may_issue(layout, role):
-            return found  # the server will report that it has expired
     with _renewal_lock(layout):
         pem = read_authority(layout).issue(PeerRole(role), now=now).pem
         try:
@@ -151,10 +135,6 @@ def credentials_of(directory: Path, role: str, *, now: float | None = None) -> C
         except OSError:  # a full or read-only disk must not lock the user out
             return _load_unsaved(pem, authority)
     return load_credentials(certificate, authority)
-
-
-def _may_issue(layout: Layout, role: str) -> bool:
-    return role in CLIENT_ROLES and os.access(layout.authority_key, os.R_OK)
 
 
 def _load_unsaved(pem: bytes, authority: Path) -> Credentials:

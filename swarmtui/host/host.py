@@ -21,7 +21,8 @@ import attrs
 import trio
 
 from swarmtui.agent.task.sweep import find_marked
-from swarmtui.datadir.certificates import Renewals, credentials_of
+from swarmtui.datadir.certificates import Renewals
+from swarmtui.datadir.credentials import credentials_of
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.members import why_removed
 from swarmtui.datadir.output_directory import claim_output, journal_directory, prune_orphans

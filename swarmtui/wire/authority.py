@@ -1,10 +1,11 @@
-"""The cluster's certificate authority: issues and parses certificates. `certificates` explains their fields."""
+"""The cluster's certificate authority: issues certificates. `certificates` explains their fields."""
 
 from __future__ import annotations
 
 import datetime
 import time
-from typing import Any, cast
+from pathlib import Path
+from typing import cast
 
 import attrs
 from cryptography import x509
@@ -17,12 +18,6 @@ from swarmtui.wire.roles import NotCertified, PeerRole
 AUTHORITY_VALIDITY_DAYS = 20 * 365  # same as swarmkit's root
 CERTIFICATE_VALIDITY_DAYS = 90  # same as swarmkit's nodes
 BACKDATED_HOURS = 1  # for third-party tools whose clock is slightly behind
-SUBJECT_NAMES = {
-    NameOID.ORGANIZATION_NAME: "organizationName",
-    NameOID.ORGANIZATIONAL_UNIT_NAME: "organizationalUnitName",
-    NameOID.COMMON_NAME: "commonName",
-    NameOID.PSEUDONYM: "pseudonym",
-}
 
 
 @attrs.frozen
@@ -94,17 +89,14 @@ def create_authority(cluster_id: str, *, now: float | None = None) -> Authority:
     return Authority(cluster_id, _pem(certificate), _key_pem(key))
 
 
-def describe_certificate(pem: bytes) -> dict[str, Any]:
-    """Return the subject and dates of the first certificate in `pem`, in `getpeercert` format. Raises NotCertified."""
+def needs_renewal(file: Path, now: float) -> bool:
+    """Whether the certificate is unreadable, past half its lifetime, or not yet valid (a clock was or is wrong)."""
     try:
-        certificate = x509.load_pem_x509_certificate(pem)
-    except ValueError as error:
-        raise NotCertified(f"not a certificate: {error}") from None
-    return {
-        "subject": tuple(((SUBJECT_NAMES.get(part.oid, ""), part.value),) for part in certificate.subject),
-        "notBefore": f"{certificate.not_valid_before_utc.ctime()[4:]} GMT",
-        "notAfter": f"{certificate.not_valid_after_utc.ctime()[4:]} GMT",
-    }
+        certificate = x509.load_pem_x509_certificate(file.read_bytes())
+    except (ValueError, OSError):
+        return True
+    begin, end = certificate.not_valid_before_utc.timestamp(), certificate.not_valid_after_utc.timestamp()
+    return not begin <= now < begin + (end - begin) / 2
 
 
 def _subject(cluster_id: str, role: str, common_name: str, name: str) -> x509.Name:

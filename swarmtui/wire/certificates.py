@@ -17,13 +17,13 @@ import math
 import os
 import ssl
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 import attrs
 
-from swarmtui.wire.authority import describe_certificate
 from swarmtui.wire.roles import NotCertified as NotCertified
 from swarmtui.wire.roles import PeerRole
 
@@ -150,7 +150,7 @@ def _load(certificate: Path, authority: Path) -> Credentials:
         return Credentials(found.identity, found.client, found.server, found.digest)
     try:
         client = client_context(certificate, authority)
-        identity = identity_of(describe_certificate(pem))
+        identity = read_identity(certificate)
         server = server_context(certificate, authority) if identity.listens else None
     except ssl.SSLError as error:
         raise NotCertified(f"invalid certificate or key in {certificate} or {authority}: {error.reason}") from None
@@ -198,14 +198,26 @@ def _context(protocol: int, certificate: Path, authority: Path) -> ssl.SSLContex
 # ---- identities ----
 
 
-def needs_renewal(file: Path, now: float) -> bool:
-    """Whether the certificate is unreadable, past half its lifetime, or not yet valid (a clock was or is wrong)."""
-    try:
-        certificate = describe_certificate(file.read_bytes())
-    except (NotCertified, OSError):
-        return True
-    begin, end = _parse_date(certificate["notBefore"]), _parse_date(certificate["notAfter"])
-    return not begin <= now < begin + (end - begin) / 2
+def read_identity(certificate: Path) -> Identity:
+    """Return the identity in a file that holds a certificate and its key. Raises NotCertified, ssl.SSLError.
+
+    The ssl module decodes only a peer's certificate, so this starts a handshake with itself in memory. Parsing the file
+    with `cryptography` would add a tenth to the time of every command, just for the import.
+    """
+    server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    server.load_cert_chain(certificate)
+    client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    client.minimum_version = ssl.TLSVersion.TLSv1_3
+    client.check_hostname = False
+    client.verify_flags |= NO_CHECK_TIME | ssl.VERIFY_X509_PARTIAL_CHAIN  # trust the certificate without its issuer
+    client.load_verify_locations(certificate)
+    client.set_ecdh_curve(KEY_EXCHANGE)
+    to_client, to_server = ssl.MemoryBIO(), ssl.MemoryBIO()
+    reader, presenter = client.wrap_bio(to_client, to_server), server.wrap_bio(to_server, to_client, server_side=True)
+    for side in (reader, presenter, reader):  # the three flights of a TLS 1.3 handshake
+        with suppress(ssl.SSLWantReadError):
+            side.do_handshake()
+    return identity_of(reader.getpeercert())
 
 
 def _parse_date(date: str) -> float:

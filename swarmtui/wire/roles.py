@@ -16,5 +16,8 @@ class PeerRole(enum.StrEnum):
     TASK = "task"  # any task that runs on a node
 
 
+CLIENT_ROLES = (PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST)  # certificate holders other than nodes and tasks
+
+
 class NotCertified(Exception):
     """A certificate is missing, unreadable, or does not hold a valid identity."""

@@ -10,7 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.datadir.certificates import CHECK_INTERVAL_S, Renewals, credentials_of
+from swarmtui.datadir.certificates import CHECK_INTERVAL_S, Renewals
+from swarmtui.datadir.credentials import credentials_of
 from swarmtui.datadir.layout import Layout
 from swarmtui.host.provision.create import create_cluster
 from swarmtui.objects.manifest import Manifest

@@ -5,14 +5,13 @@ import time
 
 import pytest
 
-from swarmtui.wire.authority import Authority, create_authority
+from swarmtui.wire.authority import Authority, create_authority, needs_renewal
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.certificates import (
     Identity,
     NotCertified,
     identity_of,
     load_credentials,
-    needs_renewal,
 )
 from tests.certificates import identity_of_pem
 

@@ -28,7 +28,7 @@ from time import time as wall_time
 from typing import TYPE_CHECKING
 
 from swarmtui.agent.task.ports import is_free
-from swarmtui.datadir.certificates import CLIENT_ROLES, certificate_role, read_authority
+from swarmtui.datadir.certificates import certificate_role, read_authority
 from swarmtui.datadir.directory_identity import only_we_can_write
 from swarmtui.datadir.files import PRIVATE_DIRECTORY, sync_directories, write_new
 from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
@@ -44,7 +44,7 @@ from swarmtui.storage.errors import DiskFailure
 from swarmtui.storage.files import REAL
 from swarmtui.storage.log import RaftStorage
 from swarmtui.wire.authority import Authority, create_authority
-from swarmtui.wire.roles import PeerRole
+from swarmtui.wire.roles import CLIENT_ROLES, PeerRole
 
 if TYPE_CHECKING:  # the host never reads a cluster file, and starts sooner without this import
     from swarmtui.project.cluster_file import ClusterFile

@@ -1,0 +1,36 @@
+"""Loads the credentials of a client or the host. `certificates` renews them."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from time import time as wall_time
+
+from swarmtui.datadir.layout import Layout
+from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials
+from swarmtui.wire.roles import CLIENT_ROLES
+
+
+def credentials_of(directory: Path, role: str, *, now: float | None = None) -> Credentials:
+    """Load the credentials for a role from a `.swarmtui/` or a task's directory. Raises NotCertified or OSError.
+
+    An expired or missing certificate is reissued if the authority's key is readable.
+    """
+    layout = Layout(directory)
+    try:
+        found = load_credentials(layout.certificate(role), layout.authority_certificate)
+        if found.identity.until > (wall_time() if now is None else now):
+            return found
+    except (OSError, NotCertified):
+        if not _may_issue(layout, role):
+            raise
+    else:
+        if not _may_issue(layout, role):
+            return found  # the server will report that it has expired
+    from swarmtui.datadir.certificates import reissue_credentials  # `cryptography` is slow to import
+
+    return reissue_credentials(layout, role, now)
+
+
+def _may_issue(layout: Layout, role: str) -> bool:
+    return role in CLIENT_ROLES and os.access(layout.authority_key, os.R_OK)
