@@ -26,9 +26,7 @@ from swarmtui.objects.manifest import Manifest
 
 
 def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) -> Path | None:
-    """Return the `.swarmtui/` that this one was copied from, or None if it is no copy. `noted` is the path that `up`
-    last noted.
-    """
+    """Return the `.swarmtui/` that this one was copied from, if any. `noted` is the path that `up` last noted."""
     if not Layout(directory).nodes.is_dir():
         return None  # a task's connection directory has no nodes
     is_at_home = bool(manifest.home) and is_same(Path(manifest.home), directory)
@@ -64,9 +62,7 @@ def _last_directories(manifest: Manifest, noted: Path | None) -> Iterator[Path]:
 
 
 def _holds_original(other: Path, cluster_id: str, is_at_home: bool) -> bool:
-    """Whether `other` holds this cluster and is not itself the copy. `is_at_home`: the caller's directory is at its
-    recorded path.
-    """
+    """Whether `other` holds this cluster and is not itself a copy of the directory being checked."""
     try:
         if not Layout(other).nodes.is_dir():
             return False

@@ -83,9 +83,7 @@ def running_host(directory: Path) -> HostInfo | None:
 
 
 def directory_in_title(arguments: list[str]) -> Path | None:
-    """Return the directory in a host's command line, or None for any other command. A process title may be split at
-    spaces.
-    """
+    """Return the directory in a host's command line or process title, or None for any other command."""
     if arguments[-2:-1] == ["swarmtui.host"]:  # on macOS the host keeps its original command line
         return Path(arguments[-1])
     directory = " ".join(arguments).partition(" -m swarmtui.host ")[2].strip()

@@ -70,9 +70,7 @@ class Layout:
         return self.directory / "nodes"
 
     def certificate(self, role: str) -> Path:
-        """Return the path of `admin.pem`, `observer.pem` or `host.pem`, each of which holds a certificate and its
-        key.
-        """
+        """Return the path of `admin.pem`, `observer.pem` or `host.pem`: a certificate with its key."""
         return self.directory / f"{role}.pem"
 
     def node(self, name: str) -> NodeLayout:

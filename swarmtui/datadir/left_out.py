@@ -26,9 +26,7 @@ DIGESTS_NAME = "file-digests"
 
 
 def leave_out(directory: Path, names: Collection[str], in_project: Collection[str] | None = None) -> None:
-    """Record the services that must not start. `in_project` lists all services in the files; with None, others may
-    start too.
-    """
+    """Record the services that must not start: `names`, and the project's services missing from `in_project`."""
     _write(directory / LEFT_OUT_NAME, names or None)
     _write(directory / IN_PROJECT_NAME, in_project)
 

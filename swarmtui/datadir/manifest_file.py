@@ -49,9 +49,7 @@ def read_manifest(directory: Path) -> Manifest:
 
 
 def encode_manifest(manifest: Manifest) -> bytes:
-    """Encode the manifest with an explicit format, so that older versions refuse it. The codec would omit that
-    default.
-    """
+    """Encode the manifest with its format, which the codec omits as a default but older versions must see."""
     return (json.dumps({**plain(manifest), "format": MANIFEST_FORMAT}, indent=2, ensure_ascii=False) + "\n").encode()
 
 

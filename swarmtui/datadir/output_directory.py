@@ -65,9 +65,7 @@ def claim_output(directory: Path) -> None:
 
 
 def journal_directory(directory: Path, node_name: str = "") -> Path:
-    """Return the directory for this node's journal, or the host's. A journal that is still in the project is moved
-    there.
-    """
+    """Return the directory for this node's or the host's journal, moving an older journal into it."""
     inside = Layout(directory).node(node_name).directory if node_name else directory
     if (output := find_output(directory)) is None:
         return inside

@@ -65,9 +65,7 @@ class ProcessName:
         return self.start_ticks or self.start_time
 
     def find(self) -> psutil.Process | None:
-        """Return this process unless it has exited or is a zombie. psutil checks its identity again before each
-        signal.
-        """
+        """Return this process unless it has exited or is a zombie. psutil rechecks it before each signal."""
         if self.boot_id != boot_id() or self.pid <= 1:
             return None
         try:

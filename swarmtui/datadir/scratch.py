@@ -9,8 +9,6 @@ from swarmtui.datadir.layout import DIRECTORY_NAME
 
 
 def scratch_directory(project: Path, purpose: str) -> TemporaryDirectory[str]:
-    """Create a temporary directory, in the project's `.swarmtui/` if possible: Docker in a snap or a VM has its own
-    /tmp.
-    """
+    """Create a temporary directory, preferably in `.swarmtui/`: Docker in a snap or a VM has its own /tmp."""
     state = project.absolute() / DIRECTORY_NAME
     return TemporaryDirectory(prefix=f"swarmtui-{purpose}-", dir=state if state.is_dir() else None)

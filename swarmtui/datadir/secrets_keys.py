@@ -21,9 +21,7 @@ def find_key(layout: Layout, manifest: Manifest) -> SecretsKey | None:
 
 
 def share_key(layout: Layout, manifest: Manifest) -> None:
-    """Give the authority and every manager the key. Only the host calls this, so only one key is generated. Raises
-    OSError.
-    """
+    """Give the authority and every manager the key. Only the host may call this. Raises OSError."""
     key = find_key(layout, manifest) or SecretsKey()
     if SecretsKey.read(layout.authority) is None:
         replace_file(layout.authority / KEY_FILE, key.encode())

@@ -11,9 +11,7 @@ NOWHERE = Path(os.devnull) / "no-home-directory"  # a path that cannot exist or 
 
 
 def state_directory() -> Path:
-    """Return the directory for cluster notes, task output and the default cluster, or NOWHERE if the user has no
-    home.
-    """
+    """Return the directory for cluster notes, task output and the default cluster, or NOWHERE without a home."""
     try:
         found = platformdirs.user_state_path("swarmtui")
     except RuntimeError:  # older platformdirs versions return a path that starts with ~ instead

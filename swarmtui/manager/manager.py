@@ -92,9 +92,7 @@ class Manager:
         return [batch for batch in self.reconcile_incrementally(moment) if batch is not None]
 
     def reconcile_incrementally(self, moment: Moment) -> Iterator[Batch | None]:
-        """Like `reconcile`, but also yield None wherever the caller may pause. Exhaust the iterator before calling
-        again.
-        """
+        """Like `reconcile`, but yield None wherever the caller may pause. Exhaust it before the next call."""
         self._deliver_changes(moment)
         while self._needing_rescan:
             self._needing_rescan.pop(0).rescan(moment)

@@ -80,9 +80,7 @@ MembershipRequest = AddMember | RemoveMember | MoveMember
 
 @attrs.frozen
 class Refusal:
-    """Why Raft refused a request. `rule` is a fixed name such as "quorum" or "in-flight"; `reason` gives the
-    details.
-    """
+    """Why Raft refused a request: a fixed `rule` such as "quorum", and the details in `reason`."""
 
     rule: str
     reason: str

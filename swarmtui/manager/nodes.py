@@ -39,9 +39,7 @@ def is_paused(node: Node) -> bool:
 
 
 def end_task(task: Task, status: TaskStatus) -> tuple[Require, Advance]:
-    """Return the operations that end a task on its agent's behalf. The guard lets a report from the agent win the
-    race.
-    """
+    """Return the operations that end a task on its agent's behalf, unless the agent's own report commits first."""
     return Require(Task.TABLE, task.id, version=task.version), Advance(task.id, status=status)
 
 

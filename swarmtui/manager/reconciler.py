@@ -111,9 +111,7 @@ class ControlLoop(abc.ABC):
 
     @abc.abstractmethod
     def step(self, moment: Moment) -> Iterable[Decision | None]:
-        """Yield the decisions to propose, and None wherever the caller may pause. Their keys are pending until
-        `on_outcome`.
-        """
+        """Yield the decisions to propose, and None wherever the caller may pause."""
 
     def take_dirty(self, moment: Moment) -> list[str]:
         """Remove and return the keys that are dirty or due, except the pending ones."""
@@ -165,9 +163,7 @@ IncrementalDecision = Generator[None, None, Decision | None]
 
 
 class Reconciler(ControlLoop):
-    """A control loop that reconciles one key at a time. Subclasses override `decide`, or `decide_incrementally` if it
-    can take long.
-    """
+    """A control loop that reconciles one key at a time. Subclasses override `decide` or `decide_incrementally`."""
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         """Read the key's current state from the store, and return what to do about it, if anything."""

@@ -19,9 +19,7 @@ def is_shutting_down(store: Store) -> bool:
 
 
 def as_shutdown(status: TaskStatus) -> TaskStatus:
-    """Turn any exit during a cluster shutdown into SHUTDOWN, so that `up` restarts the task without a delay or an
-    attempt.
-    """
+    """Turn an exit during a cluster shutdown into SHUTDOWN, so that it does not count as a failure."""
     if status.state in (TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED):
         return attrs.evolve(status, state=TaskState.SHUTDOWN)
     return status

@@ -149,7 +149,5 @@ def task_name(task: Task, node: Node | None = None) -> str:
 
 
 def placement_of(service: Service | None, task: Task) -> Placement:
-    """Return the placement rules that apply to the task: its service's current ones, or its own if the service is
-    gone.
-    """
+    """Return the service's current placement rules, or the task's own if the service is gone."""
     return service.spec.task_template.placement if service is not None else task.spec.placement

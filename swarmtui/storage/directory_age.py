@@ -79,9 +79,7 @@ def accept_as_current(node_directory: Path) -> None:
 
 
 def record_start(node_directory: Path, raft: Path, now: Seen, last: int, files: FileOps = REAL) -> Seen:
-    """Run `check_age`, then durably count this start. The outer count is written last, so a crash never leaves it
-    ahead.
-    """
+    """Run `check_age` and durably count this start. The outer count comes last, so it is never ahead."""
     seen = attrs.evolve(now, starts=check_age(node_directory, raft, now, last, files) + 1)
     replace_file(raft / SEEN_FILE, encode_json(seen).encode(), files)
     replace_file(outer_marker_path(node_directory), encode_json(seen).encode(), files)

@@ -40,9 +40,7 @@ class DiskFailure(StorageError):
 
 
 class DiskRefuses(StorageError):
-    """An operation failed for lack of a resource or permission. No data is lost; retry the same operation before any
-    other.
-    """
+    """An operation lacked a resource or permission. No data is lost; retry it before any other."""
 
     def __init__(self, what: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)

@@ -119,9 +119,7 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
 
 
 def _classify_missing_header(data: bytes, offset: int, number: int, seed: int) -> End | Bad:
-    """Classify a header of zeros. It is the log's end only if the rest of its sector is zero and no later frame
-    exists.
-    """
+    """Classify a zero header: the log ends here only if its sector is zero and no later frame exists."""
     if _is_zero(data, offset):
         return End(offset)
     if any(data[offset : _next_sector(offset)]):
@@ -158,9 +156,7 @@ def _next_sector(offset: int) -> int:
 
 
 def _find_later_header(data: bytes, start: int, number: int, seed: int) -> int | None:
-    """Return the offset of a later frame's header, if any. Checksum and number ensure that no stored value is taken for
-    one.
-    """
+    """Return the offset of a valid header with a higher frame number, which no stored value can imitate."""
     position = data.find(_MAGIC, start)
     while position >= 0:
         if position % ALIGNMENT == 0 and len(data) - position >= HEAD_BYTES:

@@ -35,9 +35,7 @@ class Journal:
         self._size = 0
 
     def write(self, now: float, new_events: Iterable[Timed], state: Callable[[], Iterable[Timed]]) -> None:
-        """Append events. In a new file or after a failure, also append `state()`, so that readers need no earlier
-        events.
-        """
+        """Append events, followed by `state()` in a new file or after a failure, so readers need no earlier events."""
         data = _encoded(new_events)
         try:
             if shutil.disk_usage(self._directory).free < self._reserve_bytes + len(data):

@@ -56,8 +56,7 @@ class Tail:
 
 
 class RaftStorage:
-    """One manager's log and snapshots. `restored` is Raft's initial state, and `notes` lists the repairs that recovery
-    made.
+    """One manager's log and snapshots. `restored` is Raft's initial state, and `notes` lists recovery's repairs.
 
     After a DiskFailure, every write raises it again. After DiskRefuses, the caller must retry the same write before any
     other: part of it may be on disk, and different bytes on top would look like corruption.
@@ -353,8 +352,6 @@ class RaftStorage:
         self._drop_segments(len(self._segments) - 1)
 
     def _drop_segments(self, count: int) -> None:
-        """Unlink the `count` oldest segments, oldest first so that a crash leaves no gap. `deletion` frees the space
-        later.
-        """
+        """Unlink the `count` oldest segments, in order so that a crash leaves no gap."""
         self.discarded.unlink_all(self.path, [segment.path.name for segment in self._segments[:count]])
         del self._segments[:count]

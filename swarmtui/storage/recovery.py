@@ -46,9 +46,7 @@ class NoSurvivor(StorageError):
 
 
 def reached_by(now: float) -> tuple[int, int]:
-    """Return an index and a term that no log can have reached by the wall-clock time `now`, or zeros if the clock is
-    unset.
-    """
+    """Return an index and a term that no log can have reached by `now`, or zeros if the clock is unset."""
     age_s = max(0.0, now - FIRST_DAY_S)
     return int(age_s * INDEXES_PER_SECOND), int(age_s * TERMS_PER_SECOND)
 

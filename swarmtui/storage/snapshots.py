@@ -117,9 +117,7 @@ class SnapshotFiles:
         return self._read_mark(self.path / names[-1]) if names else None
 
     def open_chunks(self, mark: SnapshotMark) -> Iterator[bytes]:
-        """Yield a snapshot's bytes. A checksum mismatch raises DamagedSnapshot only at the end, so use nothing before
-        then.
-        """
+        """Yield a snapshot's bytes. Use nothing until the end, where a checksum mismatch raises DamagedSnapshot."""
         path = self._path(mark)
         with _ErrorGuard(self, "reading", path):
             file = self.files.open(path)
@@ -154,8 +152,7 @@ class SnapshotFiles:
         return data
 
     def discard_older(self) -> None:
-        """Unlink the snapshots older than `base_index` that are not being sent, and abandoned transfers up to that
-        index.
+        """Unlink the snapshots and partial transfers that `base_index` supersedes, except those being transferred.
 
         Newer ones may still be installed, so they stay. Raises DiskFailure or DiskRefuses; after a refusal, the next
         call deletes the files.
@@ -213,9 +210,7 @@ class SnapshotFiles:
         return ChunkOutcome.COMPLETE, mark.size_bytes
 
     def _is_stored(self, mark: SnapshotMark) -> bool:
-        """Whether exactly this snapshot is stored. Another leader's snapshot at the same index may have different
-        bytes.
-        """
+        """Whether exactly this snapshot is stored. Another leader's at the same index may have different bytes."""
         path = self._path(mark)
         try:
             return path.name in self._snapshot_names() and self._read_mark(path) == mark

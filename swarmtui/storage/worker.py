@@ -145,9 +145,7 @@ class DiskWorker:
         return result
 
     def begin(self, done: Done, work: Callable[..., Any], *arguments: Any) -> None:
-        """Submit a job. `done` is called with its outcome in the event loop, and must not raise. Raises
-        DiskOverloaded.
-        """
+        """Submit a job. The event loop calls `done`, which must not raise, with its outcome. Raises DiskOverloaded."""
         self._submit(Job(work, arguments, done))
 
     def attempt(
@@ -174,9 +172,7 @@ class DiskWorker:
         self._jobs.put(job)
 
     def _run_jobs(self) -> None:
-        """Run jobs until told to stop. The thread closes its own end of the pipe, because it may outlive the event
-        loop.
-        """
+        """Run jobs until stopped. The thread closes its own end of the pipe, as it may outlive the event loop."""
         try:
             while (job := self._jobs.get()) is not None:
                 result = outcome.capture(job.work, *job.arguments)

@@ -53,9 +53,7 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
 
 
 def describe(transaction: Transaction, store: Store | None = None, more: int = 0) -> str:
-    """Describe a transaction, of which `more` operations were not decoded. Guards are shown only if it writes
-    nothing.
-    """
+    """Describe a transaction that has `more` undecoded operations. Guards show only if nothing is written."""
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)
     try:

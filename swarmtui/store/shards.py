@@ -132,9 +132,7 @@ class Shards:
         return bool(self._views)
 
     def preserve_for_snapshots(self, row: KeyValue) -> None:
-        """Save a row in the views that include it. Call this before replacing the row, so that readers never miss
-        it.
-        """
+        """Save a row in the views that include it. This must come before the row is replaced."""
         for view in self._views:
             frozen = view()
             if frozen is not None and row.version <= frozen.index:
@@ -168,9 +166,7 @@ class Shards:
         return chain.from_iterable(self._parts)
 
     def freeze(self, index: int) -> FrozenShards:
-        """Return a view of the current rows. Their versions must be at most `index`, and those of later writes above
-        it.
-        """
+        """Return a view of the current rows. All later writes must have versions above `index`."""
         frozen = FrozenShards(self._parts.copy(), index, self.length, self._order.freeze())
         self._views.append(ref(frozen))
         return frozen

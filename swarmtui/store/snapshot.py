@@ -49,9 +49,7 @@ class MalformedSnapshot(Exception):
 
 @attrs.frozen
 class Frozen:
-    """An immutable view of the store at `index`, which any thread may read. `tables` is keyed by table name, then
-    ID.
-    """
+    """An immutable view of the store at `index`, readable from any thread. `tables` is keyed by name, then ID."""
 
     index: int
     term: int

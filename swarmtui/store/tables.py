@@ -195,9 +195,7 @@ class TaskTable(Table[Task]):
         observed: TaskState | None = None,
         desired: TaskState | None = None,
     ) -> list[Task]:
-        """Return the tasks that match every argument that is not None, by scanning the smallest matching index
-        group.
-        """
+        """Return the tasks that match every argument that is not None, using the most selective index."""
         candidates: list[dict[str, Task]] = []
         if service_id is not None:
             by_slot = slot is not None

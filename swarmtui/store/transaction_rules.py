@@ -102,9 +102,7 @@ class Draft:
             raise Refusal(Verdict.INVALID, f"a lease holds at most {LEASE_KEYS_MAX} keys")
 
     def release_ports(self, transaction: Transaction) -> None:
-        """Free the ports of every service that the transaction updates. Each update then claims the ports that it
-        needs.
-        """
+        """Free the ports of every service that the transaction updates. Each update claims its ports again."""
         updated = [one.record for one in transaction.operations if isinstance(one, Update)]
         stored = [self.tables.service.get(record.id) for record in updated if isinstance(record, Service)]
         self._vacated = [service for service in stored if service is not None]
@@ -241,9 +239,7 @@ def _require(draft: Draft, operation: Require) -> None:
 
 
 def _advance(draft: Draft, operation: Advance) -> None:
-    """Advance a task's state. An operation that is stale, or names a missing task or the wrong node, is skipped, not
-    refused.
-    """
+    """Advance a task's state. A stale operation, a missing task or the wrong node is skipped, not refused."""
     task = draft.tables.task.get(operation.task_id)
     if task is None:
         draft.skipped += 1

@@ -74,9 +74,7 @@ def check(transaction: Transaction, encoded_bytes: int | None = None) -> str | N
 
 
 def examine(encoded: bytes) -> tuple[str | None, Collection[tuple[str, str]]]:
-    """Validate an encoded transaction. Return the error or None, and the (table, ID) of each object that it may
-    write.
-    """
+    """Validate an encoded transaction. Return the error, if any, and the objects that it may write."""
     one = decode_one_put(encoded)
     if one is not None and len(encoded) <= VALUE_BYTES_MAX and _is_certainly_valid(one):
         return None, ((KV, one.key),)  # fast path for the most common transaction

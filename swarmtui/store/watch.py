@@ -69,9 +69,7 @@ class Watch:
 
     @property
     def wake(self) -> Callable[[], None]:
-        """The callback for new changes. It fires once until the next `take`, and at once if set while changes are
-        queued.
-        """
+        """The callback for new changes. It fires once per `take`, and at once if set while changes are queued."""
         return self._wake
 
     @wake.setter
@@ -137,9 +135,7 @@ class History:
         self.begins_after = 0  # all changes after this index are retained
 
     def add(self, index: int, changes: Sequence[Change], size: int) -> None:
-        """Retain an entry's changes, and evict the oldest beyond the limits. The entry's `size` bounds their memory
-        use.
-        """
+        """Retain an entry's changes, evicting the oldest beyond the limits. `size` is the entry's size."""
         self._entries.append((index, changes, size))
         self._changes += len(changes)
         self._bytes += size

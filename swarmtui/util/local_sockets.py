@@ -39,9 +39,7 @@ def is_warm_enabled() -> bool:
 
 
 def socket_directory() -> str:
-    """Return the socket directory, which may not exist. Another user's XDG_RUNTIME_DIR, as left by `sudo -E`, is
-    ignored.
-    """
+    """Return the socket directory, which may not exist. Another user's XDG_RUNTIME_DIR (`sudo -E`) is ignored."""
     runtime = os.environ.get("XDG_RUNTIME_DIR", "")
     if runtime.startswith("/") and os.path.isdir(runtime) and os.stat(runtime).st_uid == os.geteuid():
         return f"{runtime}/swarmtui"

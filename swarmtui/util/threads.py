@@ -16,9 +16,7 @@ Arguments = TypeVarTuple("Arguments")
 
 
 async def run_in_thread(function: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
-    """Like `trio.to_thread.run_sync`, but run inline if no thread can be started. `function` must not block
-    indefinitely.
-    """
+    """Like `trio.to_thread.run_sync`, but run inline if no thread can be started. Use it only for short work."""
     began = False
 
     def work() -> T:

@@ -55,9 +55,7 @@ class Send:
 
 @attrs.frozen
 class Confirm:
-    """Asks the caller to confirm this leadership with a quorum, and then to call
-    `Dispatcher.on_leadership_confirmed`.
-    """
+    """Asks the caller to confirm the leadership with a quorum, and then call `on_leadership_confirmed`."""
 
     keys: tuple[SessionKey, ...]
 
@@ -131,9 +129,7 @@ class Dispatcher:
                 self._dirty_nodes[key.node_id] = None
 
     def on_change(self, change: Change) -> None:
-        """Queue a changed task for its node, or changed manager addresses for all nodes. End a removed node's
-        session.
-        """
+        """Queue changed tasks and manager addresses for the agents, and close a removed node's session."""
         if isinstance(change.before, Node) and change.after is None:
             self._close_session(change.before.id, "the node was removed from the cluster")
             return

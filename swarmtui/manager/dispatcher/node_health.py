@@ -88,9 +88,7 @@ class NodeHealthMonitor(Reconciler):
             self.mark_dirty([node_id])
 
     def on_probe_result(self, node_id: str, refused: bool, moment: Moment) -> None:
-        """Handle a probe's result: mark the node Down if it refused the connection, or else probe again with
-        backoff.
-        """
+        """Mark the node Down if it refused the connection, or else probe it again with backoff."""
         missing = self._missing.get(node_id)
         if missing is None:
             return

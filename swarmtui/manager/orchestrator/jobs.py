@@ -105,9 +105,7 @@ class JobOrchestrator(Orchestrator):
     def _write_status(
         self, service: Service, status: JobStatus, text: str = "", *, is_update: bool = False
     ) -> Decision | None:
-        """Return the decision to store a job's status, or None if it is unchanged. `is_update` also restarts dependent
-        services.
-        """
+        """Return the decision to store a job's status, if it changed. `is_update` also restarts dependents."""
         if status == job_status_of(service):
             return None
         narration = Narration("service", f"job {service.name}: {text}", service.id, {"name": service.name})

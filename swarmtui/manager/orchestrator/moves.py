@@ -91,17 +91,13 @@ def _begin_move(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, caus
 
 @attrs.frozen
 class Rebalance:
-    """The next steps of a rebalance, keyed by slot number. `ends` is the reason it is over, or "" while it
-    continues.
-    """
+    """The next steps of a rebalance, keyed by slot number. `ends` is why it is over, or "" until then."""
 
     steps: Mapping[int, Step] = {}
     ends: str = ""
 
     def merge_into(self, plan: UpdatePlan, slots: Slots) -> UpdatePlan:
-        """Merge the end of the rebalance into the updater's plan, because a transaction may write the service only
-        once.
-        """
+        """Merge the rebalance's end into the update plan, as a transaction may write the service only once."""
         if not self.ends:
             return plan
         service = attrs.evolve(plan.service or slots.service, moves=())

@@ -3,8 +3,8 @@
 A task that has to wait is created with desired state READY: it is scheduled and prepared, but not started. It is
 *released* once all of these hold:
 
-- Its restart delay is over. The delay counts from the end of the previous task, by that node's clock, but never from
-  later than when this leader first saw the new task.
+- Its restart delay is over. The delay counts from the end of the previous task, by that node's clock, or from when
+  this leader first saw the new task, if that is earlier.
 - Every other task of its slot that should stop has stopped, has lost its node, or has exceeded `STOP_WAIT_S`.
 - Its service's dependencies are met (`objects.dependencies`).
 """
@@ -77,9 +77,7 @@ class Releaser(Reconciler):
             self.mark_dirty(waiting)
 
     def _recheck_dependents(self, name: str) -> None:
-        """Recheck the tasks that depend on this service. Those that are still blocked are added to `_blocked_by`
-        again.
-        """
+        """Recheck the tasks that are waiting for this service."""
         self.mark_dirty(self._blocked_by.pop(name, ()))
 
     def _forget(self, task_id: str, slot: SlotKey) -> None:

@@ -40,9 +40,7 @@ OPERATIONS_PER_TASK = 2
 
 
 class Orchestrator(Reconciler):
-    """The base of all orchestrators: tracks which services need reconciling, and builds decisions. Keys are service
-    IDs.
-    """
+    """The base of all orchestrators: marks services dirty and builds decisions. Keys are service IDs."""
 
     tables: ClassVar[frozenset[str]] = frozenset({Service.TABLE, Task.TABLE, Node.TABLE, Cluster.TABLE})
 
@@ -74,9 +72,7 @@ class Orchestrator(Reconciler):
                     self.rescan(moment)
 
     def _is_replacing_tasks(self, service_id: str) -> bool:
-        """Whether the service may be replacing outdated tasks: in an update (even a paused one), a restart or on a
-        returning node.
-        """
+        """Whether outdated tasks may be being replaced: by an open update, a restart, or on a returning node."""
         service = self.store.get(Service, service_id)
         if service is None:
             return False
@@ -110,9 +106,7 @@ class Orchestrator(Reconciler):
         )
 
     def decision(self, service: Service, steps: Iterable[Step], plan: UpdatePlan) -> Decision | None:
-        """Combine as many whole steps as fit into one transaction, which applies only if the service's spec is
-        unchanged.
-        """
+        """Combine as many whole steps as fit into one transaction, guarded by the service's spec version."""
         if plan.fails and plan.service is not None:
             return Decision((service.id,), (Update(plan.service, version=service.version),))
         steps = (*steps, *plan.steps)
@@ -196,9 +190,8 @@ class ReplicatedOrchestrator(Orchestrator):
         operation_count = sum(len(step.operations) for step in steps)
         for number, slot in enumerate(kept, start=1):
             if operation_count >= OPERATIONS_MAX:
-                return self.decision(
-                    service, steps, UpdatePlan()
-                )  # the transaction is full; the remaining slots follow once it is applied
+                # The transaction is full. The remaining slots are handled once it is applied.
+                return self.decision(service, steps, UpdatePlan())
             move = drain_step(slots, slot) or moves.steps.get(slot.number)
             step = move or slots.restart(slot)
             operation_count += len(step.operations)
@@ -260,18 +253,14 @@ def _split_surplus(
 
 
 def _affects_slots(before: object, after: object) -> bool:
-    """Whether a task was created, deleted, given a new desired state or ended. Other changes only matter to updates and
-    moves.
-    """
+    """Whether a task was created, was deleted, ended or got a new desired state."""
     if not isinstance(before, Task) or not isinstance(after, Task):
         return True
     return before.desired_state is not after.desired_state or has_ended(before) is not has_ended(after)
 
 
 def _affects_update(before: object, after: object) -> bool:
-    """Whether a task got a node, failed to get one, started running, changed its health or passed its monitor
-    period.
-    """
+    """Whether a task got a node or an error, started running or passed its monitor period."""
     return (
         isinstance(before, Task)
         and isinstance(after, Task)

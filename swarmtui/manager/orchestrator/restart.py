@@ -87,9 +87,7 @@ def may_restart(task: Task, cause: Cause, slot_tasks: Iterable[Task], service: S
 
 
 def attempts_before(task: Task, slot_tasks: Iterable[Task], service: Service, cluster: Cluster) -> int:
-    """Count the restart attempts so far: the slot's earlier clean tasks that ended by themselves within the policy's
-    window.
-    """
+    """Count the restarts so far: the slot's earlier clean tasks that exited within the policy's window."""
     policy = service.spec.task_template.restart_policy
     since, until = float("-inf"), float("inf")
     if policy.window_ns:

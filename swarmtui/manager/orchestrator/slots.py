@@ -141,9 +141,7 @@ class Slots:
         return restart_cause(task, self.node(task.node_id)) is not None
 
     def restart(self, slot: Slot) -> Step:
-        """Shut down the slot's runnable tasks that ended or lost their node, and create a replacement if the policy
-        allows.
-        """
+        """Shut down the slot's tasks that ended or lost their node, and replace them if the policy allows."""
         needing = [(task, cause) for task in slot.runnable if (cause := restart_cause(task, self.node(task.node_id)))]
         if not needing:
             return NO_STEP
@@ -176,9 +174,7 @@ class Slots:
         return Step(tuple(operations), tuple(narrations), deadline)
 
     def _is_new_attempt(self, task: Task, slot: Slot) -> bool:
-        """Whether this is the slot's only clean runnable task. In a start-first update it is retried although the old
-        task runs.
-        """
+        """Whether this is the slot's only clean runnable task, which is retried even while an old task runs."""
         return self.matches_spec(task) and not any(
             self.matches_spec(other) for other in slot.runnable if other.id != task.id
         )
@@ -238,9 +234,7 @@ class Slots:
 
     @cached_property
     def skips_monitoring(self) -> bool:
-        """Whether outdated tasks are replaced without monitoring: for a restart, or on a node that missed a completed
-        update.
-        """
+        """Whether replacements go unmonitored: in a restart, or on a node that missed a completed update."""
         service, status = self.service, self.service.update_status
         if is_only_restarted(service):
             return True

@@ -85,9 +85,7 @@ class Updater:
         self._finished_at: dict[str, dict[str, float]] = {}  # keyed by service ID, then task ID
 
     def forget(self, service_id: str) -> None:
-        """Drop a service's timings. Wait until the store shows that its update is over: a plan that ends it may be
-        rejected.
-        """
+        """Drop a service's timings. Call this only once the store shows that its update is over."""
         self._finished_at.pop(service_id, None)
 
     def plan(self, slots: Slots, present: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
@@ -185,9 +183,7 @@ class _Rollout:
     # ---- steps
 
     def _hand_over(self, slot: Slot) -> Step:
-        """Shut down the tasks that the slot's new task supersedes. With start-first, wait until the version is
-        healthy.
-        """
+        """Shut down the tasks that the slot's new task supersedes; with start-first, only once it is healthy."""
         slots, new = self._slots, new_task_of(self._slots, slot)
         assert new is not None
         is_on_trial = self.config.order is UpdateOrder.START_FIRST and not self._is_proven
@@ -197,9 +193,7 @@ class _Rollout:
         return Step(set_all_desired(surplus, TaskState.SHUTDOWN)) if surplus else NO_STEP
 
     def _start_replacements(self, busy: int) -> tuple[tuple[Step, ...], float | None]:
-        """Start as many replacements as `parallelism` allows. Return all steps, and when more replacements may
-        start.
-        """
+        """Start as many replacements as `parallelism` allows. Return all steps, and when more may start."""
         delayed = self._delay_deadlines()
         free = max(0, self.config.parallelism - busy - len(delayed)) if self.config.parallelism else len(self._next)
         # Tasks that wait for a dependency are replaced out of turn: they serve nothing yet, and would otherwise start
@@ -286,9 +280,7 @@ def _has_recovered(slots: Slots, slot: Slot) -> bool:
 
 
 def _is_interrupted(slots: Slots, slot: Slot) -> bool:
-    """Whether the slot's new task is being replaced before it has an outcome. The slot still counts against
-    `parallelism`.
-    """
+    """Whether the slot's new task is being replaced before it has an outcome, so the slot is still busy."""
     return is_under_way(slots.service) and any(
         task.by_update and task.monitor_s and slots.matches_spec(task) and outcome_of(task) is Outcome.PENDING
         for task in slot.runnable

@@ -140,9 +140,7 @@ def _most_advanced(tasks: Sequence[Task]) -> Task:
 
 
 def _attempts_at_version(slots: Slots, slot: Slot) -> list[Task]:
-    """Return the slot's clean tasks since its last outdated one. This excludes old tasks that a rollback makes clean
-    again.
-    """
+    """Return the slot's clean tasks since its last outdated one. Earlier ones predate a rollback."""
     tried: list[Task] = []
     for task in reversed(slot.tasks):
         if not slots.matches_spec(task):
@@ -161,9 +159,7 @@ def _is_exhausted(slots: Slots, slot: Slot) -> bool:
 
 
 def _needs_retry(slots: Slots, slot: Slot) -> bool:
-    """Whether a resumed update must retry this slot, because its new task failed before the pause and was not
-    restarted.
-    """
+    """Whether a resumed update must retry this slot, whose new task failed and was not restarted."""
     last = slot.tasks[-1]
     if not is_under_way(slots.service) or last.version > start_version(slots.service):
         return False

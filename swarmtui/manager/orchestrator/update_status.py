@@ -41,9 +41,7 @@ def is_under_way(service: Service) -> bool:
 
 
 def start_version(service: Service) -> int:
-    """Return the version at which the update began, or will begin. An update that supersedes a running one keeps its
-    start.
-    """
+    """Return the version at which the update began or will begin. A superseding update keeps the earlier start."""
     status = service.update_status
     has_begun = status is not None and status.state.is_under_way and (status.slots > 0 or status.placed is not None)
     return status.since if status is not None and has_begun else service.version
@@ -68,9 +66,7 @@ def begin_update(slots: Slots, status: UpdateStatus | None, outdated: int, place
 
 
 def complete_update(slots: Slots) -> Service | None:
-    """Return the service with its update completed, or None if none is open. A superseded rollback completes as an
-    update.
-    """
+    """Return the service with its open update completed, or None if it has none."""
     service = slots.service
     status = service.update_status
     if status is None or not has_open_update(service):
