@@ -18,7 +18,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="stands-while-a-snapshot-is-installed",
-        rule="nobody stands for election while a snapshot takes the place of its log",
+        rule="a node does not campaign while it installs a snapshot",
         file="swarmtui/raft/own_membership.py",
         old="    if core.incoming.installing is not None:\n"
         '        return Why("installing", index=core.incoming.installing.index)\n',
@@ -27,15 +27,16 @@ MUTATIONS = (
     ),
     Mutation(
         name="stands-with-a-stuck-disk",
-        rule="nobody stands for election whose disk hangs",
+        rule="a node with a stuck disk does not campaign",
         file="swarmtui/raft/own_membership.py",
-        old='return Why("disk-hangs", patience_ms=round(core.disk_patience_s * 1000)) if core.disk_is_stuck() else None',
+        old='return Why("disk-hangs", patience_ms=round(core.disk_patience_s * 1000)) if '
+        "core.disk_is_stuck() else None",
         new="return None",
         tests=GUARDS,
     ),
     Mutation(
         name="unheard-voters-count-as-reachable",
-        rule="a new leader takes nobody for reachable who has not answered it",
+        rule="a new leader counts only peers that have replied as reachable",
         file="swarmtui/raft/leader.py",
         old="            progress.heard_at = core.now if votes.get(peer) else None",
         new="            progress.heard_at = core.now",
@@ -43,7 +44,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="compacted-entries-appended-again",
-        rule="what a stale Append brings from before the log's base is passed over",
+        rule="entries before the log's base in a stale Append are ignored",
         file="swarmtui/raft/follower.py",
         old="                if entry.index > log.base and term != entry.term:",
         new="                if term != entry.term:",
@@ -59,7 +60,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="any-answer-begins-the-snapshot-again",
-        rule="a snapshot under way is ended by an acknowledgement that reaches the log, and by no other",
+        rule="only an acknowledgement that reaches the log ends a snapshot transfer",
         file="swarmtui/raft/replication.py",
         old="            if message.match >= log.base:",
         new="            if True:",
@@ -67,7 +68,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="write-vouches-for-a-log-that-was-replaced",
-        rule="a write from before a snapshot vouches for nothing behind it",
+        rule="a write from before a snapshot makes no later entry durable",
         file="swarmtui/raft/log.py",
         old="        for write in self._outstanding:\n            write.covers = 0",
         new="        pass",
@@ -83,7 +84,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="candidate-installs-a-snapshot",
-        rule="whoever stands meanwhile installs no snapshot",
+        rule="a candidate installs no snapshot",
         file="swarmtui/raft/incoming.py",
         old="        if event.mark.index > core.log.commit and isinstance(core.role, Follower):",
         new="        if event.mark.index > core.log.commit:",
@@ -107,7 +108,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="grant-of-a-pre-vote-counted-as-a-vote",
-        rule="a grant of a pre-vote binds nobody, and is no vote in the term that it names",
+        rule="a pre-vote grant is not counted as a vote",
         file="swarmtui/raft/candidate.py",
         old="        if message.pre != self.pre or not self.asked:",
         new="        if not self.asked:",
@@ -115,7 +116,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="match-falls",
-        rule="what a peer has acknowledged is never taken back by a late answer",
+        rule="a late reply never lowers matchIndex",
         file="swarmtui/raft/progress.py",
         old="        if match <= self.match:\n            return False\n",
         new="",
@@ -123,7 +124,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="search-from-before-what-matches",
-        rule="a search never begins before what is known to match",
+        rule="probing never starts below matchIndex",
         file="swarmtui/raft/progress.py",
         old="        self.state = ProgressState.REPLICATE\n        self.next = max(next_index, self.match + 1)",
         new="        self.state = ProgressState.REPLICATE\n        self.next = next_index",
@@ -131,7 +132,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="answers-of-before-a-loss-count",
-        rule="a peer that lost what it had acknowledged is filled in a session of its own",
+        rule="a peer that lost acknowledged entries gets a new session",
         file="swarmtui/raft/replication.py",
         old="        self._session += 1\n        self.progress[peer] = Progress(\n",
         new="        self.progress[peer] = Progress(\n",
@@ -141,7 +142,8 @@ MUTATIONS = (
         name="two-leaders-of-a-term-followed",
         rule="a follower stops rather than follow two leaders of one term",
         file="swarmtui/raft/follower.py",
-        old='            require(not self.leader, "one leader in a term", term=core.ballot.term, leader=self.leader, other=leader)\n',
+        old='            require(not self.leader, "one leader in a term", term=core.ballot.term, '
+        "leader=self.leader, other=leader)\n",
         new="",
         tests=GUARDS,
     ),
@@ -149,7 +151,8 @@ MUTATIONS = (
         name="two-votes-in-a-term",
         rule="a node stops rather than vote twice in a term",
         file="swarmtui/raft/ballot.py",
-        old='        require(term > self.term or (term == self.term and not self.vote), "one vote in a term", term=term, vote=vote)\n',
+        old='        require(term > self.term or (term == self.term and not self.vote), "one vote in a '
+        'term", term=term, vote=vote)\n',
         new="",
         tests=GUARDS,
     ),

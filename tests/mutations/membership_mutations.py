@@ -15,7 +15,7 @@ def script(name: str) -> str:
 MUTATIONS = (
     Mutation(
         name="outgoing-half-barred-after-a-restart",
-        rule="who leaves with a joint configuration is heard until that is left and committed",
+        rule="an outgoing voter is not barred until the final configuration is committed",
         file="swarmtui/raft/own_membership.py",
         old="core.own_membership.barred = configuration.gone",
         new="core.own_membership.barred = frozenset(configuration.removed)",
@@ -23,7 +23,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S14-removed-node-is-listened-to",
-        rule="the term of a node that was removed is not looked at",
+        rule="a removed node's term is ignored",
         file="swarmtui/raft/receiving.py",
         old="if message.source in core.own_membership.barred:",
         new="if False:",
@@ -34,7 +34,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S14-removed-node-is-not-told",
-        rule="a node that was removed is told so, whatever it says",
+        rule="every message from a removed node is answered with a notice",
         file="swarmtui/raft/own_membership.py",
         old="        tell_removed(core, message.source)\n",
         new="        return\n",
@@ -42,7 +42,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S14-told-node-stands-on",
-        rule="who knows that it was removed stands no more",
+        rule="a node that knows of its removal stops campaigning",
         file="swarmtui/raft/own_membership.py",
         old="    if core.own_membership.expelled:\n        return False\n",
         new="",
@@ -90,7 +90,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S39-new-leader-stays-joint",
-        rule="whoever leads leaves a joint configuration, also one that it finds",
+        rule="a new leader leaves a joint configuration that it inherits",
         file="swarmtui/raft/membership.py",
         old="        if current.is_joint:\n",
         new="        if current.is_joint and self.core.members.index > self.first_index:\n",
@@ -106,7 +106,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S40-members-stay-after-truncation",
-        rule="a configuration goes with its entry",
+        rule="truncating a configuration's entry reverts it",
         file="swarmtui/raft/log_changes.py",
         old="if core.members.truncate(after):",
         new="if False:",
@@ -173,7 +173,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S50-anybody-campaigns-when-told",
-        rule="a leader's word makes only a voter stand",
+        rule="TimeoutNow makes only a voter campaign",
         file="swarmtui/raft/own_membership.py",
         old="return core.is_voter or (was_voter and not asked_by_leader)",
         new="return core.is_voter or was_voter",
@@ -181,7 +181,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="who-was-a-voter-never-stands",
-        rule="the only log with a configuration without its node can be elected",
+        rule="a node that alone has its own uncommitted removal can still be elected",
         file="swarmtui/raft/own_membership.py",
         old="return core.is_voter or (was_voter and not asked_by_leader)",
         new="return core.is_voter",
@@ -205,7 +205,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="removal-waits-for-the-change-behind-it",
-        rule="from its commit on a removal bars, whatever is in the log behind it",
+        rule="a committed removal takes effect even if a later change is uncommitted",
         file="swarmtui/raft/own_membership.py",
         old="for at in (members.previous_index, members.index) if at > commit",
         new="for at in (members.index,) if at > commit",

@@ -35,15 +35,16 @@ MUTATIONS = (
     ),
     Mutation(
         name="notice-for-what-an-append-has-told",
-        rule="a commit is told once: by the Append that follows it, or else by a message of its own",
+        rule="a follower learns of a commit once: from the next Append, or else from a notice",
         file="swarmtui/raft/leader.py",
-        old="        if has_sent and self.notice_at is not None and self.replication.has_sent_commit(self.core.log.commit):\n",
+        old="        if has_sent and self.notice_at is not None and "
+        "self.replication.has_sent_commit(self.core.log.commit):\n",
         new="        if False:\n",
         tests=RAFT,
     ),
     Mutation(
         name="commit-that-nobody-is-told",
-        rule="a commit is told once: by the Append that follows it, or else by a message of its own",
+        rule="a follower learns of a commit once: from the next Append, or else from a notice",
         file="swarmtui/raft/replication.py",
         old="    return progress.state is REPLICATE and progress.commit_sent < commit\n",
         new="    return False\n",
@@ -51,7 +52,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="silent-while-it-installs",
-        rule="a voter that installs a snapshot is heard by its leader meanwhile",
+        rule="a voter keeps replying while it installs a snapshot",
         file="swarmtui/raft/follower.py",
         old="            self.reply_due = True\n            return\n",
         new="            return\n",
@@ -67,7 +68,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="vote-told-before-durable",
-        rule="a vote is durable before it is told",
+        rule="a vote is durable before it is sent",
         file="swarmtui/raft/voting.py",
         old="""    if core.hard_state_is_durable:
         core.send(grant)
@@ -130,7 +131,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="all-are-promoted-or-none",
-        rule="who does not replace the leader is promoted first where all at once would leave it nobody to hand over to",
+        rule="if promoting all at once would leave the leader no successor, the others are promoted first",
         file="swarmtui/raft/membership.py",
         old='if why.name == "leader-leaves/nobody" and first',
         new="if False and first",
@@ -154,7 +155,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="longer-log-wins-over-newer",
-        rule="who gets a vote has the newer last term, then the longer log",
+        rule="a vote requires a newer last term, or an equal one and a log at least as long",
         file="swarmtui/raft/log.py",
         old="return (last_term, last_index) >= (self.last_term, self.last)",
         new="return last_index >= self.last",
@@ -212,7 +213,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="question-of-a-follower-is-a-quorum",
-        rule="a follower's question vouches for its own read like one answer, and a majority is needed as ever",
+        rule="a follower's read request counts as one confirmation, and a majority is still needed",
         file="swarmtui/raft/leader.py",
         old="core.members.quorum.reached((core.node_id, read.source))",
         new="True",
@@ -220,7 +221,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="question-of-anybody-beside-three-voters",
-        rule="a learner's question vouches for nothing, and one half of a joint configuration is not enough",
+        rule="a learner's read request confirms nothing, and a joint configuration needs both halves",
         file="swarmtui/raft/leader.py",
         old="core.members.quorum.reached((core.node_id, read.source))",
         new="len(core.members.current.voters) <= 3",
@@ -241,7 +242,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="attested-whatever-the-term",
-        rule="who has heard of a later term vouches for no leader of an earlier one",
+        rule="an attestation with a later term confirms no earlier leader",
         file="swarmtui/raft/attestation.py",
         old=" for one in attestations if one.term <= leader.term}",
         new=" for one in attestations}",
@@ -257,7 +258,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="attested-by-some",
-        rule="everybody of the quorum that the leader named has spoken since the read was asked for",
+        rule="every member of the named quorum must attest after the read began",
         file="swarmtui/raft/attestation.py",
         old="vouching.issuperset(leader.quorum)",
         new="not vouching.isdisjoint(leader.quorum)",
@@ -281,7 +282,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="hint-clears-anothers-contact",
-        rule="a node that hears its leader refuses its vote, whatever another node was told",
+        rule="a node in contact with its leader refuses votes, regardless of other nodes' hints",
         file="swarmtui/raft/voting.py",
         old="if age is not None and not request.transfer:",
         new="if age is not None and not request.transfer and False:",
@@ -305,7 +306,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="another-sessions-answer-counted",
-        rule="an answer to an earlier life of a peer acknowledges nothing",
+        rule="a reply from a peer's earlier session acknowledges nothing",
         file="swarmtui/raft/leader.py",
         old="if progress is None or message.session != progress.session:",
         new="if progress is None:",
@@ -313,7 +314,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="term-before-cluster",
-        rule="a stranger's term is never looked at",
+        rule="the term of a message from another cluster is ignored",
         file="swarmtui/raft/receiving.py",
         old="""    if message.cluster != core.cluster:
         return Why("another-cluster", cluster=message.cluster, mine=core.cluster)

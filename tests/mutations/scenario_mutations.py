@@ -182,7 +182,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S57-older-directory-believed",
-        rule="a voter that forgot what it promised does not start",
+        rule="a voter whose directory was restored from an older copy does not start",
         file="swarmtui/storage/directory_age.py",
         old="    if inner.starts < outer.starts:",
         new="    if False:",

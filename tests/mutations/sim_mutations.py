@@ -139,7 +139,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="version-told-to-the-wrong-write",
-        rule="whose a told version is depends on which unknown writes came before",
+        rule="which write a reported version belongs to depends on the earlier writes with unknown outcomes",
         file="swarmtui/sim/linearizability.py",
         old="        tells = register.version is None\n",
         new="        tells = False\n",

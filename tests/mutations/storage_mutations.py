@@ -27,7 +27,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="pieces-in-the-page-cache-believed",
-        rule="a snapshot goes on arriving behind what is on the disk",
+        rule="a snapshot transfer resumes from what is really on disk",
         file="swarmtui/storage/snapshots.py",
         old="                file.drop_cache()\n",
         new="                file.sync()\n",
@@ -35,7 +35,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="head-counted-as-written-before-it-is",
-        rule="what was refused is asked again, the very same",
+        rule="a refused write is retried with the same bytes",
         file="swarmtui/storage/log.py",
         old="            parts.extend(encode_record(Record(head=head)))\n",
         new="            parts.extend(encode_record(Record(head=head)))\n            self._head_written = head\n",
@@ -51,7 +51,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="snapshots-sent-once-kept-for-ever",
-        rule="of transfers that were given up few snapshots stay",
+        rule="few snapshots are kept for abandoned transfers",
         file="swarmtui/storage/snapshots.py",
         old="[*others, mark.index][-SENDING_MAX:]",
         new="[*others, mark.index]",
@@ -59,7 +59,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="bytes-freed-before-the-name-is-gone",
-        rule="a file that a loss of power can bring back is whole",
+        rule="a file is not truncated while a power loss could bring it back",
         file="swarmtui/storage/deletion.py",
         old="                unlinked.append((self.files",
         new="                self._unlinked.append((self.files",
@@ -83,7 +83,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="snapshot-known-by-its-index",
-        rule="a snapshot that waits is installed only if it is the very one that the leader sends",
+        rule="a stored snapshot is installed only if it is exactly the one that the leader sends",
         file="swarmtui/storage/snapshots.py",
         old="            return path.name in self._snapshot_names() and self._read_mark(path) == mark",
         new="            return path.name in self._snapshot_names()",
@@ -91,7 +91,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="write-returns-before-sync",
-        rule="what a write was given is durable when it returns",
+        rule="a write is durable when it returns",
         file="swarmtui/storage/log.py",
         old="self._write_frame(tail, parts, tail.file.write_durably_at)",
         new="self._write_frame(tail, parts, tail.file.write_at)",
@@ -99,7 +99,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="half-a-write-taken-for-a-whole-one",
-        rule="what the system did not write and sync in one call is written and synced after it",
+        rule="after a partial combined write, the rest is written and synced",
         file="swarmtui/storage/files.py",
         old="        if written < len(data):\n",
         new="        if False:\n",
@@ -123,7 +123,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="damage-taken-for-a-torn-tail",
-        rule="any checksum that does not agree, but of a torn tail, is damage",
+        rule="every checksum mismatch other than a torn tail is damage",
         file="swarmtui/storage/frames.py",
         old='    return Bad(offset, "checksum mismatch in a fully written frame")',
         new='    return End(offset, "a frame that does not agree with its checksum")',
@@ -212,7 +212,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="compaction-deletes-a-segment-too-many",
-        rule="only what nobody needs is deleted",
+        rule="compaction deletes only segments that are no longer needed",
         file="swarmtui/storage/log.py",
         old="self._segments[gone].highest <= index:",
         new="self._segments[gone].highest <= index + 40:",
@@ -252,7 +252,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="piece-stored-in-the-wrong-place",
-        rule="a piece that does not belong here is not stored",
+        rule="a chunk at the wrong offset is not stored",
         file="swarmtui/storage/snapshots.py",
         old="if offset == partial.size and data and",
         new="if data and",
@@ -260,7 +260,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="compaction-deletes-a-snapshot-that-waits",
-        rule="what arrived and is to be installed stays, though it is not the newest",
+        rule="a received snapshot is kept for installation even if it is not the newest",
         file="swarmtui/storage/snapshots.py",
         old="[name for name in older if not self._is_being_sent(name)]",
         new="self._snapshot_names()[:-1]",
@@ -268,7 +268,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S57-noted-commit-forgotten",
-        rule="a log that ends before what was known to be committed was put back",
+        rule="a log that ends before the recorded commit index was restored from a copy",
         file="swarmtui/storage/directory_age.py",
         old="    elif last < outer.commit:",
         new="    elif False:",
@@ -276,7 +276,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S57-start-counted-outside-first",
-        rule="a power cut while a start is counted refuses nobody",
+        rule="a power cut while a start is counted causes no false refusal",
         file="swarmtui/storage/directory_age.py",
         old="    replace_file(raft / SEEN_FILE, encode_json(seen).encode(), files)\n"
         "    replace_file(outer_marker_path(node_directory), encode_json(seen).encode(), files)",
@@ -286,7 +286,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S57-note-in-place-of-the-count",
-        rule="what is not synced never takes the place of what was",
+        rule="the unsynced progress note never replaces the synced start count",
         file="swarmtui/storage/directory_age.py",
         old="    path = progress_path(node_directory)",
         new="    path = outer_marker_path(node_directory)",
@@ -327,7 +327,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="old-voters-started-after-a-new-epoch",
-        rule="whom a new epoch put out is not started as what it was",
+        rule="a manager that a new epoch removed is not started",
         file="swarmtui/datadir/members.py",
         old="        if newest is not None and node.member_id in newest.configuration.removed:",
         new="        if newest is not None and not node.member_id:",
@@ -335,7 +335,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="damaged-backup-believed",
-        rule="a backup is believed whole or not at all",
+        rule="a backup is verified in full before it is used",
         file="swarmtui/storage/backup.py",
         old="        if sha.digest() != file.read():",
         new="        if False:",
@@ -343,7 +343,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="device-replaced-by-a-backup",
-        rule="a backup takes the place of files alone",
+        rule="a backup replaces only regular files",
         file="swarmtui/storage/backup.py",
         old="        if exists and not is_file:",
         new="        if False:",
@@ -351,7 +351,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="backup-overwritten-unasked",
-        rule="a backup replaces nothing unasked",
+        rule="a backup replaces a file only on request",
         file="swarmtui/storage/backup.py",
         old="        if exists and not replace:",
         new="        if False:",
@@ -383,7 +383,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="S56-write-returns-before-sync",
-        rule="what a write was given is durable when it returns",
+        rule="a write is durable when it returns",
         file="swarmtui/storage/log.py",
         old="self._write_frame(tail, parts, tail.file.write_durably_at)",
         new="self._write_frame(tail, parts, tail.file.write_at)",
@@ -391,7 +391,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="told-a-second-time",
-        rule="what the disk did is told once: where it is waited for, or later",
+        rule="a disk job's result is delivered exactly once, directly or by callback",
         file="swarmtui/storage/worker.py",
         old="                if job.rendezvous is None or not job.rendezvous.deliver(result):\n",
         new="                if job.rendezvous is None or job.rendezvous.deliver(result) or True:\n",
@@ -399,7 +399,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="never-told",
-        rule="what the disk did is told once: where it is waited for, or later",
+        rule="a disk job's result is delivered exactly once, directly or by callback",
         file="swarmtui/storage/worker.py",
         old="        if not self._take_token():\n            return False\n        self._delivered.release()\n",
         new="        self._token.clear()\n        self._delivered.release()\n",
@@ -407,7 +407,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="given-up-in-the-moment-in-which-it-comes",
-        rule="what the disk did is told once: where it is waited for, or later",
+        rule="a disk job's result is delivered exactly once, directly or by callback",
         file="swarmtui/storage/worker.py",
         old="        if self._take_token():\n            return None\n",
         new="        self._token.clear()\n        return None\n",
@@ -415,7 +415,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="waits-behind-all-other-work",
-        rule="the event loop stands still for a moment at most",
+        rule="the event loop blocks only briefly",
         file="swarmtui/storage/worker.py",
         old="        if self._waiting:\n            self.begin(",
         new="        if False:\n            self.begin(",

@@ -178,7 +178,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="entry-of-any-number-of-transactions",
-        rule="no bytes make a reader hold more than they are",
+        rule="a claimed count never exceeds what the input can hold",
         file="swarmtui/objects/transactions.py",
         old="""    if count > min(TRANSACTIONS_MAX, len(array) - _ARRAY_HEAD.size):
         raise""",
@@ -188,7 +188,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="entries-of-before-not-read",
-        rule="a log that was written before is read as it was meant",
+        rule="entries in the older format are still read",
         file="swarmtui/objects/transactions.py",
         old="    if data[:1] == _OLD_FORMAT:",
         new="    if False:",
@@ -214,7 +214,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="row-put-aside-when-it-is-gone",
-        rule="who reads what is frozen finds each row at every moment",
+        rule="a reader of a view finds every row at every moment",
         file="swarmtui/store/shards.py",
         old="""        if self.is_viewed:
             self.preserve_for_snapshots(part[key])
@@ -226,7 +226,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="let-go-takes-away-what-is-written-to",
-        rule="a view is let go beside the writes and never stops one",
+        rule="a view can be released during writes",
         file="swarmtui/store/shards.py",
         old="""            for number in range(PARTS):
                 rows += len(parts[number])
@@ -351,7 +351,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="unknown-session-opened-by-any-request",
-        rule="an unknown session is opened by what its client had seen, above all that was forgotten",
+        rule="a session opens only with a `since` above the floor",
         file="swarmtui/store/sessions.py",
         old="            if not self.floor < since <= index:\n",
         new="            if since > index:\n",
@@ -359,7 +359,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="session-in-use-forgotten-first",
-        rule="of too many sessions the one that was not used for longest is forgotten",
+        rule="the least recently used session expires first",
         file="swarmtui/store/sessions.py",
         old="            self._by_id.move_to_end(id)\n",
         new="",
@@ -375,7 +375,7 @@ MUTATIONS = (
     ),
     Mutation(
         name="key-of-no-lease",
-        rule="a key that is to vanish with a lease needs one that is there",
+        rule="a key's lease must exist",
         file="swarmtui/store/transaction_rules.py",
         old="        if self.tables.lease.get(after.lease) is None:\n",
         new="        if False:\n",
