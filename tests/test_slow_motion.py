@@ -113,5 +113,5 @@ async def test_a_duration_in_a_reason_accounts_for_each_pace_that_applied(autoju
     for pace, seconds in ((10, 2), (1, 1), (100, 2)):
         clock.set(pace)
         await trio.sleep(seconds)
-    data = refusals.figures(Why("living-leader", voter="n1", leader="n2", age_ms=age_ms))
+    data = refusals.reason_data(Why("living-leader", voter="n1", leader="n2", age_ms=age_ms))
     assert age_ms / 1000 * data["pace"] == pytest.approx(real_s, abs=0.01)

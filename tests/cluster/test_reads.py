@@ -3,45 +3,38 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 import pytest
 import trio
 
 import swarmtui
-from swarmtui.client import lookups
 from swarmtui.client.errors import NoLeader, NoQuorum
+from swarmtui.client.requests import quorum_reads
 from swarmtui.wire.rpc import Caller
 from tests.cluster.conftest import PATIENCE_S, RealCluster
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 
-T = TypeVar("T")
 WARM_READS = 30
 QUICKLY_S = 1.0
-WORD_PATIENCE_S = 0.25
+ATTESTATION_TIMEOUT_S = 0.25
 
 
 @pytest.fixture
 def counted(monkeypatch: pytest.MonkeyPatch) -> dict[str, int]:
     """Count this process's reads by kind, and allow attestations more time because the machine may be busy."""
     counts = {"confirmed": 0, "attested": 0}
-    ask = Caller.ask
+    original = Caller.call
 
-    def counting(caller: Caller, call, done) -> bool:
+    async def counting(caller: Caller, call, *args, **kwargs):
         if type(call).__name__ == "GetKeys":
             counts["attested" if call.asked else "confirmed"] += 1
-        return ask(caller, call, done)
+        return await original(caller, call, *args, **kwargs)
 
-    monkeypatch.setattr(Caller, "ask", counting)
-    monkeypatch.setattr(lookups, "WORD_PATIENCE_S", WORD_PATIENCE_S)
+    monkeypatch.setattr(Caller, "call", counting)
+    monkeypatch.setattr(quorum_reads, "ATTESTATION_TIMEOUT_S", ATTESTATION_TIMEOUT_S)
     return counts
-
-
-def connected(real: RealCluster, use: Callable[[swarmtui.Cluster], Awaitable[T]]) -> T:
-    return real.ask(use)
 
 
 async def warm(cluster: swarmtui.Cluster, *managers: str) -> None:
@@ -77,7 +70,7 @@ def test_a_read_from_any_manager_sees_the_latest_write(cluster: RealCluster, cou
             for _ in range(20):
                 await client.kv.get("k", manager=name)
 
-    connected(cluster, use)
+    cluster.ask(use)
     assert counted["attested"] > 10 * counted["confirmed"], counted
 
 
@@ -96,7 +89,7 @@ def test_reads_are_attested_with_five_managers_but_not_with_one(
             await client.kv.put("k", str(number))
             assert (await client.kv.get("k")).value == str(number).encode()
 
-    connected(cluster, use)
+    cluster.ask(use)
     assert counted["attested"] == (0 if managers == 1 else 20)
 
 
@@ -124,7 +117,7 @@ def test_a_paused_follower_delays_reads_only_briefly(cluster: RealCluster, count
             await run(cluster, "resume", paused)
             await trio.sleep(0.1)
 
-    connected(cluster, use)
+    cluster.ask(use)
 
 
 def test_a_client_that_still_believes_in_a_deposed_leader_reads_nothing_stale(cluster: RealCluster):
@@ -160,7 +153,7 @@ def test_a_client_that_still_believes_in_a_deposed_leader_reads_nothing_stale(cl
         assert record is not None
         assert record.value == b"new"
 
-    connected(cluster, use)
+    cluster.ask(use)
     wait_for("the old leader follows", lambda: cluster.node(old)["state"] == "follower")
 
 
@@ -178,4 +171,4 @@ def test_a_read_from_a_resumed_follower_is_not_stale(cluster: RealCluster):
             await run(cluster, "resume", follower)
             assert (await client.kv.get("k", manager=follower)).value == str(number).encode()
 
-    connected(cluster, use)
+    cluster.ask(use)
