@@ -18,7 +18,7 @@ from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.directory import NodeDirectory
-from swarmtui.storage.worker import DiskWorker
+from swarmtui.storage.worker import DiskWorker, open_disk_worker
 from swarmtui.util.threads import run_in_thread
 
 OnPromoted = Callable[[ManagerSide], Callable[[], None]]
@@ -42,7 +42,7 @@ class RoleSwitch:
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Follow the node's role until cancelled. An exception from the manager propagates and must end the process."""
-        async with DiskWorker("log") as log_worker, DiskWorker("snapshots") as snapshot_worker:
+        async with open_disk_worker("log") as log_worker, open_disk_worker("snapshots") as snapshot_worker:
             # A worker starts these threads too, because starting one could fail at the time of its promotion.
             while True:
                 await self._delete_old_logs()

@@ -11,15 +11,16 @@ import logging
 import os
 import threading
 from collections import deque
-from collections.abc import Callable
-from functools import partial
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from queue import SimpleQueue
-from types import TracebackType
 from typing import Any, TypeVar
 
 import attrs
 import outcome
 import trio
+
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 log = logging.getLogger("swarmtui.storage")
 
@@ -79,32 +80,20 @@ class Rendezvous:
 class Job:
     work: Callable[..., Any]
     arguments: tuple[Any, ...]
-    done: Done | None = None  # None once the caller is cancelled
+    done: Done
     rendezvous: Rendezvous | None = None  # set if the caller blocks for the result first
 
 
 class DiskWorker:
-    """The disk thread. Usage: `async with DiskWorker() as disk: await disk.run(storage.write, write)`."""
+    """The disk thread and its queue of jobs. `open_disk_worker` creates one."""
 
-    def __init__(self, name: str = "disk") -> None:
+    def __init__(self, name: str) -> None:
         self._jobs: SimpleQueue[Job | None] = SimpleQueue()
         self._waiting = 0
         self._finished: deque[tuple[Job, outcome.Outcome[Any]]] = deque()
-        self._woken, self._wake = -1, -1  # the event loop's and the thread's end of the pipe
-        self._listening = trio.CancelScope()
-        self._name = name
-
-    async def __aenter__(self) -> DiskWorker:
-        self._woken, self._wake = os.pipe()
+        self._woken, self._wake = os.pipe()  # the event loop's and the thread's end of the pipe
         os.set_blocking(self._woken, False)
-        trio.lowlevel.spawn_system_task(self._collect_results)
-        try:
-            await self._start_thread()
-        except BaseException:
-            self._listening.cancel()
-            os.close(self._wake)
-            raise
-        return self
+        self._name = name
 
     async def _start_thread(self) -> None:
         """Start the thread, retrying until the system allows it."""
@@ -115,13 +104,11 @@ class DiskWorker:
                 return self._thread.start()
             except RuntimeError as error:
                 log.warning("cannot start thread %r, retrying: %s", self._name, error)
-            await trio.sleep(THREAD_RETRY_S)
-
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        self._jobs.put(None)
-        self._listening.cancel()
+            try:
+                await trio.sleep(THREAD_RETRY_S)
+            except BaseException:
+                os.close(self._wake)  # no thread will close it
+                raise
 
     @property
     def waiting(self) -> int:
@@ -134,15 +121,16 @@ class DiskWorker:
         If the caller is cancelled, the job still runs and its result is dropped. Raises DiskOverloaded.
         """
         await trio.lowlevel.checkpoint_if_cancelled()
-        job = Job(work, arguments, partial(trio.lowlevel.reschedule, trio.lowlevel.current_task()))
-        self._submit(job)
+        finished = trio.Event()
+        outcomes: list[outcome.Outcome[T]] = []
 
-        def abort(_: Any) -> trio.lowlevel.Abort:
-            job.done = None
-            return trio.lowlevel.Abort.SUCCEEDED
+        def done(result: outcome.Outcome[T]) -> None:
+            outcomes.append(result)
+            finished.set()
 
-        result: T = await trio.lowlevel.wait_task_rescheduled(abort)
-        return result
+        self.begin(done, work, *arguments)
+        await finished.wait()
+        return outcomes.pop().unwrap()
 
     def begin(self, done: Done, work: Callable[..., Any], *arguments: Any) -> None:
         """Submit a job. The event loop calls `done`, which must not raise, with its outcome. Raises DiskOverloaded."""
@@ -172,7 +160,7 @@ class DiskWorker:
         self._jobs.put(job)
 
     def _run_jobs(self) -> None:
-        """Run jobs until stopped. The thread closes its own end of the pipe, as it may outlive the event loop."""
+        """Run jobs until stopped. The thread may outlive the event loop, so it closes its own end of the pipe."""
         try:
             while (job := self._jobs.get()) is not None:
                 result = outcome.capture(job.work, *job.arguments)
@@ -184,19 +172,28 @@ class DiskWorker:
         finally:
             os.close(self._wake)
 
-    async def _collect_results(self) -> None:
+    async def _collect_results(self, scope: trio.CancelScope) -> None:
         """Run the callbacks of all finished jobs each time the thread writes to the pipe."""
-        try:
-            with self._listening:
-                while True:
-                    await trio.lowlevel.wait_readable(self._woken)
-                    os.read(self._woken, JOBS_MAX)
-                    while self._finished:
-                        self._complete(*self._finished.popleft())
-        finally:
-            os.close(self._woken)
+        with scope, open(self._woken, "rb", buffering=0) as pipe:  # noqa: ASYNC230 - the pipe does not block
+            while True:
+                await trio.lowlevel.wait_readable(pipe)
+                pipe.read(JOBS_MAX)
+                while self._finished:
+                    job, result = self._finished.popleft()
+                    self._waiting -= 1
+                    job.done(result)
 
-    def _complete(self, job: Job, result: outcome.Outcome[Any]) -> None:
-        self._waiting -= 1
-        if job.done is not None:
-            job.done(result)
+
+@asynccontextmanager
+async def open_disk_worker(name: str = "disk") -> AsyncIterator[DiskWorker]:
+    """Run a disk thread for the duration of the block. Leaving it does not wait for the queued jobs."""
+    async with open_unwrapping_nursery() as nursery:
+        worker = DiskWorker(name)
+        collecting = trio.CancelScope(shield=True)  # a cancelled block may still use the disk to clean up
+        nursery.start_soon(worker._collect_results, collecting)
+        try:
+            await worker._start_thread()
+            yield worker
+        finally:
+            worker._jobs.put(None)
+            collecting.cancel()

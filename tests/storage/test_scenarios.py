@@ -35,7 +35,7 @@ from swarmtui.storage.directory import BIRTH_FILE, open_node_directory
 from swarmtui.storage.directory_age import OlderDirectory, Seen, outer_marker_path, record_progress, record_start
 from swarmtui.storage.errors import DamagedLog, DirectoryInUse, DiskFailure, DiskRefuses, ForeignDirectory
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.worker import DiskWorker
+from swarmtui.storage.worker import open_disk_worker
 from tests.storage.faults import PowerCutError, cut_at, fail_once
 from tests.storage.test_directory import BIRTH
 
@@ -83,7 +83,7 @@ async def test_S53_node_stops_and_reports_nothing_as_written(
     async def installed(effect: object) -> None:
         raise AssertionError("nothing was installed")
 
-    async with DiskWorker() as worker:
+    async with open_disk_worker() as worker:
         disk = Disk(node.storage, node.storage.snapshots, worker, reported.append, reported.append, installed)
         fail_once(node.disk, "sync")
         disk.want(node.make(node.run(2, 3)))
@@ -122,7 +122,7 @@ async def test_refused_writes_are_retried_in_order_without_stopping_the_node(
             left -= 1
             raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
 
-    async with DiskWorker() as worker, trio.open_nursery() as nursery:
+    async with open_disk_worker() as worker, trio.open_nursery() as nursery:
         disk = Disk(
             node.storage, node.storage.snapshots, worker, hear, hear, installed, lambda forgotten: None, told.append
         )

@@ -12,7 +12,7 @@ import pytest
 import trio
 
 from swarmtui.storage import worker as worker_module
-from swarmtui.storage.worker import DiskOverloaded, DiskWorker, Rendezvous
+from swarmtui.storage.worker import DiskOverloaded, Rendezvous, open_disk_worker
 
 
 async def test_work_is_done_in_order_on_one_thread() -> None:
@@ -28,7 +28,7 @@ async def test_work_is_done_in_order_on_one_thread() -> None:
         answers.append(await disk.run(work, number))
 
     answers: list[int] = []
-    async with DiskWorker() as disk:
+    async with open_disk_worker() as disk:
         for number in range(20):  # submitted one by one, so that their order is known
             await ask(number)
         async with trio.open_nursery() as nursery:
@@ -46,7 +46,7 @@ async def test_a_jobs_exception_is_raised_to_the_caller() -> None:
     def work() -> None:
         raise ValueError("the disk is odd")
 
-    async with DiskWorker() as disk:
+    async with open_disk_worker() as disk:
         with pytest.raises(ValueError, match="the disk is odd"):
             await disk.run(work)
         assert await disk.run(lambda: 7) == 7
@@ -54,7 +54,7 @@ async def test_a_jobs_exception_is_raised_to_the_caller() -> None:
 
 async def test_the_event_loop_goes_on_while_the_disk_hangs() -> None:
     release = threading.Event()
-    async with DiskWorker() as disk, trio.open_nursery() as nursery:
+    async with open_disk_worker() as disk, trio.open_nursery() as nursery:
         nursery.start_soon(disk.run, release.wait)
         for _ in range(5):
             await trio.lowlevel.checkpoint()
@@ -66,7 +66,7 @@ async def test_the_event_loop_goes_on_while_the_disk_hangs() -> None:
 async def test_a_job_runs_even_if_its_caller_is_cancelled() -> None:
     release = threading.Event()
     done: list[str] = []
-    async with DiskWorker() as disk:
+    async with open_disk_worker() as disk:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(disk.run, release.wait)
             while disk.waiting < 1:  # tasks that are started together run in any order
@@ -84,7 +84,7 @@ async def test_a_job_runs_even_if_its_caller_is_cancelled() -> None:
 async def test_too_much_work_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(worker_module, "JOBS_MAX", 2)
     release = threading.Event()
-    async with DiskWorker() as disk, trio.open_nursery() as nursery:
+    async with open_disk_worker() as disk, trio.open_nursery() as nursery:
         nursery.start_soon(disk.run, release.wait)
         nursery.start_soon(disk.run, release.wait)
         while disk.waiting < 2:
@@ -104,7 +104,7 @@ async def test_a_worker_leaves_nothing_open_and_may_outlive_the_loop_that_it_ser
 
     before = set(os.listdir("/dev/fd"))
     told: list[object] = []
-    async with DiskWorker() as disk:
+    async with open_disk_worker() as disk:
         disk.begin(told.append, hang)
         await trio.to_thread.run_sync(began.wait)
     release.set()
@@ -125,7 +125,7 @@ async def test_callbacks_run_in_submission_order() -> None:
         if number == 99:
             over.set()
 
-    async with DiskWorker() as disk:
+    async with open_disk_worker() as disk:
         for number in range(100):
             disk.begin(partial(tell, number), lambda number=number: number)
         with trio.fail_after(5):
@@ -138,7 +138,7 @@ async def test_callbacks_run_in_submission_order() -> None:
 
 async def test_a_quick_attempt_returns_its_result_without_the_callback() -> None:
     told: list[object] = []
-    async with DiskWorker() as disk:
+    async with open_disk_worker() as disk:
         assert disk.attempt(told.append, 60.0, lambda: 7) == outcome.Value(7)
         failed = disk.attempt(told.append, 60.0, [].pop)
         assert isinstance(failed, outcome.Error)
@@ -156,7 +156,7 @@ async def test_a_slow_attempt_times_out_and_calls_back_later() -> None:
         told.append(result)
         over.set()
 
-    async with DiskWorker() as disk:
+    async with open_disk_worker() as disk:
         assert disk.attempt(tell, 0.001, release.wait) is None
         await trio.lowlevel.checkpoint()
         assert (disk.waiting, told) == (1, [])
@@ -169,7 +169,7 @@ async def test_a_slow_attempt_times_out_and_calls_back_later() -> None:
 async def test_an_attempt_does_not_block_behind_other_jobs() -> None:
     release, over = threading.Event(), trio.Event()
     done: list[str] = []
-    async with DiskWorker() as disk:
+    async with open_disk_worker() as disk:
         disk.begin(lambda result: done.append("first"), release.wait, 20.0)
         assert disk.attempt(lambda result: over.set(), 40.0, done.append, "second") is None
         assert done == []
@@ -194,7 +194,7 @@ async def test_an_attempt_that_races_its_timeout_gets_exactly_one_result() -> No
             pass
         return number
 
-    async with DiskWorker() as disk:
+    async with open_disk_worker() as disk:
         for number in range(3000):
             result = disk.attempt(partial(tell, number), number % 7 * 20e-6, work, number)
             if result is not None:
@@ -237,6 +237,6 @@ async def test_starting_the_thread_is_retried(monkeypatch: pytest.MonkeyPatch) -
 
     monkeypatch.setattr(threading.Thread, "start", refuse)
     monkeypatch.setattr("swarmtui.storage.worker.THREAD_RETRY_S", 0.001)
-    async with DiskWorker() as worker:
+    async with open_disk_worker() as worker:
         assert await worker.run(len, "abc") == 3
     assert not refusals
