@@ -75,11 +75,11 @@ class LostNodes:
         """Keep `addresses` up to date until cancelled. Runs only on the leader."""
         wakeup = Wakeup()
         watch = self._store.watch(tables=[Node.TABLE])
-        watch.wake = wakeup.ring
+        watch.wake = wakeup.set
         try:
             while True:
                 self._set({node.id: node.status.address for node in self._store.all(Node) if _is_lost(node)})
-                await wakeup.heard()
+                await wakeup.wait()
                 watch.take()
         finally:
             watch.close()

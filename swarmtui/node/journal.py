@@ -34,11 +34,11 @@ class NodeJournal:
     async def run(self) -> None:
         """Write to the journal after events, and periodically, until cancelled."""
         wakeup = Wakeup()
-        self._events.listen(wakeup.ring)
+        self._events.listen(wakeup.set)
         with contextlib.closing(self._journal):
             while True:
                 with trio.move_on_after(WORKER_INTERVAL_S if self._answers.manager is None else MANAGER_INTERVAL_S):
-                    await wakeup.heard()
+                    await wakeup.wait()
                     await trio.sleep(WRITE_DELAY_S)
                 wakeup.clear()
                 self.write()

@@ -75,7 +75,7 @@ class NodeLeadership:
         object: str = "",  # noqa: A002 - the event's field
         data: Mapping[str, Any] | None = None,
     ) -> None:
-        self._events.tell(kind, text, term=self.term, index=self.store.index, object=object, data=data)
+        self._events.emit(kind, text, term=self.term, index=self.store.index, object=object, data=data)
 
     def now(self) -> float:
         return NODE_CLOCK.now()
@@ -153,21 +153,21 @@ class LeadershipKeeper:
         self._elected = effect if effect.role is Role.LEADER else None
         if self._scope is not None:
             self._scope.cancel()
-        self._wakeup.ring()
+        self._wakeup.set()
 
     def applied(self, _index: int) -> None:
         if self._elected is not None and not self.open_term:
-            self._wakeup.ring()
+            self._wakeup.set()
 
     async def run(self, lead: Callable[[NodeLeadership], Awaitable[None]]) -> None:
         """Call `lead` once for each term in which this node is the leader, until cancelled."""
         while True:
-            await self._wakeup.heard()
+            await self._wakeup.wait()
             elected = self._elected
             if elected is None or self._consensus.store.index < elected.first_index:
                 continue
             await self._lead(elected, lead)
-            self._wakeup.ring()
+            self._wakeup.set()
 
     async def _lead(self, elected: RoleChanged, lead: Callable[[NodeLeadership], Awaitable[None]]) -> None:
         leadership = NodeLeadership(self._consensus, self._events, elected.term, self._election_timeout_s)
@@ -187,7 +187,7 @@ class LeadershipKeeper:
         self._scope = None
         if failure and self._elected is elected:
             # Raft still considers this node the leader, so restart the loops after a delay.
-            self._events.tell("raft", failure, term=elected.term)
+            self._events.emit("raft", failure, term=elected.term)
             with trio.move_on_after(RESTART_DELAY_S):
                 while self._elected is elected:
-                    await self._wakeup.heard()
+                    await self._wakeup.wait()

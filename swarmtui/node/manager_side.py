@@ -137,7 +137,7 @@ class ManagerSide:
             recovered.snapshots,
             log_worker,
             self.consensus.feed,
-            self.consensus.hear,
+            self.consensus.feed_and_step,
             self._installed,
             self.compaction.discarded,
             self._report_disk,
@@ -195,21 +195,21 @@ class ManagerSide:
         return self.node.member_id in self.consensus.core.members.ids
 
     async def run(
-        self, moved: Callable[[], None], *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
+        self, status_changed: Callable[[], None], *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
         """Run the manager until cancelled. Raises DiskFailure or InvariantViolation, which must end the process."""
         wiring = Wiring(
             send=self._peers.send_raft,
-            disk=self.disk.want,
+            disk=self.disk.enqueue,
             begin_disk=self.disk.begin,
             role_changed=self._role_changed,
             applied=self._applied,
-            moved=moved,
+            status_changed=status_changed,
             members_changed=self._members_changed,
             expelled=self._membership_callbacks.expelled,
             flush=self._peers.outgoing.flush,
         )
-        self._on_status_change = moved
+        self._on_status_change = status_changed
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._follow_slow_motion)
             nursery.start_soon(self.disk.run)
@@ -252,7 +252,7 @@ class ManagerSide:
 
     def receive(self, messages: Sequence[AnyMessage]) -> None:
         """Feed a batch of Raft messages from one peer to the core."""
-        self.consensus.hear(*[Received(message) for message in messages])
+        self.consensus.feed_and_step(*[Received(message) for message in messages])
 
     def peer_connected(self, node_id: str) -> None:
         for member in self.consensus.member_ids(node_id):
@@ -297,7 +297,7 @@ class ManagerSide:
             text += f", leader {leader}"
         core = self.consensus.core
         elected = {"votes": list(effect.votes), "voters": [core.name(id) for id in core.members.voters]}
-        self.events.tell(
+        self.events.emit(
             "election",
             f"{text}: {in_real_time(effect.why)}",
             term=effect.term,
@@ -314,11 +314,11 @@ class ManagerSide:
 
     async def _installed(self, effect: InstallSnapshot) -> None:
         before = self.store.freeze()
-        state = await self.disk.patiently(_read_snapshot_file, self.recovered.snapshots, effect.mark, before)
+        state = await self.disk.run_with_retries(_read_snapshot_file, self.recovered.snapshots, effect.mark, before)
         self.consensus.installed(effect, state)
         self.compaction.release(before)
         self.compaction.installed(effect.mark)
-        self.events.tell(
+        self.events.emit(
             "raft",
             f"snapshot {effect.mark.index} installed",
             term=effect.mark.term,
@@ -327,12 +327,12 @@ class ManagerSide:
         )
 
     def _report_disk(self, text: str) -> None:
-        self.events.tell("raft", text)
+        self.events.emit("raft", text)
 
     # ---- leadership ----
 
     async def _lead(self, leadership: NodeLeadership) -> None:
-        self.events.tell(
+        self.events.emit(
             "raft",
             f"{self.node.name} takes writes: the first entry of term {leadership.term} is applied",
             term=leadership.term,
@@ -369,7 +369,7 @@ class ManagerSide:
             if bool(problem) != bool(self._disk_problem):
                 self._report_disk(problem or f"{self.node.name}'s disk has recovered")
             self._disk_problem, self.consensus.proposals.closed = problem, problem if refuses else ""
-            self.disk.look_again()
+            self.disk.forget_refusal()
             await self._record_progress()
             await trio.sleep(DISK_CHECK_INTERVAL_S)
 

@@ -151,7 +151,7 @@ class Node:
                 self._credentials,
                 self._serve,
                 faults=self._faults,
-                on_refused=self._refusals.tell,
+                on_refused=self._refusals.report,
                 admin_pem=self._directory.path.parent.parent / "admin.pem",
                 task_status=task_status,
             )
@@ -182,7 +182,7 @@ class Node:
                 self._on_gap(late_s)
 
     def _on_gap(self, seconds: float) -> None:
-        self.events.tell(
+        self.events.emit(
             "gap",
             f"gap {elapsed(round(seconds))}: this node was paused or its machine slept",
             data={"seconds": round(seconds, 3)},
@@ -230,7 +230,7 @@ class Node:
 
     async def _dial(self, node_id: str, address: str) -> Connection:
         return await wire_dial.dial(
-            address, self._credentials, node_id, faults=self._faults, on_refused=self._refusals.tell
+            address, self._credentials, node_id, faults=self._faults, on_refused=self._refusals.report
         )
 
     async def _probe(self, node_id: str, address: str) -> bool:
@@ -241,7 +241,7 @@ class Node:
         if connection.identity.is_node:
             await self.peers.adopt(connection, dialled_here=False)
         else:
-            await answer_calls(connection, self.answers, on_refused=self._refusals.tell)
+            await answer_calls(connection, self.answers, on_refused=self._refusals.report)
 
     async def _serve_peer(self, connection: Connection) -> None:
         peer_id = connection.identity.node_id
@@ -249,7 +249,7 @@ class Node:
         self._callers[peer_id] = caller
         try:
             async with trio.open_nursery() as nursery:
-                responder = Responder(connection, self.answers, nursery, on_refused=self._refusals.tell)
+                responder = Responder(connection, self.answers, nursery, on_refused=self._refusals.report)
                 await connection.receive_loop(partial(self._receive, peer_id, caller, responder))
                 nursery.cancel_scope.cancel()
         finally:

@@ -50,13 +50,13 @@ class RoleSwitch:
                     await self._run_manager(log_worker, snapshot_worker, task_status)
                 else:
                     self._report_role_applied(task_status)
-                    await self._wakeup.heard()
+                    await self._wakeup.wait()
                 task_status = trio.TASK_STATUS_IGNORED
 
     async def apply_role(self) -> None:
         """Apply the role in the reloaded directory, and wait until it has taken effect."""
         self._role_applied = trio.Event()
-        self._wakeup.ring()
+        self._wakeup.set()
         await self._role_applied.wait()
 
     def expel(self, reason: str) -> None:
@@ -66,8 +66,8 @@ class RoleSwitch:
             text = (
                 f"{self.side.node.name} is no longer a manager: {reason}; it is now a worker and its tasks keep running"
             )
-            self._events.tell("node", text, object=self.side.node.id, data={"member": self._expelled, "reason": reason})
-            self._wakeup.ring()
+            self._events.emit("node", text, object=self.side.node.id, data={"member": self._expelled, "reason": reason})
+            self._wakeup.set()
 
     def _wanted_member_id(self) -> str:
         """Return the ID of the member that this node should run, or "" if it should be a worker."""
@@ -86,7 +86,7 @@ class RoleSwitch:
         known = initial_configuration(manifest, entry)
         recovered = await log_worker.run(open_disk, self._directory.raft, entry.member_id, known)
         for note in recovered.storage.notes:
-            events.tell("raft", note)
+            events.emit("raft", note)
         self.side = ManagerSide(entry, manifest, recovered, log_worker, snapshot_worker, events)
         status_changed = self._on_promoted(self.side)
         try:
@@ -94,7 +94,7 @@ class RoleSwitch:
                 await nursery.start(self.side.run, status_changed)
                 self._report_role_applied(task_status)
                 while self._wanted_member_id() == entry.member_id:
-                    await self._wakeup.heard()
+                    await self._wakeup.wait()
                     if self._wanted_member_id() == entry.member_id:
                         self._role_applied.set()
                 nursery.cancel_scope.cancel()
@@ -107,4 +107,4 @@ class RoleSwitch:
         for path in self._directory.obsolete_raft_directories():
             await run_in_thread(partial(shutil.rmtree, path, ignore_errors=True))
             text = f"{self._directory.node.name} discarded the log of its previous membership ({path.name})"
-            self._events.tell("raft", text)
+            self._events.emit("raft", text)

@@ -94,7 +94,7 @@ async def _run(opened: NodeDirectory, launcher: LauncherLink, handover: Handover
                 directory=opened.path,
                 executor=TaskExecutor(env, launcher),
                 connect=connector,
-                narrate=events.tell,
+                narrate=events.emit,
                 launcher=launcher,
             )
 

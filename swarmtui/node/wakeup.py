@@ -10,25 +10,24 @@ T = TypeVar("T")
 
 
 class Wakeup:
-    """A signal with one waiter. Any number of notifications before the next wait wake it once, which batches work."""
+    """A signal with one waiter. Setting it repeatedly before the next wait wakes that waiter only once."""
 
     def __init__(self) -> None:
         self._event = trio.Event()
 
-    def ring(self) -> None:
+    def set(self) -> None:
         self._event.set()
 
-    @property
-    def rung(self) -> bool:
+    def is_set(self) -> bool:
         return self._event.is_set()
 
     def clear(self) -> None:
-        """Discard a pending notification."""
+        """Discard a pending signal."""
         if self._event.is_set():
             self._event = trio.Event()
 
-    async def heard(self) -> None:
-        """Wait for a notification, or return immediately if there was one since the last wait."""
+    async def wait(self) -> None:
+        """Wait until the signal is set, and clear it."""
         await self._event.wait()
         self._event = trio.Event()
 
@@ -42,15 +41,11 @@ class Promise(Generic[T]):
         self._event = trio.Event()
         self._value: list[T] = []
 
-    def keep(self, value: T) -> None:
+    def set(self, value: T) -> None:
         if not self._value:
             self._value.append(value)
             self._event.set()
 
-    @property
-    def kept(self) -> bool:
-        return bool(self._value)
-
-    async def value(self) -> T:
+    async def wait(self) -> T:
         await self._event.wait()
         return self._value[0]

@@ -385,7 +385,7 @@ class SimulatedNode:
         self.machine = self._new_machine()
         self.machine.load(self.disk.snapshots[mark])
         self.snapshot_due_after = mark.index + self.sim.parameters.snapshot_entries
-        self.requests.proposals.passed_over(mark.index)
+        self.requests.proposals.snapshot_installed(mark.index)
         self.sim.observer.check_restored_snapshot(self, self.machine.index, self.machine.digest)
         self.sim.counts["snapshots installed"] += 1
 

@@ -2,8 +2,8 @@
 
 Sending encodes a message and puts its frame in the channel's queue. `flush` writes all queued frames together, highest
 priority first, because one TLS write costs more than encoding ten messages. A writer task flushes for the senders that
-do not, and finishes any write that the socket did not accept at once. `receive_loop` passes each batch of received messages to
-a callback. Link faults apply to frames in both directions.
+do not, and finishes any write that the socket did not accept at once. `receive_loop` passes each batch of received
+messages to a callback. Link faults apply to frames in both directions.
 
 A connection ends once, with one reason (`ended`): either side sent Goodbye, the stream broke, or the peer sent invalid
 input. After that, sending fails and `receive_loop` returns. A broken stream is not noticed while the link is cut.
@@ -52,7 +52,7 @@ class MessageTooLong(MalformedMessage):
 class Connection:
     """One end of a connection. `identity` is the peer's.
 
-    Use it as `async with connection: await connection.receive_loop(callback)`. One task receives, and any number may send.
+    Use it as `async with connection: await connection.receive_loop(callback)`. One task receives; any may send.
     """
 
     def __init__(

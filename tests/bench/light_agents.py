@@ -74,7 +74,7 @@ async def run_node(directory: Path) -> None:
                 directory=directory,
                 executor=LightExecutor(),
                 connect=connector,
-                narrate=events.tell,
+                narrate=events.emit,
             )
 
         await Node(opened, Handover(), events, make_agent).run()

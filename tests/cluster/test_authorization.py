@@ -157,7 +157,7 @@ def test_a_worker_may_not_send_raft_messages(guarded: RealCluster, worker: Path)
             connection = await dial(entry["address"], credentials, entry["id"])
             async with connection:
                 connection.send_soon(Channel.RAFT, Beat("x"))
-                await connection.hear(lambda _: None)
+                await connection.receive_loop(lambda _: None)
             return connection.ended or ""
 
     assert "raft" in trio.run(speak)

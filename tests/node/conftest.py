@@ -25,7 +25,7 @@ UNWIRED = Wiring(lambda message: None, lambda effect: None, lambda effect: None,
 """Wiring with no network, disk or listeners, for tests that inspect only the core and the store."""
 
 
-class AtOnce:
+class InlineWorker:
     """A DiskWorker that runs all work synchronously."""
 
     def begin(self, done: Any, work: Any, *arguments: Any) -> None:
@@ -35,7 +35,7 @@ class AtOnce:
         return work(*arguments)
 
 
-def newborn(members: Configuration, id: str = "a", election_timeout_s: float = 0.5) -> Consensus:
+def fresh_member(members: Configuration, id: str = "a", election_timeout_s: float = 0.5) -> Consensus:
     """Return the driver of the member `id`, whose log holds only the genesis entry. It is not running yet."""
     genesis = Entry(1, 1, EntryKind.CONFIGURATION, encode_configuration(members))
     core = RaftCore(
@@ -52,7 +52,7 @@ def newborn(members: Configuration, id: str = "a", election_timeout_s: float = 0
 ALONE = Configuration(voters=(Member("a", "n1", "127.0.0.1:1"),))
 
 
-class PromisedDisk:
+class FakeDisk:
     """A fake disk that reports writes as durable immediately or, while `held`, on `release`."""
 
     def __init__(self, consensus: Consensus) -> None:
@@ -60,7 +60,7 @@ class PromisedDisk:
         self.held = False
         self._consensus = consensus
 
-    def want(self, effect) -> None:
+    def enqueue(self, effect) -> None:
         if isinstance(effect, Write):
             self.writes.append(effect)
             if not self.held:
@@ -72,13 +72,13 @@ class PromisedDisk:
 
 
 @pytest.fixture
-async def alone(nursery):
-    return await lead_alone(nursery)
+async def sole_leader(nursery):
+    return await start_sole_leader(nursery)
 
 
-async def lead_alone(nursery):
-    consensus = newborn(ALONE)
-    disk = PromisedDisk(consensus)
+async def start_sole_leader(nursery):
+    consensus = fresh_member(ALONE)
+    disk = FakeDisk(consensus)
     led = trio.Event()
 
     def role_changed(effect) -> None:
@@ -89,10 +89,10 @@ async def lead_alone(nursery):
         consensus.run,
         Wiring(
             send=lambda message: None,
-            disk=disk.want,
+            disk=disk.enqueue,
             role_changed=role_changed,
             applied=lambda index: None,
-            moved=lambda: None,
+            status_changed=lambda: None,
         ),
     )
     consensus.feed(CampaignAsked())

@@ -18,7 +18,7 @@ from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import Role
 from swarmtui.wire.key_calls import QUORUM_NODES_MAX, Attest, GetKeys, KeyRows
 from swarmtui.wire.rpc import CallRejected
-from tests.node.conftest import UNWIRED, newborn
+from tests.node.conftest import UNWIRED, fresh_member
 
 THREE = Configuration(tuple(Member(id, f"n{id}", f"127.0.0.1:{n}") for n, id in enumerate(("a", "b.1", "c"), 1)))
 
@@ -31,7 +31,7 @@ def answers(manager: object) -> Answers:
 
 @pytest.fixture
 async def follower():
-    consensus = newborn(THREE)
+    consensus = fresh_member(THREE)
     consensus._wiring = UNWIRED
     return consensus
 

@@ -26,7 +26,7 @@ from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.messages import SnapshotMark
 from swarmtui.store import Store
 from swarmtui.store.snapshot import Frozen
-from tests.node.conftest import AtOnce
+from tests.node.conftest import InlineWorker
 
 
 def test_background_work_sleeps_as_long_as_it_computed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -59,7 +59,7 @@ def test_releasing_a_frozen_state_returns_its_memory(monkeypatch: pytest.MonkeyP
         lambda: done.append(f"given back, {sum(map(len, frozen.tables['kv'].parts))} rows are held"),
     )
     never: Any = None
-    Compaction(never, SimpleNamespace(newest=lambda: None), AtOnce(), never, never).release(frozen)  # type: ignore[arg-type]
+    Compaction(never, SimpleNamespace(newest=lambda: None), InlineWorker(), never, never).release(frozen)  # type: ignore[arg-type]
     assert done == ["given back, 0 rows are held"]
 
 
@@ -72,7 +72,7 @@ def test_compacted_entries_are_freed_in_slices(monkeypatch: pytest.MonkeyPatch) 
         newest=lambda: None, discarded=SimpleNamespace(free=lambda: map(done.append, ["freed"]))
     )
     never: Any = None
-    Compaction(never, files, AtOnce(), never, never).discarded(entries)  # type: ignore[arg-type]
+    Compaction(never, files, InlineWorker(), never, never).discarded(entries)  # type: ignore[arg-type]
     assert done == [
         "freed",
         "given back, 3208 are left",
@@ -111,8 +111,8 @@ async def test_a_snapshot_requested_during_another_is_taken_afterwards(nursery: 
         return SnapshotMark(index, term, ALONE, 1, "")
 
     files: Any = SimpleNamespace(newest=lambda: None, save=save)
-    events: Any = SimpleNamespace(tell=lambda *what, **about: None)
-    compaction = Compaction(consensus, files, AtOnce(), events, settings)  # type: ignore[arg-type]
+    events: Any = SimpleNamespace(emit=lambda *what, **about: None)
+    compaction = Compaction(consensus, files, InlineWorker(), events, settings)  # type: ignore[arg-type]
     nursery.start_soon(compaction.run)
     compaction.request_snapshot()
     await trio.testing.wait_all_tasks_blocked()
@@ -134,7 +134,7 @@ def test_managers_stagger_their_snapshots(own: str, due_mib: float) -> None:
     never: Any = None
     files: Any = SimpleNamespace(newest=lambda: None)
     compaction = Compaction(consensus, files, never, never, settings)
-    compaction._wakeup = SimpleNamespace(ring=lambda: rung.append(written))  # type: ignore[assignment]
+    compaction._wakeup = SimpleNamespace(set=lambda: rung.append(written))  # type: ignore[assignment]
     while not rung:
         written = round(written + 0.1, 1)
         compaction.applied(1)
@@ -173,9 +173,9 @@ async def test_discarded_files_and_entries_are_freed_off_the_log_thread(
     never: Any = None
     aside = SimpleNamespace(begin=lambda over, work, steps: done.extend(steps))
     compaction = Compaction(never, files, aside, never, never)  # type: ignore[arg-type]
-    disk = Disk(log, files, AtOnce(), never, never, installed, compaction.discarded)  # type: ignore[arg-type]
+    disk = Disk(log, files, InlineWorker(), never, never, installed, compaction.discarded)  # type: ignore[arg-type]
     nursery.start_soon(disk.run)
-    disk.want(effect)
+    disk.enqueue(effect)
     assert disk.begin(lambda: True) is None
     await trio.testing.wait_all_tasks_blocked()
     assert done == steps
@@ -206,8 +206,8 @@ async def test_installing_a_snapshot_reuses_unchanged_rows() -> None:
         store=follower,
         consensus=SimpleNamespace(installed=lambda effect, state: follower.adopt(state)),
         compaction=SimpleNamespace(release=release.append, installed=lambda mark: None),
-        events=SimpleNamespace(tell=lambda *what, **about: None),
-        disk=SimpleNamespace(patiently=AtOnce().run),
+        events=SimpleNamespace(emit=lambda *what, **about: None),
+        disk=SimpleNamespace(run_with_retries=InlineWorker().run),
     )
     mark = SnapshotMark(2, 1, ALONE, 1, "")
     await ManagerSide._installed(side, InstallSnapshot(mark, ()))

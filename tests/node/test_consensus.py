@@ -6,7 +6,7 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.node.replication.consensus import APPLY_SLICE_BYTES, APPLY_SLICE_S, SOON_S, Consensus
+from swarmtui.node.replication.consensus import APPLY_SLICE_BYTES, APPLY_SLICE_S, TIMER_IMMINENT_S, Consensus
 from swarmtui.node.reporting.events import Events
 from swarmtui.objects.codec import encode
 from swarmtui.objects.transactions import Bundle
@@ -16,21 +16,21 @@ from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import Applied, Gap, Tick
 from swarmtui.store import Store
-from tests.node.conftest import UNWIRED, lead_alone, put
+from tests.node.conftest import UNWIRED, put, start_sole_leader
 
 
-async def test_a_manager_attests_until_it_has_failed(alone):
-    consensus, _ = alone
+async def test_a_manager_attests_until_it_has_failed(sole_leader):
+    consensus, _ = sole_leader
     await consensus.reads.confirm(1.0)
     core = consensus.core
     assert consensus.attest(["a", "stranger"]) == Attestation("a", core.term, "a", core.log.commit, ("a",))
-    consensus._fault = InvariantViolation("a rule")
-    word, consensus._fault = consensus.attest(["a"]), None
+    consensus._error = InvariantViolation("a rule")
+    word, consensus._error = consensus.attest(["a"]), None
     assert word is None
 
 
-async def test_reads_are_confirmed_by_a_leader(alone):
-    consensus, _ = alone
+async def test_reads_are_confirmed_by_a_leader(sole_leader):
+    consensus, _ = sole_leader
     assert await consensus.reads.confirm(1) == ""
 
 
@@ -78,7 +78,7 @@ async def test_a_postponed_deadline_causes_no_early_tick(nursery, autojump_clock
     await trio.sleep(0.05)
     core.fed.clear()
     core.deadline = trio.current_time() + 0.1  # the driver does not postpone its timer right away
-    consensus.turn()
+    consensus.step()
     await trio.sleep(0.08)
     assert core.fed == []
     await trio.sleep(0.04)
@@ -88,12 +88,12 @@ async def test_a_postponed_deadline_causes_no_early_tick(nursery, autojump_clock
 async def test_postponing_an_imminent_deadline_resets_the_timer(nursery, autojump_clock):
     """Otherwise a leader that keeps postponing a commit notice would wake up needlessly every few milliseconds."""
     core = TickingCore()
-    core.deadline = core.now + SOON_S / 2
+    core.deadline = core.now + TIMER_IMMINENT_S / 2
     consensus = driver_for(core)
     nursery.start_soon(consensus.run, UNWIRED)
     await trio.testing.wait_all_tasks_blocked()
     core.deadline = core.now + 0.1
-    consensus.turn()
+    consensus.step()
     core.drains = 0
     await trio.sleep(0.09)
     assert core.drains == 0
@@ -168,7 +168,7 @@ async def test_an_invariant_violation_ends_the_node_instead_of_reaching_the_call
     assert raised.group_contains(InvariantViolation)
 
 
-async def test_no_turn_runs_after_one_has_failed():
+async def test_no_step_runs_after_one_has_failed():
     """Its Write never reached the disk, so acknowledging a later Write would wrongly cover it."""
 
     def fail(effect) -> None:
@@ -176,18 +176,18 @@ async def test_no_turn_runs_after_one_has_failed():
 
     with pytest.raises(BaseExceptionGroup) as raised:  # noqa: PT012 - where it is raised is the point
         async with trio.open_nursery() as nursery:
-            consensus, disk = await lead_alone(nursery)
+            consensus, disk = await start_sole_leader(nursery)
             await trio.testing.wait_all_tasks_blocked()
             wiring, before = consensus._wiring, len(disk.writes)
             wiring.disk = fail
             called = False
             consensus.proposals.begin(Bundle.of([encode(put("k", b"v"))]), consensus.core.term, lambda outcomes: None)
             with pytest.raises(ValueError, match="a fault"):
-                consensus.turn()
+                consensus.step()
             called = True
-            wiring.disk = disk.want
-            consensus.turn()
-            consensus.hear(Tick())
+            wiring.disk = disk.enqueue
+            consensus.step()
+            consensus.feed_and_step(Tick())
             assert len(disk.writes) == before
             with trio.fail_after(5):
                 await trio.sleep_forever()

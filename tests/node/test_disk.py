@@ -10,7 +10,7 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.node.replication.disk import REST_S, WAIT_S, Disk
+from swarmtui.node.replication.disk import BLOCK_MAX_S, NO_BLOCK_AFTER_SLOW_S, Disk
 from swarmtui.raft.effects import Compact, Write
 from swarmtui.raft.inputs import Written
 
@@ -24,8 +24,8 @@ class FakeWorker:
         self.calls: list[str] = []
         self._late: list[Any] = []
 
-    def attempt(self, done: Any, patience_s: float, work: Any, writes: list[Write]) -> outcome.Outcome[None] | None:
-        assert patience_s == WAIT_S
+    def attempt(self, done: Any, timeout_s: float, work: Any, writes: list[Write]) -> outcome.Outcome[None] | None:
+        assert timeout_s == BLOCK_MAX_S
         self.calls.append(f"waits for {[write.sequence for write in writes]}")
         if self.is_quick:
             return outcome.Error(OSError("the disk is odd")) if self.fails else outcome.Value(None)
@@ -61,15 +61,15 @@ def disk(thread: FakeWorker, reported: list[Any]) -> Disk:
     return Disk(storage, snapshots, thread, never, reported.append, never)  # type: ignore[arg-type]
 
 
-def want(disk: Disk, *sequences: int) -> Written | None:
+def enqueue(disk: Disk, *sequences: int) -> Written | None:
     for sequence in sequences:
-        disk.want(Write(sequence, None, None, ()))
+        disk.enqueue(Write(sequence, None, None, ()))
     return disk.begin(lambda: True)
 
 
 async def test_a_fast_write_is_reported_synchronously(disk, thread, reported):
-    assert want(disk, 1, 2) == Written(2)
-    assert want(disk, 3) == Written(3)
+    assert enqueue(disk, 1, 2) == Written(2)
+    assert enqueue(disk, 3) == Written(3)
     assert disk.begin(lambda: True) is None  # nothing is queued
     assert thread.calls == ["waits for [1, 2]", "waits for [3]"]
     assert reported == []  # they were already returned by `begin`
@@ -77,9 +77,9 @@ async def test_a_fast_write_is_reported_synchronously(disk, thread, reported):
 
 async def test_writes_queued_behind_a_slow_one_are_merged_and_reported_later(disk, thread, reported):
     thread.is_quick = False
-    assert want(disk, 1) is None
-    assert want(disk, 2) is None
-    assert want(disk, 3) is None
+    assert enqueue(disk, 1) is None
+    assert enqueue(disk, 2) is None
+    assert enqueue(disk, 3) is None
     thread.finish()
     thread.finish()
     assert reported == [Written(1), Written(3)]
@@ -88,21 +88,21 @@ async def test_writes_queued_behind_a_slow_one_are_merged_and_reported_later(dis
 
 async def test_after_a_slow_write_the_loop_does_not_wait_for_a_while(disk, thread, autojump_clock):
     thread.is_quick = False
-    assert want(disk, 1) is None
+    assert enqueue(disk, 1) is None
     thread.finish()
     thread.is_quick = True
-    assert want(disk, 2) is None
+    assert enqueue(disk, 2) is None
     thread.finish()
-    await trio.sleep(REST_S / 2)
-    assert want(disk, 3) is None
+    await trio.sleep(NO_BLOCK_AFTER_SLOW_S / 2)
+    assert enqueue(disk, 3) is None
     thread.finish()
-    await trio.sleep(REST_S / 2 + WAIT_S)
-    assert want(disk, 4) == Written(4)
+    await trio.sleep(NO_BLOCK_AFTER_SLOW_S / 2 + BLOCK_MAX_S)
+    assert enqueue(disk, 4) == Written(4)
     assert thread.calls == ["waits for [1]", "begins [2]", "begins [3]", "waits for [4]"]
 
 
 async def test_a_busy_loop_does_not_wait_for_the_write(disk, thread, reported):
-    disk.want(Write(1, None, None, ()))
+    disk.enqueue(Write(1, None, None, ()))
     assert disk.begin(lambda: False) is None
     assert thread.calls == ["begins [1]"]
     thread.finish()
@@ -111,20 +111,20 @@ async def test_a_busy_loop_does_not_wait_for_the_write(disk, thread, reported):
 
 async def test_compaction_keeps_its_place_among_the_writes(disk, thread, reported, nursery):
     nursery.start_soon(disk.run)
-    disk.want(Compact(1))
-    assert want(disk, 1) is None
+    disk.enqueue(Compact(1))
+    assert enqueue(disk, 1) is None
     assert thread.calls == []
     await trio.testing.wait_all_tasks_blocked()
     assert thread.calls == ["compacts", "compacts", "begins [1]"]
     thread.finish()
     assert reported == [Written(1)]
-    assert want(disk, 2) == Written(2)
+    assert enqueue(disk, 2) == Written(2)
 
 
 async def test_a_disk_failure_ends_the_run_and_stops_further_writes(disk, thread, reported):
     thread.fails = True
-    assert want(disk, 1) is None
-    assert want(disk, 2) is None
+    assert enqueue(disk, 1) is None
+    assert enqueue(disk, 2) is None
     with pytest.raises(OSError, match="the disk is odd"), trio.fail_after(5):
         await disk.run()
     assert reported == []

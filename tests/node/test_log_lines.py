@@ -6,8 +6,8 @@ from swarmtui.node.reporting.log_lines import log_lines
 from tests.node.conftest import put
 
 
-async def test_a_failed_compare_and_swap_is_shown_as_no_change(alone):
-    consensus, _ = alone
+async def test_a_failed_compare_and_swap_is_shown_as_no_change(sole_leader):
+    consensus, _ = sole_leader
     for transaction in (put("a", b"1"), put("a", b"2", expected=9)):
         await consensus.proposals.submit([transaction], consensus.status().term, 5.0)
     core, store = consensus.core, consensus.store

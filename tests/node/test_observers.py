@@ -14,7 +14,7 @@ BUFFERED = READER_EVENTS_MAX * 3 // 2
 def observers() -> tuple[Observers, Events]:
     events = Events("n1")
     for number in range(BUFFERED):
-        events.tell("node", f"event {number}")
+        events.emit("node", f"event {number}")
     return Observers("n1", events), events
 
 

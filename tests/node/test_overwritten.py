@@ -19,7 +19,7 @@ from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.inputs import CampaignAsked, Input, Received, Written
 from swarmtui.raft.messages import Append, TimeoutNow, VoteReply
 from swarmtui.wire.node_calls import Fate
-from tests.node.conftest import newborn
+from tests.node.conftest import fresh_member
 
 FIVE = Configuration(voters=tuple(Member(id, f"n-{id}", f"127.0.0.1:{at}") for at, id in enumerate("abcde", 1)))
 
@@ -45,13 +45,13 @@ def entries_of(source: str, term: int, entries: tuple[Entry, ...], commit: int) 
 
 @pytest.fixture
 def consensus(nursery) -> Consensus:
-    consensus = newborn(FIVE)
+    consensus = fresh_member(FIVE)
     wiring = Wiring(
         send=lambda message: None,
         disk=lambda effect: consensus.feed(Written(effect.sequence)),
         role_changed=lambda effect: None,
         applied=lambda index: None,
-        moved=lambda: None,
+        status_changed=lambda: None,
     )
     nursery.start_soon(consensus.run, wiring)
     return consensus
@@ -61,7 +61,7 @@ def consensus(nursery) -> Consensus:
 def deliver(consensus: Consensus) -> Deliver:
     async def deliver(*events: Input) -> None:
         for event in events:
-            consensus.hear(event)
+            consensus.feed_and_step(event)
             await trio.testing.wait_all_tasks_blocked()
 
     return deliver

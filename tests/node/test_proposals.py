@@ -12,8 +12,8 @@ from swarmtui.wire.node_calls import Fate
 from tests.node.conftest import put
 
 
-async def test_a_write_is_answered_once_it_is_applied(alone):
-    consensus, _ = alone
+async def test_a_write_is_answered_once_it_is_applied(sole_leader):
+    consensus, _ = sole_leader
     term = consensus.status().term
     (outcome,) = await consensus.proposals.submit([put("color", b"green")], term, 5)
     assert outcome.fate is Fate.DONE
@@ -21,8 +21,8 @@ async def test_a_write_is_answered_once_it_is_applied(alone):
     assert consensus.store.get(KeyValue, "color").version == outcome.result.index
 
 
-async def test_nothing_is_acknowledged_before_the_disk_has_it(alone):
-    consensus, disk = alone
+async def test_nothing_is_acknowledged_before_the_disk_has_it(sole_leader):
+    consensus, disk = sole_leader
     disk.held = True
     outcomes = []
 
@@ -40,8 +40,8 @@ async def test_nothing_is_acknowledged_before_the_disk_has_it(alone):
     assert outcomes[0].fate is Fate.DONE
 
 
-async def test_all_answered_waits_for_the_last_pending_write(alone):
-    consensus, disk = alone
+async def test_all_answered_waits_for_the_last_pending_write(sole_leader):
+    consensus, disk = sole_leader
     await consensus.proposals.all_answered()  # returns at once
     disk.held = True
     answered = trio.Event()
@@ -62,8 +62,8 @@ async def test_all_answered_waits_for_the_last_pending_write(alone):
     assert answered.is_set()
 
 
-async def test_writes_proposed_during_a_disk_write_share_the_next_entry(alone):
-    consensus, disk = alone
+async def test_writes_proposed_during_a_disk_write_share_the_next_entry(sole_leader):
+    consensus, disk = sole_leader
     term = consensus.status().term
     disk.held = True
     outcomes = {}
@@ -82,8 +82,8 @@ async def test_writes_proposed_during_a_disk_write_share_the_next_entry(alone):
     assert indexes["second"] == indexes["third"] == indexes["fourth"] == indexes["first"] + 1
 
 
-async def test_a_write_that_times_out_while_queued_is_refused_and_not_appended(alone):
-    consensus, disk = alone
+async def test_a_write_that_times_out_while_queued_is_refused_and_not_appended(sole_leader):
+    consensus, disk = sole_leader
     term = consensus.status().term
     disk.held = True
     outcomes = {}
@@ -104,8 +104,8 @@ async def test_a_write_that_times_out_while_queued_is_refused_and_not_appended(a
     assert {key.id for key in consensus.store.keys("")} == {"a", "a!", "b", "b!", "c", "c!"}
 
 
-async def test_each_transaction_gets_its_own_outcome_even_across_entries(alone):
-    consensus, _ = alone
+async def test_each_transaction_gets_its_own_outcome_even_across_entries(sole_leader):
+    consensus, _ = sole_leader
     asked = [put("k", b"1"), put("", b"bad"), put("j", b"1"), put("k", b"2"), put("k", b"3", 77), put("l", b"1")]
     outcomes = await consensus.proposals.submit(asked, consensus.status().term, 5)
     assert [one.fate for one in outcomes] == [
@@ -121,15 +121,15 @@ async def test_each_transaction_gets_its_own_outcome_even_across_entries(alone):
     assert [one.result.index - first for one in outcomes if one.result is not None] == [0, 0, 1, 2, 2]
 
 
-async def test_two_writes_of_one_key_in_flight_get_versions_of_their_own(alone):
-    consensus, _ = alone
+async def test_two_writes_of_one_key_in_flight_get_versions_of_their_own(sole_leader):
+    consensus, _ = sole_leader
     outcomes = await consensus.proposals.submit([put("k", b"1"), put("k", b"2")], consensus.status().term, 5)
     assert [outcome.fate for outcome in outcomes] == [Fate.DONE, Fate.DONE]
     assert outcomes[0].result.index < outcomes[1].result.index
 
 
-async def test_of_eight_swaps_of_one_version_one_succeeds(alone):
-    consensus, _ = alone
+async def test_of_eight_swaps_of_one_version_one_succeeds(sole_leader):
+    consensus, _ = sole_leader
     term = consensus.status().term
     (first,) = await consensus.proposals.submit([put("k", b"0")], term, 5)
     outcomes = await consensus.proposals.submit([put("k", b"x", first.result.index) for _ in range(8)], term, 5)
@@ -139,23 +139,23 @@ async def test_of_eight_swaps_of_one_version_one_succeeds(alone):
     assert all(result.verdict is Verdict.CONFLICT and result.expected == first.result.index for result in conflicts)
 
 
-async def test_a_proposal_for_another_term_is_refused(alone):
-    consensus, _ = alone
+async def test_a_proposal_for_another_term_is_refused(sole_leader):
+    consensus, _ = sole_leader
     (outcome,) = await consensus.proposals.submit([put("k", b"v")], consensus.status().term + 1, 5)
     assert outcome.fate is Fate.REFUSED
     assert outcome.rule in ("wrong-term", "not-leader")
 
 
-async def test_what_does_not_become_durable_in_time_is_unknown_and_not_refused(alone):
-    consensus, disk = alone
+async def test_what_does_not_become_durable_in_time_is_unknown_and_not_refused(sole_leader):
+    consensus, disk = sole_leader
     disk.held = True
     with trio.fail_after(60):
         (outcome,) = await consensus.proposals.submit([put("k", b"v")], consensus.status().term, 0.2)
     assert outcome.fate is Fate.UNKNOWN
 
 
-async def test_malformed_transactions_never_reach_the_log(alone):
-    consensus, disk = alone
+async def test_malformed_transactions_never_reach_the_log(sole_leader):
+    consensus, disk = sole_leader
     before = len(disk.writes)
     (outcome,) = await consensus.proposals.submit([put("", b"v")], consensus.status().term, 5)
     assert outcome.fate is Fate.REFUSED
@@ -163,8 +163,8 @@ async def test_malformed_transactions_never_reach_the_log(alone):
     assert len(disk.writes) == before
 
 
-async def test_a_malformed_bundle_is_refused_as_a_whole(alone):
-    consensus, disk = alone
+async def test_a_malformed_bundle_is_refused_as_a_whole(sole_leader):
+    consensus, disk = sole_leader
     before = len(disk.writes)
     bundle = Bundle.of([encode(put("k", b"v")), b"\xc1"])
     outcomes = await consensus.proposals.submit_encoded(bundle, consensus.status().term, 5)
@@ -172,15 +172,15 @@ async def test_a_malformed_bundle_is_refused_as_a_whole(alone):
     assert (len(disk.writes), consensus.proposals.count, consensus.proposals.calls) == (before, 0, 0)
 
 
-async def test_an_unencodable_transaction_is_refused_without_affecting_the_others(alone):
-    consensus, _ = alone
+async def test_an_unencodable_transaction_is_refused_without_affecting_the_others(sole_leader):
+    consensus, _ = sole_leader
     asked = [put("k", b"v", 2**70), put("k", b"v")]
     outcomes = await consensus.proposals.submit(asked, consensus.status().term, 5)
     assert [outcome.fate for outcome in outcomes] == [Fate.REFUSED, Fate.DONE]
 
 
-async def test_a_full_disk_refuses_writes_with_the_rule_disk(alone):
-    consensus, _ = alone
+async def test_a_full_disk_refuses_writes_with_the_rule_disk(sole_leader):
+    consensus, _ = sole_leader
     consensus.proposals.closed = "n1's disk has 3 bytes free, 10 are reserved; free some space"
     (outcome,) = await consensus.proposals.submit([put("k", b"v")], consensus.status().term, 5)
     assert (outcome.fate, outcome.rule) == (Fate.REFUSED, "disk")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import trio
 import trio.testing
 
-from swarmtui.node.replication.consensus import GATHER_S, Consensus
+from swarmtui.node.replication.consensus import BATCH_WAIT_MAX_S, Consensus
 from swarmtui.node.replication.proposals import FULL_ROUND_TRANSACTIONS
 from swarmtui.node.replication.wiring import Wiring
 from swarmtui.objects.codec import encode
@@ -17,7 +17,7 @@ from swarmtui.raft.entries import EntryKind
 from swarmtui.raft.inputs import CampaignAsked, Gap, Proposed, Received, Written
 from swarmtui.raft.messages import Append, AppendReply, VoteReply, VoteRequest
 from swarmtui.wire.node_calls import Fate, Outcome
-from tests.node.conftest import newborn
+from tests.node.conftest import fresh_member
 
 TWO = Configuration(voters=(Member("a", "n1", "127.0.0.1:1"), Member("b", "n2", "127.0.0.1:2")))
 
@@ -26,7 +26,7 @@ class Leader:
     """The leader `a` with one follower, `b`, which replies when the test chooses. Disk writes complete instantly."""
 
     def __init__(self) -> None:
-        self.consensus: Consensus = newborn(TWO)
+        self.consensus: Consensus = fresh_member(TWO)
         self.asked: list[Append] = []
         self.outcomes: list[Outcome] = []
         self.answers = True
@@ -89,7 +89,7 @@ async def test_proposals_made_during_a_round_share_the_next_round(nursery, autoj
         for keys in (("a", "b", "c"), ("second",), ("third",)):  # each in its own scheduler pass
             writers.start_soon(leader.write, *keys)
             await trio.testing.wait_all_tasks_blocked()
-        leader.consensus.turn()  # an unrelated turn must not send them
+        leader.consensus.step()  # an unrelated step must not send them
         assert len(leader.rounds) == 1
         leader.answer(leader.rounds[0])
         await trio.testing.wait_all_tasks_blocked()
@@ -139,8 +139,8 @@ async def test_a_slow_round_delays_the_next_only_briefly(nursery, autojump_clock
         writers.start_soon(leader.write, "second")
         with trio.fail_after(1):
             while len(leader.rounds) < 2:
-                await trio.sleep(GATHER_S / 10)
-        assert GATHER_S / 2 < trio.current_time() - began < GATHER_S * 1.5
+                await trio.sleep(BATCH_WAIT_MAX_S / 10)
+        assert BATCH_WAIT_MAX_S / 2 < trio.current_time() - began < BATCH_WAIT_MAX_S * 1.5
         for message in leader.rounds:
             leader.answer(message)
     assert [outcome.fate for outcome in leader.outcomes] == [Fate.DONE] * 3

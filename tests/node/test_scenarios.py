@@ -18,7 +18,7 @@ from swarmtui.raft.messages import Append, AppendReply, VoteReply, VoteRequest
 from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.reasons import Why
 from swarmtui.wire.node_calls import Fate
-from tests.node.conftest import newborn
+from tests.node.conftest import fresh_member
 
 VOTERS = Configuration(tuple(Member(f"n{i}", f"n{i}", f"127.0.0.1:{i}") for i in (1, 2, 3)))
 TIMEOUT_S = RaftOptions().election_timeout_s
@@ -67,13 +67,13 @@ async def led(nursery, role_log: RoleLog | None = None) -> tuple[Peers, Consensu
     """Make n1 the leader of three members, with an instant disk and peers that accept everything."""
     role_log = role_log or RoleLog([], trio.Event(), trio.Event())
     peers = Peers()
-    consensus = peers.consensus = newborn(VOTERS, "n1", TIMEOUT_S)
+    consensus = peers.consensus = fresh_member(VOTERS, "n1", TIMEOUT_S)
 
     def disk(effect) -> None:
         if isinstance(effect, Write):
             consensus.feed(Written(effect.sequence))
 
-    wiring = Wiring(peers.hear, disk, role_log.role_changed, applied=lambda index: None, moved=lambda: None)
+    wiring = Wiring(peers.hear, disk, role_log.role_changed, applied=lambda index: None, status_changed=lambda: None)
     nursery.start_soon(consensus.run, wiring)
     consensus.feed(CampaignAsked())
     await role_log.led.wait()
@@ -129,10 +129,10 @@ async def test_refusals_with_the_same_reason_are_rate_limited(autojump_clock):
     events = Events("n1")
     refusals = ConsensusRefusals(events)
     for _ in range(1000):
-        refusals.tell("read", Why("no-leader"), 3)
-    refusals.tell("write", Why("no-leader"), 3)
+        refusals.report("read", Why("no-leader"), 3)
+    refusals.report("write", Why("no-leader"), 3)
     await trio.sleep(SAME_REASON_S)
-    refusals.tell("read", Why("no-leader"), 3)
+    refusals.report("read", Why("no-leader"), 3)
     assert [event.text for event in events.after(0)] == [
         "read refused: no leader is known",
         "write refused: no leader is known",

@@ -77,7 +77,7 @@ def test_S53_disk_that_failed_once_is_never_written_again(node: Node, make_node:
 async def test_S53_node_stops_and_reports_nothing_as_written(
     node: Node, monkeypatch: pytest.MonkeyPatch, waits: bool
 ) -> None:
-    monkeypatch.setattr("swarmtui.node.replication.disk.WAIT_S", 30.0)
+    monkeypatch.setattr("swarmtui.node.replication.disk.BLOCK_MAX_S", 30.0)
     reported: list[Input] = []
 
     async def installed(effect: object) -> None:
@@ -86,9 +86,9 @@ async def test_S53_node_stops_and_reports_nothing_as_written(
     async with open_disk_worker() as worker:
         disk = Disk(node.storage, node.storage.snapshots, worker, reported.append, reported.append, installed)
         fail_once(node.disk, "sync")
-        disk.want(node.make(node.run(2, 3)))
-        disk.want(Compact(1))
-        disk.want(node.make(node.run(4, 5)))
+        disk.enqueue(node.make(node.run(2, 3)))
+        disk.enqueue(Compact(1))
+        disk.enqueue(node.make(node.run(4, 5)))
         assert disk.begin(lambda: waits) is None
         with pytest.raises(DiskFailure), trio.fail_after(5):
             await disk.run()
@@ -112,7 +112,7 @@ async def test_refused_writes_are_retried_in_order_without_stopping_the_node(
         raise AssertionError("nothing was installed")
 
     monkeypatch.setattr(
-        "swarmtui.node.replication.disk.WAIT_S", 30.0
+        "swarmtui.node.replication.disk.BLOCK_MAX_S", 30.0
     )  # so that the first result is awaited even on a busy machine
     left = 3
 
@@ -128,12 +128,12 @@ async def test_refused_writes_are_retried_in_order_without_stopping_the_node(
         )
         nursery.start_soon(disk.run)
         node.disk.on_step = refuse_thrice
-        disk.want(node.make(node.run(2, 3)))
+        disk.enqueue(node.make(node.run(2, 3)))
         assert disk.begin(lambda: True) is None
-        disk.want(node.make(node.run(4, 5)))
-        disk.want(Compact(0))
-        disk.want(node.make(node.run(6, 7)))
-        disk.want(node.make(node.run(8, 9)))
+        disk.enqueue(node.make(node.run(4, 5)))
+        disk.enqueue(Compact(0))
+        disk.enqueue(node.make(node.run(6, 7)))
+        disk.enqueue(node.make(node.run(8, 9)))
         assert disk.begin(lambda: True) is None
         assert "Too many open files; this node has too many files and connections open" in disk.refusal
         with trio.fail_after(5):

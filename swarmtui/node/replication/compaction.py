@@ -73,7 +73,7 @@ class Compaction:
 
     def applied(self, index: int) -> None:
         if self._is_due(index):
-            self._wakeup.ring()
+            self._wakeup.set()
 
     def _is_due(self, index: int) -> bool:
         enough = self._consensus.transactions_applied - self._last_transactions >= self._settings.snapshot_every
@@ -95,7 +95,7 @@ class Compaction:
     def request_snapshot(self) -> None:
         """Request a snapshot even if none is due."""
         self._requested = True
-        self._wakeup.ring()
+        self._wakeup.set()
 
     def release(self, frozen: Frozen) -> None:
         """Free a frozen state in the background, and return its memory to the system."""
@@ -109,7 +109,7 @@ class Compaction:
     async def run(self) -> None:
         """Take snapshots when they are due or requested, until cancelled."""
         while True:
-            await self._wakeup.heard()
+            await self._wakeup.wait()
             store = self._consensus.store
             requested, self._requested = self._requested, False  # a request during the snapshot gets another one
             if (requested or self._is_due(store.index)) and store.index > self._last_index:
@@ -125,13 +125,13 @@ class Compaction:
             mark = await self._worker.run(self._snapshots.save, index, term, configuration, throttled(frozen.chunks()))
         except DiskRefuses as refusal:
             self._last_index = index  # retry when the next one is due
-            self._events.tell("raft", f"{refusal}; the log keeps growing until then", term=term, index=index)
+            self._events.emit("raft", f"{refusal}; the log keeps growing until then", term=term, index=index)
             return
         finally:
             self.release(frozen)
         self._last_index, self._last_bytes = mark.index, mark.size_bytes
         self._consensus.feed(SnapshotTaken(mark))
-        self._events.tell(
+        self._events.emit(
             "raft",
             f"snapshot at {mark.index}, {mark.size_bytes} bytes",
             term=mark.term,

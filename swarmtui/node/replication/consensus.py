@@ -70,10 +70,10 @@ APPLY_SLICE_ENTRIES = 64
 APPLY_SLICE_BYTES = 256 * 1024
 APPLY_SLICE_S = 0.01
 
-GATHER_S = 0.005  # the longest that proposals wait for the previous round; a slow link has several in flight
+BATCH_WAIT_MAX_S = 0.005  # the longest that proposals wait for the previous round; a slow link has several in flight
 NEVER = float("-inf")
-SOON_S = 0.01  # the driver's timer is postponed only when it is due this soon, because moving it is costly
-READING_S = 0.01  # after a read, the event loop does not block on the disk for this long
+TIMER_IMMINENT_S = 0.01  # the driver's timer is postponed only when it is due this soon, because moving it is costly
+NO_BLOCK_AFTER_READ_S = 0.01  # after a read, the event loop does not block on the disk for this long
 
 
 class Consensus:
@@ -87,17 +87,17 @@ class Consensus:
         self._wakeup = Wakeup()
         self._to_apply: deque[Entry] = deque()
         self.transactions_applied = 0  # since this process started
-        self.proposals = Proposals(self._hand_over, self._proposed, wall=time.time)
-        self.reads = Reads(self._read_asked)
+        self.proposals = Proposals(self._feed_proposals, self._on_proposal, wall=time.time)
+        self.reads = Reads(self._feed_read)
         self._requests = LeaderRequests(self.feed)
         self._waiting_for_leader = trio.lowlevel.ParkingLot()
         self._wiring: Wiring | None = None
-        self._fault: Exception | None = None  # an error of the core in another task, which `run` raises
-        self._gathers_until = NEVER
-        self._reads_until = NEVER
+        self._error: Exception | None = None  # an error of the core in another task, which `run` raises
+        self._batch_until = NEVER
+        self._no_block_until = NEVER
         self._sleep = trio.CancelScope()  # the driver's wait for the next input or deadline
 
-    def feed(self, input: Input) -> None:  # noqa: A002 - the core's word
+    def feed(self, input: Input) -> None:  # noqa: A002 - the core's own term
         """Feed an input to the core, and let the driver's task carry out the effects.
 
         An error of the core is raised by `run`, because the caller might catch it and let the node continue.
@@ -105,42 +105,40 @@ class Consensus:
         try:
             self.core.feed(input, NODE_CLOCK.now())
         except Exception as error:
-            self._fault = error
-        self._wakeup.ring()
+            self._error = error
+        self._wakeup.set()
 
-    def _hand_over(self, proposed: Input) -> None:
+    def _feed_proposals(self, proposed: Input) -> None:
         """Feed proposals to the core during a step, which then carries out their effects."""
         self.core.feed(proposed, NODE_CLOCK.now())
 
-    def _proposed(self) -> None:
+    def _on_proposal(self) -> None:
         """Schedule a step for a new proposal, unless a disk result or a peer's reply will trigger one anyway."""
         if self._is_writing:
             return
-        if self._has_round_on_its_way:
-            self._sleep.deadline = min(self._sleep.deadline, NODE_CLOCK.real(self._gathers_until))
+        if self._waits_for_round:
+            self._sleep.deadline = min(self._sleep.deadline, NODE_CLOCK.real(self._batch_until))
         else:
-            self._wakeup.ring()
+            self._wakeup.set()
 
-    def _read_asked(self, asked: ReadAsked) -> None:
-        self._reads_until = NODE_CLOCK.now() + READING_S
+    def _feed_read(self, asked: ReadAsked) -> None:
+        self._no_block_until = NODE_CLOCK.now() + NO_BLOCK_AFTER_READ_S
         self.feed(asked)
 
-    def hear(self, *inputs: Input) -> None:
+    def feed_and_step(self, *inputs: Input) -> None:
         """Feed peer messages or a disk result to the core, and step at once. Raises the same errors as `step`."""
         now = NODE_CLOCK.now()
         try:
             for each in inputs:
                 self.core.feed(each, now)
         except Exception as error:
-            self._fault = error
+            self._error = error
             raise
-        self.turn()
+        self.step()
 
     @property
     def leadership(self) -> tuple[str, int]:
-        """The leader's node ID ("" if unknown) and the term. This is cheaper than `status`, and every write needs
-        it.
-        """
+        """The leader's node ID ("" if unknown) and the term. Cheaper than `status`, since every write needs it."""
         return node_of(self.core.role.leader), self.core.term
 
     async def leadership_changed(self) -> None:
@@ -157,7 +155,7 @@ class Consensus:
         return self.core.role.kind is Role.LEADER and self.core.log.oldest_write_at is not None
 
     @property
-    def _has_round_on_its_way(self) -> bool:
+    def _waits_for_round(self) -> bool:
         """Whether new proposals should wait for a replication round that has just started.
 
         On a fast network that round ends soon, and sharing the next one is cheaper than starting another. Proposals do
@@ -165,11 +163,11 @@ class Consensus:
         """
         core = self.core
         is_open = core.role.kind is Role.LEADER and core.log.commit < core.log.last and not NODE_CLOCK.is_stopped
-        return is_open and NODE_CLOCK.now() < self._gathers_until and not self.proposals.fill_a_round
+        return is_open and NODE_CLOCK.now() < self._batch_until and not self.proposals.has_full_round
 
-    def _may_wait(self) -> bool:
+    def _may_block(self) -> bool:
         """Whether the event loop may block on a disk write: only with at most one call pending and no recent read."""
-        return self.proposals.calls <= 1 and self.core.now >= self._reads_until
+        return self.proposals.calls <= 1 and self.core.now >= self._no_block_until
 
     def status(self) -> Status:
         """Return the core's status, with members identified by node ID and the timer in real seconds."""
@@ -185,29 +183,29 @@ class Consensus:
 
     def attest(self, nodes: Collection[str]) -> Attestation | None:
         """Return this member's attestation for a quorum read from `nodes`, or None if it has stopped or failed."""
-        if self._wiring is None or self._fault is not None:
+        if self._wiring is None or self._error is not None:
             return None
-        self._reads_until = NODE_CLOCK.now() + READING_S
+        self._no_block_until = NODE_CLOCK.now() + NO_BLOCK_AFTER_READ_S
         return attest(self.core, [id for id in self.core.members.ids if node_of(id) in nodes])
 
     async def change_members(self, changes: tuple[Change, ...]) -> Refused | None:
         """Propose a membership change in the current term. Return None once it is appended, or the refusal."""
         promise = Promise[Refused | None]()
-        self._requests.change_members(self.core.term, changes, promise.keep)
-        return await promise.value()
+        self._requests.change_members(self.core.term, changes, promise.set)
+        return await promise.wait()
 
-    def transfer(self, target: str, answer: Callable[[str], None]) -> None:
-        """Transfer leadership to `target`, and call `answer` with "" on success or with the reason for failure."""
+    def transfer(self, target: str, callback: Callable[[str], None]) -> None:
+        """Transfer leadership to `target`, and call `callback` with "" on success or with the reason for failure."""
 
-        def told(refused: Refused | None) -> None:
+        def on_result(refused: Refused | None) -> None:
             if refused is None:
-                answer("")
+                callback("")
                 return
             why = self._raft_events.with_target_named(refused.why)
             self._raft_events.refused("transfer", why)
-            answer(str(why))
+            callback(str(why))
 
-        self._requests.transfer(next(iter(self.member_ids(target)), target), told)
+        self._requests.transfer(next(iter(self.member_ids(target)), target), on_result)
 
     async def run(self, wiring: Wiring) -> None:
         """Step whenever an input was fed or a timer is due, until cancelled.
@@ -215,20 +213,20 @@ class Consensus:
         Any exception must end the node, because an incomplete step may have lost a Write or applied half of an entry.
         """
         self._wiring = wiring
-        self._wakeup.ring()
+        self._wakeup.set()
         try:
             while True:
                 with trio.CancelScope(deadline=NODE_CLOCK.real(self._deadline())) as self._sleep:
-                    await self._wakeup.heard()
-                if self._fault is not None:
-                    raise self._fault
+                    await self._wakeup.wait()
+                if self._error is not None:
+                    raise self._error
                 if self._sleep.cancelled_caught:
                     self._tick()
-                self.turn()
-                while self._to_apply and self._fault is None:
+                self.step()
+                while self._to_apply and self._error is None:
                     await trio.lowlevel.checkpoint()
                     self._tick()  # keep sending heartbeats while a long log is applied
-                    self.turn()
+                    self.step()
         finally:
             self._wiring = None  # a late disk result must not start another step
             self.proposals.abandon("this manager is shutting down")
@@ -236,8 +234,8 @@ class Consensus:
 
     def _deadline(self) -> float:
         due = math.inf if (deadline := self.core.deadline) is None else deadline
-        if self.proposals.has_pending and not self._is_writing and self._has_round_on_its_way:
-            due = min(due, self._gathers_until)
+        if self.proposals.has_pending and not self._is_writing and self._waits_for_round:
+            due = min(due, self._batch_until)
         return due
 
     def _tick(self) -> None:
@@ -248,28 +246,28 @@ class Consensus:
             self.core.feed(Gap(), now)  # this machine slept, so the peers' silence means nothing
         self.core.feed(Tick(), now)  # one tick fires every timer that is due
 
-    def turn(self) -> None:
+    def step(self) -> None:
         """Carry out the effects of all inputs fed so far, and apply a slice of the committed entries.
 
         After an exception, such as InvariantViolation, no further step runs and the node must end.
         """
         wiring = self._wiring
-        if wiring is None or self._fault is not None:
+        if wiring is None or self._error is not None:
             return  # the driver is not running
         try:
-            self._turn(wiring)
+            self._step(wiring)
         except Exception as error:
-            self._fault = error
+            self._error = error
             raise
 
-    def _turn(self, wiring: Wiring) -> None:
-        if self.proposals.has_pending and not self._is_writing and not self._has_round_on_its_way:
+    def _step(self, wiring: Wiring) -> None:
+        if self.proposals.has_pending and not self._is_writing and not self._waits_for_round:
             self.proposals.flush()
-            self._gathers_until = self.core.now + GATHER_S
+            self._batch_until = self.core.now + BATCH_WAIT_MAX_S
         effects = self._drain()
         if effects:
             self._carry_out(effects, wiring)
-        while (written := wiring.begin_disk(self._may_wait)) is not None:  # the write has already finished
+        while (written := wiring.begin_disk(self._may_block)) is not None:  # the write has already finished
             self.core.feed(written, NODE_CLOCK.now())
             self._carry_out(self._drain(), wiring)
         if self._to_apply:
@@ -277,12 +275,12 @@ class Consensus:
             if self.core.has_effects:
                 self._carry_out(self._drain(), wiring)
             if self._to_apply:
-                self._wakeup.ring()  # apply the rest after other tasks have run
-        deadline, told = NODE_CLOCK.real(self._deadline()), self._sleep.deadline
-        if deadline < told or (deadline > told and told < NODE_CLOCK.real(self.core.now) + SOON_S):
+                self._wakeup.set()  # apply the rest after other tasks have run
+        deadline, timer = NODE_CLOCK.real(self._deadline()), self._sleep.deadline
+        if deadline < timer or (deadline > timer and timer < NODE_CLOCK.real(self.core.now) + TIMER_IMMINENT_S):
             self._sleep.deadline = deadline
         if effects:
-            wiring.moved()
+            wiring.status_changed()
 
     def _drain(self) -> list[Effect]:
         """Take the core's effects. A read that starts later cannot share a ticket that the core has already taken."""
@@ -312,7 +310,7 @@ class Consensus:
                         self._raft_events.refused("read", effect.why)
                     self.reads.settle(effect)
                 case RoleChanged():
-                    self._gathers_until = NEVER
+                    self._batch_until = NEVER
                     effect.leader = node_of(effect.leader)
                     wiring.role_changed(effect)
                     self._waiting_for_leader.unpark_all()
@@ -348,5 +346,5 @@ class Consensus:
         """Replace the store's contents with `state`, from a leader's snapshot that is now on disk."""
         self._to_apply.clear()
         self.store.adopt(state)
-        self.proposals.passed_over(effect.mark.index)
+        self.proposals.snapshot_installed(effect.mark.index)
         self.feed(SnapshotInstalled(effect.mark))

@@ -30,15 +30,11 @@ from swarmtui.storage.worker import DiskWorker
 T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
 
-AGAIN_FIRST_S, AGAIN_MOST_S = 0.01, 1.0  # the retry delay doubles between these limits
-WAIT_S = 0.002  # the longest that the event loop blocks on a write; about ten times a fast disk's latency
-REST_S = (
-    10 * WAIT_S
-    # After a slower write, the loop does not block for this long, so a slow disk stalls it for at most a tenth of the
-    # time.
-)
+RETRY_FIRST_S, RETRY_MAX_S = 0.01, 1.0  # the retry delay doubles between these limits
+BLOCK_MAX_S = 0.002  # the longest that the event loop blocks on a write; about ten times a fast disk's latency
+NO_BLOCK_AFTER_SLOW_S = 10 * BLOCK_MAX_S  # so that a slow disk stalls the event loop for at most a tenth of the time
 
-MayWait = Callable[[], bool]
+MayBlock = Callable[[], bool]
 """Returns whether the event loop has no other work, and may therefore block on a write."""
 
 DiskEffect = Write | Compact | ReadChunk | WriteChunk | InstallSnapshot
@@ -48,8 +44,8 @@ class Disk:
     """The queue of a manager's disk effects.
 
     `written` is called when Writes are durable. `discarded` is called after old segments and snapshots were unlinked,
-    with the entries that were dropped from memory. `tell` reports each new temporary error, and the recovery. `refusal`
-    is the current temporary error, or "".
+    with the entries that were dropped from memory. `on_refusal` reports each new temporary error, and the recovery.
+    `refusal` is the current temporary error, or "".
     """
 
     def __init__(
@@ -60,134 +56,134 @@ class Disk:
         feed: Callable[[Input], None],
         written: Callable[[Written], None],
         installed: Callable[[InstallSnapshot], Awaitable[None]],
-        discarded: Callable[[list[Entry]], None] = lambda forgotten: None,
-        tell: Callable[[str], None] = lambda text: None,
+        discarded: Callable[[list[Entry]], None] = lambda dropped: None,
+        on_refusal: Callable[[str], None] = lambda text: None,
     ) -> None:
         self.refusal = ""
-        self._tell = tell
+        self._on_refusal = on_refusal
         self._refused: list[Write] = []  # retried before any other effect
         self._storage = storage
         self._snapshots = snapshots
         self._worker = worker
         self._feed = feed
-        self._report = written
+        self._on_written = written
         self._installed = installed
         self._discarded = discarded
         self._queue: deque[DiskEffect] = deque()
         self._busy = False
-        self._rests_until = float("-inf")
+        self._no_block_until = float("-inf")
         self._failure: Exception | None = None
         self._wakeup = Wakeup()  # wakes the task of `run`
 
-    def want(self, effect: DiskEffect) -> None:
+    def enqueue(self, effect: DiskEffect) -> None:
         """Add an effect to the queue. `begin` starts the queued effects in order."""
         self._queue.append(effect)
 
-    def begin(self, may_wait: MayWait) -> Written | None:
+    def begin(self, may_block: MayBlock) -> Written | None:
         """Start the next queued effects, unless the disk is busy.
 
-        If `may_wait` allows it, block briefly and return the result, because a fast disk finishes sooner than the event
-        loop could sleep and wake up. This makes single writes about 15 % faster. Otherwise return None, and `written`
-        is called later.
+        If `may_block` allows it, block briefly and return the result, because a fast disk finishes sooner than the
+        event loop could sleep and wake up. This makes single writes about 15 % faster. Otherwise return None, and
+        `written` is called later.
         """
-        writes = self._take()
+        writes = self._take_writes()
         if not writes:
             return None
-        done = partial(self._written, writes)
+        done = partial(self._on_write_done, writes)
         now = trio.current_time()
-        if now < self._rests_until or not may_wait():
+        if now < self._no_block_until or not may_block():
             self._worker.begin(done, self._storage.write_many, writes)
             return None
-        result = self._worker.attempt(done, WAIT_S, self._storage.write_many, writes)
+        result = self._worker.attempt(done, BLOCK_MAX_S, self._storage.write_many, writes)
         if result is None:
-            self._rests_until = now + WAIT_S + REST_S
+            self._no_block_until = now + BLOCK_MAX_S + NO_BLOCK_AFTER_SLOW_S
             return None
         try:
-            is_written = self._settle(writes, result)
+            is_written = self._check_result(writes, result)
         except Exception as error:  # a disk failure, which `run` raises
             self._fail(error)
             return None
         return Written(writes[-1].sequence) if is_written else None
 
-    def _take(self) -> list[Write]:
+    def _take_writes(self) -> list[Write]:
         """Take the Writes at the head of the queue. If another kind of effect is first, wake `run` for it."""
         writes: list[Write] = []
         if self._busy or not self._queue or self._failure is not None:
             return writes
         self._busy = True
         if not isinstance(self._queue[0], Write):
-            self._wakeup.ring()
+            self._wakeup.set()
         while self._queue and isinstance(self._queue[0], Write):
             writes.append(self._queue.popleft())  # type: ignore[arg-type]
         return writes
 
-    def _go_on(self) -> None:
+    def _begin_queued(self) -> None:
         """Start the effects that were queued while the disk was busy."""
-        writes = self._take()
+        writes = self._take_writes()
         if writes:
-            self._worker.begin(partial(self._written, writes), self._storage.write_many, writes)
+            self._worker.begin(partial(self._on_write_done, writes), self._storage.write_many, writes)
 
-    def _settle(self, writes: list[Write], result: Outcome[None]) -> bool:
+    def _check_result(self, writes: list[Write], result: Outcome[None]) -> bool:
         """Return whether the Writes are durable. After a temporary error, `run` retries them and the queue waits."""
         try:
             result.unwrap()
         except DiskRefuses as refusal:
             self._refused = writes
-            self._note(str(refusal))
-            self._wakeup.ring()
+            self._set_refusal(str(refusal))
+            self._wakeup.set()
             return False
         self._busy = False
         return True
 
-    def _written(self, writes: list[Write], result: Outcome[None]) -> None:
+    def _on_write_done(self, writes: list[Write], result: Outcome[None]) -> None:
         try:
-            if self._settle(writes, result):
-                self._go_on()  # keep the disk busy while the core handles the result
-                self._report(Written(writes[-1].sequence))
+            if self._check_result(writes, result):
+                self._begin_queued()  # keep the disk busy while the core handles the result
+                self._on_written(Written(writes[-1].sequence))
         except Exception as error:  # an error of the disk or the core, which `run` raises
             self._fail(error)
 
     def _fail(self, error: Exception) -> None:
         self._failure = error
-        self._wakeup.ring()
+        self._wakeup.set()
 
     async def run(self) -> None:
         """Perform the retries and the rare effects, until cancelled. Raises DiskFailure or InvariantViolation."""
         while True:
-            await self._wakeup.heard()
+            await self._wakeup.wait()
             if self._failure is not None:
                 raise self._failure
             if self._refused:
                 writes, self._refused = self._refused, []
-                await self.patiently(self._storage.write_many, writes)
+                await self.run_with_retries(self._storage.write_many, writes)
                 self._feed(Written(writes[-1].sequence))
             else:
                 await self._carry_out(self._queue.popleft())
             self._busy = False
-            self._go_on()
+            self._begin_queued()
 
-    async def patiently(self, work: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+    async def run_with_retries(self, work: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
         """Run `work` on the disk thread, and retry it after each temporary error."""
-        pause_s = AGAIN_FIRST_S
+        pause_s = RETRY_FIRST_S
         while True:
             try:
                 result = await self._worker.run(work, *arguments)
             except DiskRefuses as refusal:
-                self._note(str(refusal))
+                self._set_refusal(str(refusal))
             else:
-                self._note("")
+                self._set_refusal("")
                 return result
             await trio.sleep(pause_s)
-            pause_s = min(2 * pause_s, AGAIN_MOST_S)
+            pause_s = min(2 * pause_s, RETRY_MAX_S)
 
-    def look_again(self) -> None:
+    def forget_refusal(self) -> None:
         """Forget the last temporary error, which may be out of date. It is reported again if it recurs."""
         if not self._busy:
             self.refusal = ""
 
-    def _note(self, refusal: str) -> None:
+    def _set_refusal(self, refusal: str) -> None:
         if refusal != self.refusal:
-            self._tell(refusal or "the disk accepts writes again")
+            self._on_refusal(refusal or "the disk accepts writes again")
         self.refusal = refusal
 
     async def _carry_out(self, effect: DiskEffect) -> None:
@@ -198,9 +194,9 @@ class Disk:
                     await self._worker.run(self._storage.compact, effect.index)
                     await self._worker.run(self._snapshots.discard_older)
                 except DiskRefuses as refusal:  # the next compaction removes the files
-                    self._note(str(refusal))
+                    self._set_refusal(str(refusal))
                 else:
-                    self._note("")
+                    self._set_refusal("")
                 self._discarded(effect.forgotten)
             case ReadChunk():
                 try:
@@ -214,12 +210,12 @@ class Disk:
                         self._snapshots.receive, effect.mark, effect.offset, effect.data
                     )
                 except DiskRefuses as refusal:  # the leader resends the chunk; retrying here would delay votes
-                    self._note(str(refusal))
+                    self._set_refusal(str(refusal))
                     outcome, next_offset = ChunkOutcome.STORED, effect.offset
                 else:
-                    self._note("")
+                    self._set_refusal("")
                 self._feed(ChunkWritten(effect.mark, next_offset, outcome))
             case InstallSnapshot():
-                await self.patiently(self._storage.install, effect.mark, effect.kept)
+                await self.run_with_retries(self._storage.install, effect.mark, effect.kept)
                 await self._installed(effect)
                 self._discarded([])

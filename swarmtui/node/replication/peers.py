@@ -142,7 +142,7 @@ class Peers:
         finally:
             if peer.connection is connection:
                 self._disconnect(peer)
-                peer.redial.ring()
+                peer.redial.set()
 
     def _disconnect(self, peer: _Peer) -> None:
         peer.connection = None
@@ -157,7 +157,7 @@ class Peers:
         wanted = {node_id: address for node_id, address in members.items() if node_id != self._node_id}
         if wanted != self._wanted:
             self._wanted = wanted
-            self._wants_changed.ring()
+            self._wants_changed.set()
 
     def close_all(self) -> None:
         """Close every connection, so that the new ones use this node's current certificate."""
@@ -173,18 +173,18 @@ class Peers:
                     peer = self._peers.setdefault(node_id, _Peer(node_id, address))
                     if peer.address != address:
                         peer.address = address
-                        peer.redial.ring()
+                        peer.redial.set()
                     if not peer.has_dial_task:
                         peer.has_dial_task = True
                         nursery.start_soon(self._keep_dialling, peer)
-                await self._wants_changed.heard()
+                await self._wants_changed.wait()
 
     async def _keep_dialling(self, peer: _Peer) -> None:
         """Redial a peer with exponential backoff whenever it is disconnected, until it is no longer wanted."""
         pause_s = REDIAL_FIRST_S
         while True:
             if peer.connection is not None:
-                await peer.redial.heard()
+                await peer.redial.wait()
                 pause_s = REDIAL_FIRST_S
                 continue
             if peer.node_id not in self._wanted:
@@ -208,5 +208,5 @@ class Peers:
                     await trio.sleep(REDIAL_FIRST_S)  # the connection ended at once; avoid a tight loop
                 continue
             with trio.move_on_after(pause_s):
-                await peer.redial.heard()
+                await peer.redial.wait()
             pause_s = min(2 * pause_s, REDIAL_MAX_S)

@@ -130,7 +130,7 @@ class Proposals:
         return bool(self._open)
 
     @property
-    def fill_a_round(self) -> bool:
+    def has_full_round(self) -> bool:
         """Whether the unflushed transactions are enough for their own round, or as many as are in flight."""
         pending = sum([entry.count for open_entries in self._open.values() for entry in open_entries])
         return pending >= min(FULL_ROUND_TRANSACTIONS, self._count - pending)
@@ -138,7 +138,7 @@ class Proposals:
     async def all_answered(self) -> None:
         """Wait until every call is decided."""
         while self._count:
-            await self._all_decided.heard()
+            await self._all_decided.wait()
 
     # ---- proposing ----
 
@@ -149,13 +149,13 @@ class Proposals:
     async def submit_encoded(self, bundle: Bundle, term: int, timeout_s: float) -> tuple[Outcome, ...]:
         """Propose encoded transactions in `term` and return their outcomes, which are unknown after the timeout."""
         promise: Promise[tuple[Outcome, ...]] = Promise()
-        call = self.begin(bundle, term, promise.keep)
+        call = self.begin(bundle, term, promise.set)
         try:
             with NODE_CLOCK.move_on_after(timeout_s):
-                return await promise.value()
+                return await promise.wait()
         finally:
             self.expire(call, timeout_s)
-        return await promise.value()
+        return await promise.wait()
 
     def begin(self, bundle: Bundle, term: int, on_decided: OutcomesCallback) -> PendingCall:
         """Queue transactions for `term`. `on_decided` gets their outcomes, possibly before this returns."""
@@ -262,7 +262,7 @@ class Proposals:
             self._decide_slice(call_slice, outcomes[begin:end])
             begin = end
 
-    def passed_over(self, index: int) -> None:
+    def snapshot_installed(self, index: int) -> None:
         """Mark the writes up to `index` as unknown, because a snapshot has replaced their entries."""
         reason = f"its entry was replaced by a snapshot; {CHECK_BEFORE_RETRY}"
         outcome = Outcome(Fate.UNKNOWN, rule="snapshot", reason=reason)
@@ -319,7 +319,7 @@ class Proposals:
         if not call.undecided:
             self._count -= len(call.outcomes)
             if not self._count:
-                self._all_decided.ring()
+                self._all_decided.set()
             del self._calls[call]
             call.on_decided(tuple(call.outcomes))  # type: ignore[arg-type]
 

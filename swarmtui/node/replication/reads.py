@@ -37,8 +37,8 @@ class Reads:
         with NODE_CLOCK.move_on_after(max(0.0, timeout_s)):
             while True:
                 promise: Promise[str] = Promise()
-                self.begin(promise.keep)
-                reason = await promise.value()
+                self.begin(promise.set)
+                reason = await promise.wait()
                 if not reason:
                     return ""
                 await trio.sleep(RETRY_S * NODE_CLOCK.factor)

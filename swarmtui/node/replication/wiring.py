@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 
 import attrs
 
-from swarmtui.node.replication.disk import DiskEffect, MayWait
+from swarmtui.node.replication.disk import DiskEffect, MayBlock
 from swarmtui.raft.effects import Effect, RoleChanged, Send
 from swarmtui.raft.inputs import Written
 from swarmtui.raft.messages import AnyMessage
@@ -20,10 +20,10 @@ class Wiring:
     disk: Callable[[DiskEffect], None]
     role_changed: Callable[[RoleChanged], None]
     applied: Callable[[int], None]
-    moved: Callable[[], None]  # the Raft status that observers see may have changed
+    status_changed: Callable[[], None]  # the Raft status that observers see may have changed
     members_changed: Callable[[], None] = lambda: None
     # Starts the effects queued by `disk`; see `Disk.begin`.
-    begin_disk: Callable[[MayWait], Written | None] = lambda may_wait: None
+    begin_disk: Callable[[MayBlock], Written | None] = lambda may_block: None
     expelled: Callable[[str], None] = lambda reason: None  # this member was removed from the cluster
     flush: Callable[[], None] = lambda: None  # writes the messages queued by `send` to their sockets
 

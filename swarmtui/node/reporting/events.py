@@ -52,7 +52,7 @@ class Events:
         """The sequence number of the newest event, or 0 before the first."""
         return self._seq
 
-    def tell(
+    def emit(
         self,
         kind: str,
         text: object,

@@ -62,7 +62,7 @@ class Observers:
         self._status, self._store = status, store
         self.status_changed()
         for wakeup in self._watchers:
-            wakeup.ring()
+            wakeup.set()
 
     def status_changed(self) -> None:
         """Wake the observers after a possible change of the Raft status, and save a mark if an event needs one."""
@@ -72,8 +72,8 @@ class Observers:
                 if len(self._event_marks) > EVENT_MARKS_MAX:
                     del self._event_marks[next(iter(self._event_marks))]
             self._last_checked_seq = self._events.seq
-        for ring in self._mark_listeners:
-            ring()
+        for notify in self._mark_listeners:
+            notify()
 
     def mark_at(self, event: Event) -> Mark | None:
         """Return the mark saved after the Raft step that began with this event, if there is one."""
@@ -107,7 +107,7 @@ class Observers:
         """Yield events and marks until closed or, without `follow`, until the buffered events are sent."""
         wakeup, status_changed = Wakeup(), Wakeup()
         notify_changed = self._notify_both(wakeup, status_changed)
-        self._events.listen(wakeup.ring)
+        self._events.listen(wakeup.set)
         if call.marks:
             self._mark_listeners.add(notify_changed)
         seq = self._events.seq if call.after_seq == 0 else max(0, call.after_seq)
@@ -124,7 +124,7 @@ class Observers:
                 if not call.follow and not batch:
                     return
                 if not call.follow or len(batch) >= READER_EVENTS_MAX:
-                    wakeup.ring()  # more events may be buffered
+                    wakeup.set()  # more events may be buffered
                 if trio.current_time() >= mark_due:
                     mark = self.mark(mark)
                     yield mark
@@ -132,20 +132,20 @@ class Observers:
                     status_changed.clear()
                     await trio.sleep(MARK_INTERVAL_S)
                 with trio.move_on_at(mark_due):
-                    await wakeup.heard()
-                if status_changed.rung:
+                    await wakeup.wait()
+                if status_changed.is_set():
                     mark_due = trio.current_time()
         finally:
-            self._events.unlisten(wakeup.ring)
+            self._events.unlisten(wakeup.set)
             self._mark_listeners.discard(notify_changed)
 
     @staticmethod
     def _notify_both(first: Wakeup, second: Wakeup) -> Callable[[], None]:
-        def ring() -> None:
-            first.ring()
-            second.ring()
+        def notify() -> None:
+            first.set()
+            second.set()
 
-        return ring
+        return notify
 
     def events_after(self, seq: int, *, report_gap: bool) -> list[Event]:
         """Return the next buffered events after `seq`. With `report_gap`, a `gap` event reports missed ones."""
@@ -164,7 +164,7 @@ class Observers:
         wakeup = Wakeup()
         tables = frozenset(call.tables)
         watch = store.watch(after=call.after or None, tables=tables)
-        watch.wake = wakeup.ring
+        watch.wake = wakeup.set
         self._watchers.add(wakeup)
         sent_at = trio.current_time()
         try:
@@ -187,7 +187,7 @@ class Observers:
                         sent_at = trio.current_time()
                     await trio.sleep(RECORDS_INTERVAL_S if call.each else _batch_interval_s(wanted))
                 else:
-                    await wakeup.heard()
+                    await wakeup.wait()
         finally:
             self._watchers.discard(wakeup)
             watch.close()

@@ -25,21 +25,21 @@ class RaftEvents:
         self._refusals = ConsensusRefusals(events)
 
     def refused(self, what: str, why: Why) -> None:
-        self._refusals.tell(what, why, self._core.term)
+        self._refusals.report(what, why, self._core.term)
 
     def narrate(self, effect: Narrate) -> None:
         if effect.what == "dropped" and effect.why is not None:
             what = f"{effect.operands['kind']} from {self._node_name(effect.operands['source'])}"
-            self._refusals.tell(what, effect.why, effect.term)
+            self._refusals.report(what, effect.why, effect.term)
         elif effect.entries:  # format now, so that the event buffer does not keep the entries' data alive
             data = {
                 **event_data(effect),
                 "entries": [[one.index, one.term, entry_text(one, self._store)] for one in effect.entries],
             }
-            self._events.tell(effect.topic, str(effect), term=effect.term, index=effect.index, data=data)
+            self._events.emit(effect.topic, str(effect), term=effect.term, index=effect.index, data=data)
         else:
             line = attrs.evolve(effect, why=in_real_time(effect.why)) if effect.why else effect
-            self._events.tell(effect.topic, line, term=effect.term, index=effect.index, data=event_data(effect))
+            self._events.emit(effect.topic, line, term=effect.term, index=effect.index, data=event_data(effect))
 
     def with_target_named(self, why: Why) -> Why:
         heir = why.operands.get("heir")

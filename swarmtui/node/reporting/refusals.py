@@ -25,17 +25,17 @@ class Refusals:
         self._reported = 0
         self._suppressed = 0
 
-    def tell(self, refusal: Refusal) -> None:
+    def report(self, refusal: Refusal) -> None:
         second = int(trio.current_time())
         if second != self._second:
             if self._suppressed:
-                self._events.tell("refused", f"{self._suppressed} more refused", data={"rule": "flood"})
+                self._events.emit("refused", f"{self._suppressed} more refused", data={"rule": "flood"})
             self._second, self._reported, self._suppressed = second, 0, 0
         if self._reported >= EVENTS_PER_SECOND_MAX:
             self._suppressed += 1
             return
         self._reported += 1
-        self._events.tell("refused", str(refusal), data={"rule": refusal.rule, "address": refusal.address})
+        self._events.emit("refused", str(refusal), data={"rule": refusal.rule, "address": refusal.address})
 
 
 def reason_data(why: Why | None) -> dict[str, Any]:
@@ -80,7 +80,7 @@ class ConsensusRefusals:
         self._reported_at: dict[str, float] = {}
         self._suppressed: dict[str, int] = {}
 
-    def tell(self, what: str, why: Why, term: int) -> None:
+    def report(self, what: str, why: Why, term: int) -> None:
         name, now = f"{what} {why.name}", trio.current_time()
         if now < self._reported_at.get(name, float("-inf")) + SAME_REASON_S:
             self._suppressed[name] = self._suppressed.get(name, 0) + 1
@@ -88,7 +88,7 @@ class ConsensusRefusals:
         self._reported_at[name] = now
         suppressed = self._suppressed.pop(name, 0)
         data = {"what": what, "untold": suppressed, **reason_data(why)}
-        self._events.tell("refused", _RefusalText(what, in_real_time(why), suppressed), term=term, data=data)
+        self._events.emit("refused", _RefusalText(what, in_real_time(why), suppressed), term=term, data=data)
 
 
 def event_data(effect: Narrate | RoleChanged) -> Mapping[str, Any]:

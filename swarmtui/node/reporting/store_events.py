@@ -27,14 +27,14 @@ async def report_store_changes(store: Store, events: Events, term: int) -> None:
     """Report each change of the store as an event, until cancelled."""
     wakeup = Wakeup()
     watch = store.watch(tables=[cls.TABLE for cls in _DESCRIBERS])
-    watch.wake = wakeup.ring
+    watch.wake = wakeup.set
     try:
         while True:
             changes = watch.take()
             if isinstance(changes, Resync):
-                events.tell("gap", "changes arrived too fast to be reported", term=term, index=store.index)
+                events.emit("gap", "changes arrived too fast to be reported", term=term, index=store.index)
             elif not changes:
-                await wakeup.heard()
+                await wakeup.wait()
             else:
                 for change in changes:
                     _report_change(store, events, term, change)
@@ -51,7 +51,7 @@ def _report_change(store: Store, events: Events, term: int, change: Change) -> N
         data = {"name": name, **_availability_change(change.before, change.after)}
         if isinstance(record, Task):
             data["recorded"] = record.status.state.name.lower()
-        events.tell(record.TABLE, text, term=term, index=change.index, object=record.id, data=data)
+        events.emit(record.TABLE, text, term=term, index=change.index, object=record.id, data=data)
 
 
 def _availability_change(before: Record | None, after: Record | None) -> dict[str, str]:
