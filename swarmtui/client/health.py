@@ -120,7 +120,7 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
 def _select_services(services: Sequence[Service], names: Collection[str]) -> list[Service]:
     if not names:
         return [service for service in services if not (service.stopped or service.schedule)]
-    known = {word: service for service in services for word in (service.id, service.name)}
+    known = {key: service for service in services for key in (service.id, service.name)}
     if absent := [name for name in names if name not in known]:
         raise Refused("absent", f"no such service: {absent[0]}; see swarmtui service ls")
     return [known[name] for name in names]

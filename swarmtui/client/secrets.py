@@ -189,12 +189,12 @@ def read_secrets_key(cluster: Connections) -> SecretsKey:
     return key
 
 
-def find_value(kind: str, word: str, values: Sequence[V]) -> V:
+def find_value(kind: str, argument: str, values: Sequence[V]) -> V:
     """Return the value with this name, ID or unique ID prefix. Raises Refused."""
-    found = [one for one in values if one.name.lower() == word.lower()]
-    found = found or [one for one in values if word and one.id.startswith(word)]
+    found = [one for one in values if one.name.lower() == argument.lower()]
+    found = found or [one for one in values if argument and one.id.startswith(argument)]
     if len(found) != 1:
-        raise _not_found_error(kind, word)
+        raise _not_found_error(kind, argument)
     return found[0]
 
 

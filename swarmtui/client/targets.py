@@ -123,45 +123,45 @@ def node_names(view: Names) -> dict[str, str]:
     return names | {node.id: node.name for node in view.status.nodes}
 
 
-def resolve(word: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) -> Target:
-    """Return the object of these kinds that `word` refers to. Raises NoSuchTarget, SeveralTargets."""
-    kind, slash, name = word.partition(KIND_SEPARATOR)
+def resolve(argument: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) -> Target:
+    """Return the object of these kinds that `argument` refers to. Raises NoSuchTarget, SeveralTargets."""
+    kind, slash, name = argument.partition(KIND_SEPARATOR)
     if slash and kind in kinds:
         return resolve(name, view, (Kind(kind),))
     candidates = [target for target in _candidates(view) if target.kind in kinds]
-    matches = _keep_current_task([target for target in candidates if word in (target.name, target.id)])
-    if not matches and word in NODE_ROLES and Kind.NODE in kinds:
-        if (role := _node_with_role(word, view)) is None:
-            raise NoSuchTarget(_no_such_role_message(word, view))
+    matches = _keep_current_task([target for target in candidates if argument in (target.name, target.id)])
+    if not matches and argument in NODE_ROLES and Kind.NODE in kinds:
+        if (role := _node_with_role(argument, view)) is None:
+            raise NoSuchTarget(_no_such_role_message(argument, view))
         return role
     if not matches and Kind.NODE in kinds:
-        refuse_shared_host_name(word, view.nodes)
-    if not matches and word:
-        matches = [target for target in candidates if target.id.startswith(word)]
+        refuse_shared_host_name(argument, view.nodes)
+    if not matches and argument:
+        matches = [target for target in candidates if target.id.startswith(argument)]
     if not matches:
-        raise NoSuchTarget(_no_such_target_message(word, candidates, kinds))
+        raise NoSuchTarget(_no_such_target_message(argument, candidates, kinds))
     if len(matches) > 1:
         listed = ", ".join(f"{target.kind} {target.name} ({target.id[:12]})" for target in matches[:4])
         forms = " or ".join(f"{target.kind}{KIND_SEPARATOR}{target.name}" for target in matches)
         which = "a longer ID prefix" if len({target.kind for target in matches}) < len(matches) else forms
-        raise SeveralTargets(f"{word} is ambiguous ({len(matches)} matches found): {listed}; use {which}")
+        raise SeveralTargets(f"{argument} is ambiguous ({len(matches)} matches found): {listed}; use {which}")
     (target,) = matches
-    return attrs.evolve(target, is_slot=word == target.name) if isinstance(target, TaskTarget) else target
+    return attrs.evolve(target, is_slot=argument == target.name) if isinstance(target, TaskTarget) else target
 
 
-def refuse_shared_host_name(word: str, nodes: Sequence[Node]) -> None:
+def refuse_shared_host_name(argument: str, nodes: Sequence[Node]) -> None:
     """Raise SeveralTargets if several nodes have this host name, as when a machine rejoins a Docker swarm."""
-    twins = [node for node in nodes if node.description.hostname == word]
-    if word and len(twins) > 1:
+    twins = [node for node in nodes if node.description.hostname == argument]
+    if argument and len(twins) > 1:
         names = " or ".join(sorted(f"{node.name} ({node.status.state})" for node in twins))
-        raise SeveralTargets(f"{word} is ambiguous: {len(twins)} nodes have this host name; use {names}")
+        raise SeveralTargets(f"{argument} is ambiguous: {len(twins)} nodes have this host name; use {names}")
 
 
-def resolve_end(word: str, view: Names) -> End:
+def resolve_end(argument: str, view: Names) -> End:
     """Resolve one end of a network fault. For compatibility, a node's name, ID or role wins over a service's name."""
-    if means_node(word, view):
-        return End(EndKind.NODE, resolve(word, view, (Kind.NODE,)).name)
-    match target := resolve(word, view):
+    if means_node(argument, view):
+        return End(EndKind.NODE, resolve(argument, view, (Kind.NODE,)).name)
+    match target := resolve(argument, view):
         case NodeTarget():
             return End(EndKind.NODE, target.name)
         case ServiceTarget():
@@ -174,34 +174,34 @@ def ends_named_by(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
     """Return the services and slots that these faults name, keyed by each way of writing them."""
     ends = [end for rule in rules if rule for side in rule.sides for end in side if end.kind is EndKind.SERVICE]
     ends += [End(EndKind.SERVICE, end.name) for end in ends]
-    return {word: end for end in ends for word in (str(end), argument_for(end))}
+    return {argument: end for end in ends for argument in (str(end), argument_for(end))}
 
 
-def resolve_heal_target(word: str, view: Names, named: Mapping[str, End]) -> End:
+def resolve_heal_target(argument: str, view: Names, named: Mapping[str, End]) -> End:
     """Resolve an argument of `heal`. A target `named` by a fault works even if it was removed or no manager answers."""
-    return named[word] if word in named and not means_node(word, view) else resolve_end(word, view)
+    return named[argument] if argument in named and not means_node(argument, view) else resolve_end(argument, view)
 
 
-def means_node(word: str, view: Names) -> bool:
+def means_node(argument: str, view: Names) -> bool:
     """Whether an end of a fault refers to a node, regardless of which services exist."""
     nodes = node_names(view)
-    if word in (*NODE_ROLES, *nodes.values()) or word.startswith(f"{Kind.NODE}{KIND_SEPARATOR}"):
+    if argument in (*NODE_ROLES, *nodes.values()) or argument.startswith(f"{Kind.NODE}{KIND_SEPARATOR}"):
         return True
-    return len(word) >= DISTINCT_PREFIX_MIN and any(id.startswith(word) for id in nodes)
+    return len(argument) >= DISTINCT_PREFIX_MIN and any(id.startswith(argument) for id in nodes)
 
 
 def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[End, ...], ...]:
     """Resolve the sides of a fault. Raises NoSuchTarget, SeveralTargets, or Refused if they mix nodes and services."""
-    ends = {word: resolve_end(word, view) for side in sides for word in side}
-    nodes = [word for word, end in ends.items() if end.kind is EndKind.NODE]
+    ends = {argument: resolve_end(argument, view) for side in sides for argument in side}
+    nodes = [argument for argument, end in ends.items() if end.kind is EndKind.NODE]
     if nodes and len(nodes) < len(ends):
         services = {service.name for service in view.services}
-        word = next((word for word in nodes if word in services), nodes[0])
-        hint = f"; write {Kind.SERVICE}{KIND_SEPARATOR}{word} for the service" if word in services else ""
+        argument = next((argument for argument in nodes if argument in services), nodes[0])
+        hint = f"; write {Kind.SERVICE}{KIND_SEPARATOR}{argument} for the service" if argument in services else ""
         raise Refused(
-            "mixed-targets", f"{word} means a node, and one fault names either nodes, or services and tasks{hint}"
+            "mixed-targets", f"{argument} means a node, and one fault names either nodes, or services and tasks{hint}"
         )
-    return tuple(tuple(ends[word] for word in side) for side in sides)
+    return tuple(tuple(ends[argument] for argument in side) for side in sides)
 
 
 def argument_for(end: End) -> str:
@@ -275,31 +275,33 @@ def _keep_current_task(targets: Sequence[Target]) -> list[Target]:
     return others
 
 
-def _node_with_role(word: str, view: Names) -> NodeTarget | None:
-    """Return the leader, the first follower or the first running worker, as `word` selects."""
+def _node_with_role(argument: str, view: Names) -> NodeTarget | None:
+    """Return the leader, the first follower or the first running worker, as `argument` selects."""
     for node in view.status.nodes:
         leads = node.name == view.status.leader
         follows = node.role == "manager" and node.state in LIVE_MANAGER_STATES and not leads
         works = node.role == "worker" and node.state == "worker"
-        if {"leader": leads, "follower": follows, "worker": works}[word]:
+        if {"leader": leads, "follower": follows, "worker": works}[argument]:
             return NodeTarget(node.id, node.name)
     return None
 
 
-def _no_such_role_message(word: str, view: Names) -> str:
-    if word == "leader":
+def _no_such_role_message(argument: str, view: Names) -> str:
+    if argument == "leader":
         return "there is no leader; specify a node, or try again after the election"
-    is_service = any(service.name == word for service in view.services)
-    return f"no {word} is running; specify a node" + (f", or service/{word} for the service" if is_service else "")
+    is_service = any(service.name == argument for service in view.services)
+    return f"no {argument} is running; specify a node" + (
+        f", or service/{argument} for the service" if is_service else ""
+    )
 
 
-def _no_such_target_message(word: str, candidates: Sequence[Target], kinds: Collection[Kind]) -> str:
+def _no_such_target_message(argument: str, candidates: Sequence[Target], kinds: Collection[Kind]) -> str:
     wanted = [kind for kind in Kind if kind in kinds]
-    kind_words = " or ".join(filter(None, (", ".join(wanted[:-1]), wanted[-1])))
+    kind_list = " or ".join(filter(None, (", ".join(wanted[:-1]), wanted[-1])))
     names = [target.name for target in candidates] + ([*NODE_ROLES] if Kind.NODE in kinds else [])
-    close = did_you_mean(word, names, cutoff=LOOSELY_SIMILAR)
+    close = did_you_mean(argument, names, cutoff=LOOSELY_SIMILAR)
     known = sorted({target.name for target in candidates if target.kind is not Kind.TASK})
     more = " …" if len(known) > LISTED_NAMES_MAX else ""
     there = f"; available: {', '.join(known[:LISTED_NAMES_MAX])}{more}" if known else ""
     hint = f"; {close}" if close else there
-    return f"no such {kind_words}: {word or repr(word)}{hint}"
+    return f"no such {kind_list}: {argument or repr(argument)}{hint}"

@@ -21,4 +21,4 @@ INTERNAL = "internal"  # the call raised an unexpected exception
 TOO_MANY = "too-many"  # in a Goodbye: too many connections
 TOO_LARGE = "too-large"  # the call was carried out, but its answer does not fit in a frame
 
-CHECK_BEFORE_RETRY = "check whether it was applied before retrying"  # ends the reason of every unknown outcome
+CHECK_BEFORE_RETRY = "check whether it was applied before retrying"  # advice for a write with an unknown outcome

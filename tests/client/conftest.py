@@ -78,7 +78,7 @@ def node_id(name: str) -> str:
     return name.ljust(25, "0")
 
 
-def be_host(directory: Path, address: str) -> None:
+def register_as_host(directory: Path, address: str) -> None:
     """Register this process as the host of the cluster in `directory`."""
     (directory / LOCK_NAME).touch()
     write_info(Layout(directory), HostInfo.at(address, ProcessName.of(os.getpid()), lock_number(directory)))
@@ -97,11 +97,11 @@ class FakeNode:
         self.heard: tuple[str, ...] = MANAGERS
         self.index = 0  # its applied index; 0 means the store's
         self.stale = False  # no quorum confirms its reads
-        self.refuse: Outcome | None = None  # its answer to every write
-        self.swallows = 0  # how many more writes it applies without answering
+        self.write_outcome: Outcome | None = None  # its answer to every write
+        self.lost_answers = 0  # how many more writes it applies without answering
         self.disk = ""  # why its disk rejects writes
         self.lost = ""  # the `lost` field of the last Propose
-        self.deaf_to: tuple[type, ...] = ()  # call types that it never answers
+        self.ignores: tuple[type, ...] = ()  # call types that it never answers
         self.refuses: tuple[type, ...] = ()  # call types that it refuses as not-a-manager
         self.paused: trio.Event | None = None  # it delays its answers until this is set
         self.rows_max: int | None = None  # in one answer
@@ -142,11 +142,11 @@ class FakeNode:
 
     def fall_silent(self) -> None:
         """Accept calls but never answer them, like a paused process."""
-        self.deaf_to = (object,)
+        self.ignores = (object,)
 
     @property
     def is_silent(self) -> bool:
-        return self.deaf_to == (object,)
+        return self.ignores == (object,)
 
     def add_event(self, kind: str, text: str, at: float | None = None) -> None:
         seq = self.events[-1].seq + 1 if self.events else 1
@@ -154,7 +154,7 @@ class FakeNode:
         self.event_moved.set()
         self.event_moved = trio.Event()
 
-    # ---- what it says ----
+    # ---- answers ----
 
     def answer(self, call, who):
         self.calls[type(call).__name__] += 1
@@ -173,7 +173,7 @@ class FakeNode:
                 return self._one(call)
 
     async def _one(self, call):
-        if isinstance(call, self.deaf_to):
+        if isinstance(call, self.ignores):
             await trio.sleep_forever()
         if isinstance(call, self.refuses):
             raise CallRejected(NOT_A_MANAGER, f"{self.entry.name} is a worker")
@@ -184,8 +184,8 @@ class FakeNode:
                 return self.report()
             case Propose():
                 answer = Proposed(self._propose(call))
-                if self.swallows:
-                    self.swallows -= 1
+                if self.lost_answers:
+                    self.lost_answers -= 1
                     await trio.sleep_forever()
                 return answer
             case ListRecords() | GetKey():
@@ -193,12 +193,12 @@ class FakeNode:
             case GetKeys():
                 why = "no leader is known" if self.stale else ""
                 rows = tuple(self.world.store.key_rows(call.keys))[: self.rows_max]
-                word = self.word(call.asked) if call.asked else None
-                if word is None:
+                attestation = self.attest(call.asked) if call.asked else None
+                if attestation is None:
                     self.confirmed.append(call)
-                return KeyRows(self.applied, self.term, () if why else rows, why, word)
+                return KeyRows(self.applied, self.term, () if why else rows, why, attestation)
             case Attest():
-                return self.word(call.asked)
+                return self.attest(call.asked)
             case _:
                 return await self.world.answer(self, call)
 
@@ -214,7 +214,7 @@ class FakeNode:
             started_at=self.started_at, election_timeout_s=0.5, disk=self.disk,
         )  # fmt: skip
 
-    def word(self, asked: tuple[str, ...]) -> Attestation:
+    def attest(self, asked: tuple[str, ...]) -> Attestation:
         """Return the attestation that a real manager would give."""
         leader = self.leader
         if leader is self and len(asked) >= 3:
@@ -238,8 +238,8 @@ class FakeNode:
     def _propose(self, call: Propose) -> tuple[Outcome, ...]:
         self.world.batches.append((self.entry.name, call.count))
         self.lost = call.lost
-        if self.refuse is not None:
-            return (self.refuse,) * call.count
+        if self.write_outcome is not None:
+            return (self.write_outcome,) * call.count
         if not any(node.leads for node in self.world.nodes.values()):
             reason = f"no quorum: {len(self.heard)} of 5 managers reachable, 3 needed"
             refused = Outcome(Fate.REFUSED, None, "no-quorum", reason, len(self.heard), 3, 5)
@@ -286,7 +286,7 @@ class FakeNode:
     async def _watch(self, call: WatchRecords):
         observing = Observers(self.entry.id, Events(self.entry.name), store=self.world.store)
         async for answer in observing.watch_records(call):
-            if self.is_silent or WatchRecords in self.deaf_to:
+            if self.is_silent or WatchRecords in self.ignores:
                 await trio.sleep_forever()
             yield answer
 
@@ -304,8 +304,8 @@ class FakeSwarm:
         self.nursery = nursery
         self.store = Store()
         self.batches: list[tuple[str, int]] = []
-        self.orders: list = []
-        self.host_refuses = ""
+        self.received_by_host: list = []
+        self.host_refusal = ""
         self.powers: dict[str, Power] = {}
         self.faults: tuple[FaultReport, ...] = ()
         self._host_life: trio.CancelScope | None = None
@@ -390,7 +390,7 @@ class FakeSwarm:
                 address = await nursery.start(
                     lambda task_status: serve("127.0.0.1:0", credentials, handle, task_status=task_status)
                 )
-                be_host(self.directory, address)
+                register_as_host(self.directory, address)
                 task_status.started()
 
     def stop_host(self) -> None:
@@ -412,8 +412,8 @@ class FakeSwarm:
                 for entry in self.manifest.nodes
             )
             return HostReport("test", self.manifest.id, 1, nodes, self.faults, {}, (), str(self.directory))
-        self.orders.append(call)
-        return Done(f"done {type(call).__name__}", self.host_refuses)
+        self.received_by_host.append(call)
+        return Done(f"done {type(call).__name__}", self.host_refusal)
 
     async def answer(self, node: FakeNode, call):
         raise CallRejected("not-here", f"{node.entry.name} was not made for {type(call).__name__}")

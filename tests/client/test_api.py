@@ -19,7 +19,7 @@ from swarmtui.objects.specs import GlobalMode, ServiceSpec
 from swarmtui.objects.states import Availability
 from swarmtui.objects.updates import started
 from swarmtui.wire.host_calls import CutLinks, Heal, PowerNode, SetLink, ShutDown, Undo
-from tests.client.conftest import be_host, connected
+from tests.client.conftest import connected, register_as_host
 
 
 async def test_the_readme_example_works(world):
@@ -127,8 +127,8 @@ async def test_tasks_are_found_by_name_and_called_on_their_node(world, cluster):
     assert [task.id for task in await cluster.tasks.list()] == ["t3", "t2", "t1"]
     assert [task.id for task in await cluster.tasks.list(service="web")] == ["t2", "t1"]
     assert [task.id for task in await cluster.tasks.list(node="n2")] == ["t1"]
-    said = [said async for said in cluster.tasks.output("web.1")]
-    assert [(one.task.id, one.line.text) for one in said] == [("t2", "hello"), ("t2", "world")]
+    lines = [line async for line in cluster.tasks.output("web.1")]
+    assert [(one.task.id, one.line.text) for one in lines] == [("t2", "hello"), ("t2", "world")]
     with pytest.raises(Refused, match="is not assigned to a node yet"):
         await cluster.tasks.signal("db.1", "kill")
     with pytest.raises(Refused, match="was not made for SignalTask"):
@@ -142,11 +142,11 @@ async def test_calls_to_a_suspended_host_time_out(world, cluster, monkeypatch):
     with socket.socket() as frozen:
         frozen.bind(("127.0.0.1", 0))
         frozen.listen()
-        be_host(world.directory, f"127.0.0.1:{frozen.getsockname()[1]}")
+        register_as_host(world.directory, f"127.0.0.1:{frozen.getsockname()[1]}")
         with trio.fail_after(20):
-            for order in (cluster.host.power("n1", "kill"), cluster.host.shut_down()):
+            for call in (cluster.host.power("n1", "kill"), cluster.host.shut_down()):
                 with pytest.raises(NotReached) as missing:
-                    await order
+                    await call
                 assert str(missing.value) == (
                     "the host is unreachable: connection timed out after 0.3 s "
                     f"(its pid is {os.getpid()}); see swarmtui status"
@@ -163,7 +163,7 @@ async def test_host_methods_send_the_matching_calls(world, cluster):
     await cluster.host.heal(["n1"])
     await cluster.host.undo()
     await cluster.host.shut_down()
-    assert world.orders == [
+    assert world.received_by_host == [
         PowerNode("n1", "kill", 3.0),
         CutLinks((("n1", "n2"), ("n3",))),
         SetLink("n1", "n2", one_way=True, cut=True),
@@ -174,7 +174,7 @@ async def test_host_methods_send_the_matching_calls(world, cluster):
     assert len((await cluster.host.report()).nodes) == 6
     with pytest.raises(Refused, match="no such node, task or service: n9"):
         await cluster.host.power("n9", "kill")
-    world.host_refuses = "n1 is not paused"
+    world.host_refusal = "n1 is not paused"
     with pytest.raises(Refused, match="n1 is not paused"):
         await cluster.host.power("n1", "resume")
 

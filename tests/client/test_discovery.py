@@ -19,7 +19,7 @@ from swarmtui.client.discovery import (
 )
 from swarmtui.objects.codec import encode_json
 from swarmtui.objects.manifest import MANIFEST_FORMAT, Manifest
-from tests.client.conftest import be_host
+from tests.client.conftest import register_as_host
 
 
 @pytest.fixture(autouse=True)
@@ -36,7 +36,7 @@ def make_cluster(base: Path, name: str, *, running: bool = False) -> Path:
     manifest = Manifest(id=f"id-{name}-{base.name}", name=name, profile="fast", created_at=1.0, nodes=())
     (directory / "cluster.json").write_text(encode_json(manifest))
     if running:
-        be_host(directory, "127.0.0.1:1")
+        register_as_host(directory, "127.0.0.1:1")
     return directory
 
 
@@ -72,14 +72,14 @@ def test_a_nearer_cluster_file_hides_the_outer_cluster(tmp_path):
 
 
 def test_the_argument_overrides_the_variable_which_overrides_the_nearest_cluster(tmp_path, monkeypatch):
-    near, said, meant = (
+    near, given, from_variable = (
         make_cluster(tmp_path, "near"),
         make_cluster(tmp_path / "said", "said"),
         make_cluster(tmp_path / "meant", "meant"),
     )
-    monkeypatch.setenv("SWARMTUI_CLUSTER", str(meant))
-    assert find_cluster(None, tmp_path) == meant
-    assert find_cluster(said, tmp_path) == said
+    monkeypatch.setenv("SWARMTUI_CLUSTER", str(from_variable))
+    assert find_cluster(None, tmp_path) == from_variable
+    assert find_cluster(given, tmp_path) == given
     monkeypatch.setenv("SWARMTUI_CLUSTER", "")
     assert find_cluster(None, tmp_path) == near
 
@@ -125,7 +125,7 @@ def test_the_default_cluster_is_selected_last_and_only_while_it_runs(tmp_path, s
     directory = make_cluster(state / "demo", "demo")
     with pytest.raises(NoCluster, match="swarmtui up"):
         find_cluster(None, here)
-    be_host(directory, "127.0.0.1:1")
+    register_as_host(directory, "127.0.0.1:1")
     assert find_cluster(None, here) == directory
     near = make_cluster(here, "near")
     assert find_cluster(None, here) == near
@@ -144,7 +144,7 @@ def test_a_shared_name_selects_the_running_cluster_or_is_ambiguous(tmp_path):
         register_cluster(directory)
     with pytest.raises(NoCluster, match=r"2 clusters are called dev.*one.*two"):
         find_cluster("dev", Path("/"))
-    be_host(second, "127.0.0.1:1")
+    register_as_host(second, "127.0.0.1:1")
     assert find_cluster("dev", Path("/")) == second
 
 

@@ -66,7 +66,7 @@ async def test_a_watch_leaves_a_paused_or_partitioned_manager_without_losing_cha
     await until(lambda: len(received) == len(expected))
 
     (source,) = set(watched(world)) - {source}
-    world.nodes[source].deaf_to = (WatchRecords,)
+    world.nodes[source].ignores = (WatchRecords,)
     world.nodes[source].heard = (source,)
     world.elect("n3", but=source)
     expected += await write(cluster, 3, 5)

@@ -112,7 +112,7 @@ async def test_a_reading_client_learns_the_leader_from_attestations(world):
         for _ in range(2):
             assert await cluster.kv.get("color") is None
     assert call_counts(world, "GetKeys")["n4"] == 2
-    assert len(world.nodes["n4"].confirmed) == 1, "the first, asked of somebody else, who said that this one leads"
+    assert len(world.nodes["n4"].confirmed) == 1, "only the first read needed confirming"
 
 
 async def test_an_attestation_of_a_later_term_switches_to_the_new_leader(world, warm_client):
@@ -122,7 +122,7 @@ async def test_an_attestation_of_a_later_term_switches_to_the_new_leader(world, 
     for name in ("n2", "n3", "n4", "n5"):
         world.nodes[name].term = 4
     await read(warm_client)
-    assert len(world.nodes["n5"].confirmed) == 1, "the word of the old one was not taken, and it was not waited for"
+    assert len(world.nodes["n5"].confirmed) == 1, "the new leader confirms the read instead"
     await read(warm_client)
     assert (call_counts(world, "GetKeys"), len(world.nodes["n5"].confirmed)) == ({"n1": 2, "n5": 2}, 1)
 
@@ -146,7 +146,7 @@ async def test_a_silent_peer_delays_one_read_and_is_then_replaced(
     world, warm_client, short_attestation_timeout, monkeypatch
 ):
     monkeypatch.setattr(quorum_reads, "SKIP_S", 0.05)
-    world.nodes["n2"].deaf_to = (Attest,)
+    world.nodes["n2"].ignores = (Attest,)
     async with finishes_quickly():
         await read(warm_client)
     assert confirmed_reads(world) == 1
@@ -174,7 +174,7 @@ async def test_a_silent_peer_is_asked_again_once_it_has_answered(
 
 async def test_too_few_responsive_peers_fall_back_to_confirmed_reads(world, warm_client, short_attestation_timeout):
     for name in ("n2", "n3", "n4"):
-        world.nodes[name].deaf_to = (Attest,)
+        world.nodes[name].ignores = (Attest,)
     async with finishes_quickly():
         for _ in range(4):
             await read(warm_client)
@@ -183,7 +183,7 @@ async def test_too_few_responsive_peers_fall_back_to_confirmed_reads(world, warm
 
 
 async def test_a_peer_that_dies_during_a_read_causes_no_delay(world, warm_client):
-    world.nodes["n2"].deaf_to = (Attest,)
+    world.nodes["n2"].ignores = (Attest,)
     async with finishes_quickly(), trio.open_nursery() as nursery:
         nursery.start_soon(read, warm_client)
         while not call_counts(world).get("n2"):
@@ -221,6 +221,6 @@ async def test_a_hundred_concurrent_reads_share_a_few_attestations(world, warm_c
 
 async def test_attestations_from_outside_the_leaders_quorum_do_not_confirm_a_read(world, warm_client, monkeypatch):
     ids = (node_id("n1"), node_id("n4"), node_id("n5"))
-    monkeypatch.setattr(world.nodes["n1"], "word", lambda asked: Attestation(ids[0], 3, ids[0], 0, ids))
+    monkeypatch.setattr(world.nodes["n1"], "attest", lambda asked: Attestation(ids[0], 3, ids[0], 0, ids))
     await read(warm_client)
     assert len(world.nodes["n1"].confirmed) == 1

@@ -71,7 +71,7 @@ async def test_a_read_falls_back_from_an_unresponsive_manager(world, cluster):
 async def test_a_read_is_retried_immediately_when_its_connection_closes(world, cluster):
     await cluster.kv.put("color", "green")
     await cluster.kv.get("color", manager="n3")
-    world.nodes["n3"].deaf_to = (GetKeys,)
+    world.nodes["n3"].ignores = (GetKeys,)
     found = []
 
     async def read() -> None:

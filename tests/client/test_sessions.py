@@ -17,7 +17,7 @@ from tests.client.conftest import until
 
 
 @pytest.fixture
-def hasty(monkeypatch):
+def quick_watchdog(monkeypatch):
     """Make the watchdog check for a new leader sooner."""
     monkeypatch.setattr(write_watchdog, "LATE_AFTER_S", 0.02)
     monkeypatch.setattr(write_watchdog, "POLL_INTERVAL_S", 0.02)
@@ -36,7 +36,7 @@ def lead(world, name: str) -> None:
 async def test_a_write_whose_answer_is_lost_with_the_leader_is_applied_once(world, cluster):
     await cluster.kv.put("warm", "")
     old = world.nodes["n1"]
-    old.swallows = 1
+    old.lost_answers = 1
     index = world.store.index
     versions: list[int] = []
 
@@ -54,9 +54,11 @@ async def test_a_write_whose_answer_is_lost_with_the_leader_is_applied_once(worl
 
 
 @pytest.mark.parametrize("answers_other_calls", [False, True])
-async def test_a_write_to_a_silent_leader_is_retried_once_another_leads(world, cluster, hasty, answers_other_calls):
+async def test_a_write_to_a_silent_leader_is_retried_once_another_leads(
+    world, cluster, quick_watchdog, answers_other_calls
+):
     await cluster.kv.put("warm", "")
-    world.nodes["n1"].swallows = 1
+    world.nodes["n1"].lost_answers = 1
     index = world.store.index
     async with trio.open_nursery() as nursery:
         nursery.start_soon(cluster.kv.put, "a", "1")
@@ -68,9 +70,9 @@ async def test_a_write_to_a_silent_leader_is_retried_once_another_leads(world, c
     assert world.store.get(KeyValue, "a").version == index + 1
 
 
-async def test_a_slow_leader_that_still_leads_is_waited_for(world, cluster, hasty):
+async def test_a_slow_leader_that_still_leads_is_waited_for(world, cluster, quick_watchdog):
     await cluster.kv.put("warm", "")
-    world.nodes["n1"].swallows = 1
+    world.nodes["n1"].lost_answers = 1
     looks = world.nodes["n1"].calls["GetStatus"]
     async with trio.open_nursery() as nursery:
         nursery.start_soon(cluster.kv.put, "a", "1")
@@ -82,7 +84,7 @@ async def test_a_slow_leader_that_still_leads_is_waited_for(world, cluster, hast
 async def test_a_retried_conflict_returns_the_original_conflict(world, cluster):
     await cluster.kv.put("a", "1")
     old = world.nodes["n1"]
-    old.swallows = 1
+    old.lost_answers = 1
     index = world.store.index
     found: list[int | None] = []
 
@@ -102,11 +104,11 @@ async def test_a_retried_conflict_returns_the_original_conflict(world, cluster):
 async def test_an_overwritten_write_is_retried(world, cluster):
     await cluster.kv.put("warm", "")
     old = world.nodes["n1"]
-    old.refuse = Outcome(Fate.REFUSED, None, "overwritten", "the entry 7 of term 3 was overwritten")
+    old.write_outcome = Outcome(Fate.REFUSED, None, "overwritten", "the entry 7 of term 3 was overwritten")
     async with trio.open_nursery() as nursery:
         nursery.start_soon(cluster.kv.put, "a", "1")
         await until(lambda: len(world.batches) >= 2)
-        old.refuse = None
+        old.write_outcome = None
     assert world.store.get(KeyValue, "a") is not None
 
 
@@ -114,7 +116,7 @@ async def test_a_refused_retry_of_an_unanswered_write_raises_unknown(world, clus
     """The first attempt may have been applied, so a refusal of the second proves nothing."""
     await cluster.kv.put("warm", "")
     old = world.nodes["n1"]
-    old.swallows = 1
+    old.lost_answers = 1
     index = world.store.index
     raised: list[BaseException] = []
 
@@ -149,7 +151,7 @@ async def test_an_expired_session_is_replaced(world, cluster):
 async def test_an_unanswered_write_whose_session_expires_raises_unknown(world, cluster):
     await cluster.kv.put("warm", "")
     old = world.nodes["n1"]
-    old.swallows = 1
+    old.lost_answers = 1
     index = world.store.index
 
     async def write() -> None:
@@ -184,10 +186,10 @@ async def test_a_full_session_is_followed_by_a_new_one(world, cluster, monkeypat
 
 async def test_cancelled_writes_do_not_fill_the_session(world, cluster):
     await cluster.kv.put("warm", "")
-    world.nodes["n1"].deaf_to = (Propose,)
+    world.nodes["n1"].ignores = (Propose,)
     with trio.move_on_after(0.05):
         await cluster.propose(Transaction((Put("a", b"1"),)))
-    world.nodes["n1"].deaf_to = ()
+    world.nodes["n1"].ignores = ()
     await cluster.kv.put("b", "1")
     session = cluster._state._writes._session
     assert (session.lowest, session._serial) == (4, 3)

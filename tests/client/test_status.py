@@ -17,7 +17,7 @@ from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import NodeState, TaskState
 from swarmtui.wire.dial import dial
 from swarmtui.wire.host_calls import FaultReport, Power
-from tests.client.conftest import MANAGERS, be_host, connected, node_id
+from tests.client.conftest import MANAGERS, connected, node_id, register_as_host
 
 FIELDS = ("cluster", "name", "term", "leader", "quorum", "stale", "nodes", "services", "tasks", "faults", "ports")
 NODE_FIELDS = (
@@ -189,7 +189,7 @@ async def test_total_silence_during_slow_handshakes_extends_the_timeout(world, m
 async def test_total_silence_of_a_running_cluster_leaves_everything_unknown(world, monkeypatch):
     monkeypatch.setattr("swarmtui.client.status.NO_ANSWER_TIMEOUT_S", 0.4)
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        be_host(world.directory, f"127.0.0.1:{silent.getsockname()[1]}")
+        register_as_host(world.directory, f"127.0.0.1:{silent.getsockname()[1]}")
         await world.start()
         async with connected(world) as cluster:
             for node in world.nodes.values():
@@ -227,7 +227,7 @@ async def test_status_omits_the_services_if_listing_them_times_out(world, cluste
     from swarmtui.wire.node_calls import ListRecords
 
     monkeypatch.setattr("swarmtui.client.status.OBJECTS_TIMEOUT_S", 0.05)
-    world.nodes["n1"].deaf_to = (ListRecords,)
+    world.nodes["n1"].ignores = (ListRecords,)
     with trio.fail_after(5):
         status = await cluster.status()
     assert (status.leader, status.stale, status.services) == ("n1", True, ())

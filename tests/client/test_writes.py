@@ -78,7 +78,7 @@ async def test_a_write_is_resent_to_any_manager_as_soon_as_the_leader_dies(world
     """The survivor waits for the next leader, so polling the managers would only add delay."""
     await cluster.reports()
     await cluster.kv.put("a", "1")
-    world.nodes["n1"].deaf_to = (Propose,)
+    world.nodes["n1"].ignores = (Propose,)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(cluster.kv.put, "a", "2")
         while world.nodes["n1"].calls["Propose"] != 2:
@@ -99,7 +99,7 @@ async def test_concurrent_writers_share_one_search_for_the_leader(world, cluster
 
 async def test_an_unanswered_write_is_unknown_after_its_timeout(world, cluster):
     await cluster.kv.put("a", "1")
-    world.nodes["n1"].deaf_to = (Propose,)
+    world.nodes["n1"].ignores = (Propose,)
     (outcome,) = await cluster.propose(Transaction((Put("a", b"2"),)), timeout_s=-1.9)
     assert (outcome.fate, outcome.rule) == (Fate.UNKNOWN, "lost")
     assert "check whether it was applied before retrying" in outcome.reason
@@ -109,7 +109,7 @@ async def test_an_unanswered_write_is_unknown_after_its_timeout(world, cluster):
 
 
 def no_leader(world, monkeypatch):
-    world.nodes["n1"].refuse = Outcome(Fate.REFUSED, None, "no-leader", "no leader is known", 3, 3, 5)
+    world.nodes["n1"].write_outcome = Outcome(Fate.REFUSED, None, "no-leader", "no leader is known", 3, 3, 5)
 
 
 def demoted(world, monkeypatch):
@@ -146,7 +146,7 @@ async def test_a_write_refused_by_a_partitioned_leader_goes_to_the_majority(worl
     await cluster.kv.put("a", "1")
     old = world.nodes["n1"]
     old.role, old.heard = "leader", ("n1", "n2")
-    old.refuse = Outcome(Fate.REFUSED, None, "no-quorum", "no quorum: 2 of 5", 2, 3, 5)
+    old.write_outcome = Outcome(Fate.REFUSED, None, "no-quorum", "no quorum: 2 of 5", 2, 3, 5)
     world.nodes["n3"].role, world.nodes["n3"].term = "leader", 4
     await cluster.kv.put("a", "2")
     assert [name for name, _ in world.batches] == ["n1", "n1", "n3"]
@@ -233,7 +233,7 @@ async def test_an_internal_error_of_the_node_leaves_the_outcome_unknown(world, c
 async def test_an_oversized_answer_leaves_the_outcome_unknown(world, cluster):
     """The write may have been applied; only the answer failed."""
     refused = Outcome(Fate.REFUSED, None, "conflict", "." * FRAME_BYTES_MAX)
-    world.nodes["n1"].refuse = refused
+    world.nodes["n1"].write_outcome = refused
     with pytest.raises(Unknown, match="bytes, at most"):
         await cluster.kv.put("a", "1")
 

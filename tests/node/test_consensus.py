@@ -25,8 +25,8 @@ async def test_a_manager_attests_until_it_has_failed(sole_leader):
     core = consensus.core
     assert consensus.attest(["a", "stranger"]) == Attestation("a", core.term, "a", core.log.commit, ("a",))
     consensus._error = InvariantViolation("a rule")
-    word, consensus._error = consensus.attest(["a"]), None
-    assert word is None
+    attestation, consensus._error = consensus.attest(["a"]), None
+    assert attestation is None
 
 
 async def test_reads_are_confirmed_by_a_leader(sole_leader):

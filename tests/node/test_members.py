@@ -45,9 +45,14 @@ def test_a_member_id_equals_its_node_id_until_another_promotion():
 
 
 def test_the_status_uses_node_ids():
-    told = by_nodes(STATUS)
-    assert (told.vote, told.leader, told.heard, set(told.peers)) == ("c", "c", ("a", "c"), {"b", "c"})
-    assert told.configuration.voter_ids == ("a", "b", "c")
+    converted = by_nodes(STATUS)
+    assert (converted.vote, converted.leader, converted.heard, set(converted.peers)) == (
+        "c",
+        "c",
+        ("a", "c"),
+        {"b", "c"},
+    )
+    assert converted.configuration.voter_ids == ("a", "b", "c")
     plain = attrs.evolve(
         STATUS, configuration=Configuration((A, B)), vote="a", leader="b", heard=("a",), peers={"b": PEER}
     )
@@ -56,15 +61,15 @@ def test_the_status_uses_node_ids():
 
 def test_a_node_with_a_leaving_and_a_joining_member_is_listed_once():
     both = Configuration((A, Member("c.1", "n3", "h:3")), outgoing=(A, B), learners=(C2,))
-    told = by_nodes(attrs.evolve(STATUS, configuration=both))
-    assert [member.id for member in told.configuration.members] == ["a", "b", "c"]
+    converted = by_nodes(attrs.evolve(STATUS, configuration=both))
+    assert [member.id for member in converted.configuration.members] == ["a", "b", "c"]
 
 
 def test_a_node_that_was_removed_and_rejoined_is_listed_as_a_voter():
     """A configuration that listed the node as both voter and removed would be invalid."""
     back = Configuration((A, B, C2), removed=("c", "c.1"))
-    told = by_nodes(attrs.evolve(STATUS, configuration=back))
-    assert [member.id for member in told.configuration.voters] == ["a", "b", "c"]
+    converted = by_nodes(attrs.evolve(STATUS, configuration=back))
+    assert [member.id for member in converted.configuration.voters] == ["a", "b", "c"]
 
 
 def test_membership_requests_map_to_raft_changes():

@@ -147,13 +147,13 @@ async def test_a_refused_transfer_to_a_worker_shows_its_name(nursery, autojump_c
     created = Transaction((Create(worker),))
     (outcome,) = await consensus.proposals.submit([created], consensus.status().term, 5.0)
     assert outcome.fate is Fate.DONE
-    told: list[str] = []
-    consensus.transfer(worker.id, told.append)
+    reasons: list[str] = []
+    consensus.transfer(worker.id, reasons.append)
     await trio.testing.wait_all_tasks_blocked()
     (event,) = [event for event in consensus._raft_events._events.after(0) if event.kind == "refused"]
     assert event.text == "transfer refused: n4 is not a reachable voter"
     assert (event.data["rule"], event.data["operands"]) == ("transfer", {"heir": "n4"})
-    assert told == ["n4 is not a reachable voter"]
+    assert reasons == ["n4 is not a reachable voter"]
 
 
 async def test_a_dropped_message_shows_its_senders_name(nursery, autojump_clock):

@@ -26,7 +26,7 @@ class Server:
     def __init__(self, credentials, nursery, **options) -> None:
         self.refused: list = []
         self.connections: list[Connection] = []
-        self.told = trio.Event()
+        self.refused_event = trio.Event()
         self._options = options
         self._credentials = credentials
         self._nursery = nursery
@@ -49,7 +49,7 @@ class Server:
 
     def _refused(self, refusal) -> None:
         self.refused.append(refusal)
-        self.told.set()
+        self.refused_event.set()
 
     async def _handle(self, connection: Connection) -> None:
         self.connections.append(connection)
@@ -64,7 +64,7 @@ class Server:
 
     async def first_refusal(self):
         with trio.fail_after(5):
-            await self.told.wait()
+            await self.refused_event.wait()
         return self.refused[0]
 
 

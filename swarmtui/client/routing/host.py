@@ -139,17 +139,17 @@ class HostClient:
         return await self._run_command(SetTraffic(rule, for_s))
 
     async def _resolve_sides(self, sides: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
-        if self._are_nodes([word for side in sides for word in side]):
-            return tuple(tuple(End(EndKind.NODE, word) for word in side) for side in sides)
+        if self._are_nodes([argument for side in sides for argument in side]):
+            return tuple(tuple(End(EndKind.NODE, argument) for argument in side) for side in sides)
         return resolve_sides(sides, await self._names())
 
     async def _names(self) -> Names:
         self._info()  # raise NoHost rather than a misleading "no such service"
         return await self._read_names()
 
-    def _are_nodes(self, words: Sequence[str]) -> bool:
+    def _are_nodes(self, names: Sequence[str]) -> bool:
         """Whether these are all node names, which need no lookup. A lookup is slow if a node is unresponsive."""
-        return {node.name for node in self._manifest().nodes}.issuperset(words)
+        return {node.name for node in self._manifest().nodes}.issuperset(names)
 
     async def pace(
         self,
@@ -200,12 +200,12 @@ class HostClient:
     async def heal(self, nodes: Sequence[str] = ()) -> str:
         """Undo all link faults and the pauses and kills of nodes, or only the faults of the given nodes, services and
         tasks. A task that was paused by itself stays paused until `power` resumes it."""
-        words = as_names("nodes", nodes)
-        if self._are_nodes(words):
-            return await self._run_command(Heal(words))
+        given = as_names("nodes", nodes)
+        if self._are_nodes(given):
+            return await self._run_command(Heal(given))
         names = await self._names()
         named = ends_named_by(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
-        ends = [resolve_heal_target(word, names, named) for word in words]
+        ends = [resolve_heal_target(argument, names, named) for argument in given]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
         return await self._run_command(Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services))
 
