@@ -3,6 +3,7 @@
     start            the entry point
     main             parses the command line and returns the exit code
     run_command      finds the cluster, runs the command and reports errors
+    follow_ups       opens the console, a recording, a lesson or the lab after the command
     following        stops a streaming command when its output pipe is closed
     lesson           runs a lesson on a temporary cluster
     lab              lists, checks or opens the lab's scripts

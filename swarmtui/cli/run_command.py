@@ -25,17 +25,6 @@ from swarmtui.commands.framework.command import (
     Needs,
     Place,
 )
-from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.follow_ups import (
-    ListLab,
-    MakeDockerRecording,
-    MakeRecording,
-    OpenConsole,
-    OpenDockerConsole,
-    OpenLab,
-    OpenLesson,
-    OpenReplay,
-)
 from swarmtui.commands.selection.project import ProjectNotStarted, select
 from swarmtui.commands.selection.scopes import command_scope
 from swarmtui.interpreter.execution import (
@@ -49,12 +38,10 @@ from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
 from swarmtui.interpreter.grammar import Parsed
 from swarmtui.interpreter.help_text import group_help
 from swarmtui.interpreter.terminal import Terminal, shell_terminal
-from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import leading_error
 
 if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
-    from swarmtui.console.share.presenter import Share
 
 # Stopped when their output is closed.
 FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})
@@ -106,7 +93,9 @@ def run(
     try:
         code = _run_in_trio(command, context, arguments, when_done)
         if code == DONE and context.follow_up is not None:
-            code = _follow_up(command, context, arguments, terminal)
+            from swarmtui.cli.follow_ups import run_follow_up  # most commands have none
+
+            code = run_follow_up(command, context, arguments, terminal, _run_in_trio)
     except BrokenPipeError:
         raise
     except Exception as error:
@@ -129,7 +118,7 @@ def _run_in_trio(
         if isinstance(error, KeyboardInterrupt):
             terminal.fail(f"interrupted; {context.interrupted}" if context.interrupted else "")
             return INTERRUPTED
-        return _fail(error, terminal)
+        return terminal.report(error)
     terminal.close()
     return DONE
 
@@ -175,85 +164,6 @@ async def _execute(
             assert isinstance(context.out, Terminal)
             context.out.close()
             when_done()
-
-
-def _follow_up(command: Command, context: Context, arguments: Arguments, terminal: Terminal) -> int:
-    from swarmtui.cli.share import share_if_asked
-
-    request = context.follow_up
-    try:
-        with share_if_asked(context, arguments) as share:
-            if isinstance(request, MakeRecording | OpenReplay):
-                return _record_or_replay(request, terminal, share)
-            if isinstance(request, OpenDockerConsole | MakeDockerRecording):
-                return _observe_docker(request, terminal, share)
-            if isinstance(request, OpenLesson):
-                return _open_lesson(context, request, terminal, share)
-            if isinstance(request, ListLab | OpenLab):
-                from swarmtui.cli.lab import run_lab
-
-                return run_lab(context, request, share)
-            if isinstance(request, OpenConsole):
-                return _open_console(request, command, context, share)
-    except CommandFailed as error:
-        return _fail(error, terminal)
-    return DONE
-
-
-def _open_console(console: OpenConsole, command: Command, context: Context, share: Share | None) -> int:
-    from swarmtui.console.start import open_console  # Textual is slow to import
-
-    rest = console.rest_of_up
-
-    def finish() -> int:
-        return DONE if rest is None else _run_in_trio(attrs.evolve(command, run=rest.finish), context, Arguments({}))
-
-    return open_console(console.directory, console.watch, rest, finish, share)
-
-
-def _record_or_replay(request: MakeRecording | OpenReplay, terminal: Terminal, share: Share | None) -> int:
-    try:
-        if isinstance(request, OpenReplay):
-            from swarmtui.console.replay_app import replay
-
-            return replay(request, terminal, share)
-        from swarmtui.console.record import record
-
-        trio.run(record, request, terminal)
-    except Exception as group:
-        return _fail(leading_error(group), terminal)
-    return DONE
-
-
-def _observe_docker(request: OpenDockerConsole | MakeDockerRecording, terminal: Terminal, share: Share | None) -> int:
-    try:
-        if isinstance(request, OpenDockerConsole):
-            from swarmtui.console.start import open_docker_console
-
-            return open_docker_console(request, share)
-        from swarmtui.console.record import record_docker
-
-        trio.run(record_docker, request, terminal)
-    except Exception as group:
-        return _fail(leading_error(group), terminal)
-    return DONE
-
-
-def _open_lesson(context: Context, request: OpenLesson, terminal: Terminal, share: Share | None) -> int:
-    from swarmtui.cli.lesson import open_lesson
-
-    try:
-        return open_lesson(context, request, share)
-    except BaseException as group:
-        return _fail(leading_error(group), terminal)
-
-
-def _fail(error: BaseException, terminal: Terminal) -> int:
-    """Print an expected error and return its exit code. Any other error is raised again."""
-    if not isinstance(error, ExpectedError):
-        raise error from None
-    terminal.fail(str(error))
-    return error.exit_code
 
 
 def _report_unexpected(error: Exception, terminal: Terminal) -> int:

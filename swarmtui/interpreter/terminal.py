@@ -31,6 +31,7 @@ from swarmtui.commands.framework.output import (
 from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, listing_lines, render_template, to_json
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress
 from swarmtui.interpreter.streams import replace_unencodable
+from swarmtui.util.errors import ExpectedError
 from swarmtui.util.screen_text import for_terminal, one_line
 
 PROGRAM = "swarmtui"
@@ -116,6 +117,13 @@ class Terminal:
         if text:
             lines = [one_line(line) for line in text.split("\n") if line.strip()]
             self._write_error(f"{PROGRAM}: " + "\n  ".join(lines))
+
+    def report(self, error: BaseException) -> int:
+        """Print an expected error and return its exit code. Any other error is raised again."""
+        if not isinstance(error, ExpectedError):
+            raise error from None
+        self.fail(str(error))
+        return error.exit_code
 
     def close(self) -> None:
         self._live.close()

@@ -1,0 +1,104 @@
+"""Runs the follow-up of a command, which needs its own event loop: the console, a recording, a lesson or the lab."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import attrs
+import trio
+
+from swarmtui.commands.framework.command import Arguments, Command, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.follow_ups import (
+    ListLab,
+    MakeDockerRecording,
+    MakeRecording,
+    OpenConsole,
+    OpenDockerConsole,
+    OpenLab,
+    OpenLesson,
+    OpenReplay,
+)
+from swarmtui.interpreter.exit_codes import DONE
+from swarmtui.interpreter.terminal import Terminal
+from swarmtui.util.exception_groups import leading_error
+
+if TYPE_CHECKING:
+    from swarmtui.console.share.presenter import Share
+
+RunCommand = Callable[[Command, Context, Arguments], int]
+
+
+def run_follow_up(command: Command, context: Context, arguments: Arguments, terminal: Terminal, run: RunCommand) -> int:
+    """Run `context.follow_up` and return the exit code. `run` finishes an `up` that has opened the console."""
+    from swarmtui.cli.share import share_if_asked
+
+    request = context.follow_up
+    try:
+        with share_if_asked(context, arguments) as share:
+            if isinstance(request, MakeRecording | OpenReplay):
+                return _record_or_replay(request, terminal, share)
+            if isinstance(request, OpenDockerConsole | MakeDockerRecording):
+                return _observe_docker(request, terminal, share)
+            if isinstance(request, OpenLesson):
+                return _open_lesson(context, request, terminal, share)
+            if isinstance(request, ListLab | OpenLab):
+                from swarmtui.cli.lab import run_lab
+
+                return run_lab(context, request, share)
+            if isinstance(request, OpenConsole):
+                return _open_console(request, command, context, share, run)
+    except CommandFailed as error:
+        return terminal.report(error)
+    return DONE
+
+
+def _open_console(
+    console: OpenConsole, command: Command, context: Context, share: Share | None, run: RunCommand
+) -> int:
+    from swarmtui.console.start import open_console  # Textual is slow to import
+
+    rest = console.rest_of_up
+
+    def finish() -> int:
+        return DONE if rest is None else run(attrs.evolve(command, run=rest.finish), context, Arguments({}))
+
+    return open_console(console.directory, console.watch, rest, finish, share)
+
+
+def _record_or_replay(request: MakeRecording | OpenReplay, terminal: Terminal, share: Share | None) -> int:
+    try:
+        if isinstance(request, OpenReplay):
+            from swarmtui.console.replay_app import replay
+
+            return replay(request, terminal, share)
+        from swarmtui.console.record import record
+
+        trio.run(record, request, terminal)
+    except Exception as group:
+        return terminal.report(leading_error(group))
+    return DONE
+
+
+def _observe_docker(request: OpenDockerConsole | MakeDockerRecording, terminal: Terminal, share: Share | None) -> int:
+    try:
+        if isinstance(request, OpenDockerConsole):
+            from swarmtui.console.start import open_docker_console
+
+            return open_docker_console(request, share)
+        from swarmtui.console.record import record_docker
+
+        trio.run(record_docker, request, terminal)
+    except Exception as group:
+        return terminal.report(leading_error(group))
+    return DONE
+
+
+def _open_lesson(context: Context, request: OpenLesson, terminal: Terminal, share: Share | None) -> int:
+    from swarmtui.cli.lesson import open_lesson
+
+    try:
+        return open_lesson(context, request, share)
+    except BaseException as group:
+        return terminal.report(leading_error(group))
