@@ -44,8 +44,8 @@ def prepare(directory: Path) -> None:
         import_module(name)
     for _ in REGISTRY.values():
         pass  # iterating imports every command's module
-    codec.prepare()  # again, because these imports registered more classes
     converter.get_structure_hook(Manifest)
+    codec.prepare()  # again, because these imports registered more classes
     parse(["status"])
     layout = Layout(directory)
     with contextlib.suppress(OSError, NotCertified):  # each command will report the error itself

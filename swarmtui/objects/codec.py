@@ -70,15 +70,25 @@ def _decode_enum(value: Any, cls: Any) -> Any:
     return cls(value)
 
 
+def _deferred_hook(cls: Any) -> Callable[[], Callable[[Any, Any], Any]]:
+    """Return a function that returns the decoding hook of `cls`, which is built on first use or by `prepare`.
+
+    A hook takes a millisecond to build, and a short command never meets most of the optional parts of a record.
+    """
+    hook = cache(lambda: converter.get_structure_hook(cls))
+    _hook_builders.append(hook)
+    return hook
+
+
 def _make_tuple_hook(cls: Any) -> Callable[[Any, Any], Any]:
     """Build the hook for `tuple[X, ...]`. It accepts only lists and tuples; cattrs would also split a string."""
     member = get_args(cls)[0]
-    hook = converter.get_structure_hook(member)
+    hook = _deferred_hook(member)
 
     def structure(value: Any, _: Any) -> Any:
         if type(value) is not list and type(value) is not tuple:
             raise TypeError(f"list expected, not {type(value).__name__}")
-        return tuple([hook(item, member) for item in value])
+        return tuple([hook()(item, member) for item in value])
 
     return structure
 
@@ -88,10 +98,10 @@ def _is_optional(cls: Any) -> bool:
 
 
 def _make_optional_hook(cls: Any) -> Callable[[Any, Any], Any]:
-    """Build the hook for `X | None` eagerly. cattrs would build it at first use, again in every forked process."""
+    """Build the hook for `X | None`. The one in cattrs would hide the hook of X from `prepare`."""
     member = get_args(cls)[0]
-    hook = converter.get_structure_hook(member)
-    return lambda value, _: None if value is None else hook(value, member)
+    hook = _deferred_hook(member)
+    return lambda value, _: None if value is None else hook()(value, member)
 
 
 _KEY_DEFAULTS = {
@@ -262,8 +272,8 @@ for _union in (AnyRecord, Operation, ServiceMode, DispatchMessage):
 
 
 def prepare() -> None:
-    """Build the hooks of all unions now. Otherwise each delays the first object of its class by milliseconds."""
-    for make in _hook_builders:
+    """Build all deferred hooks now. Otherwise each delays the first object of its class by milliseconds."""
+    for make in _hook_builders:  # the list grows as hooks defer those of their fields
         make()
 
 

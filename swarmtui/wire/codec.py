@@ -15,9 +15,10 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable
+from functools import cache
 from itertools import groupby
 from operator import attrgetter
-from typing import Any, get_args
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeGuard, get_args
 
 import attrs
 import msgspec
@@ -30,7 +31,6 @@ from swarmtui.objects.operations import Result, Verdict
 from swarmtui.objects.records import KeyValue
 from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.entries import MalformedEntry, decode_entries, encode_entries
-from swarmtui.raft.messages import AnyMessage, Append, SnapshotChunk
 from swarmtui.raft.reasons import Why, heard
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.key_calls import Attestation, KeyRows
@@ -38,11 +38,13 @@ from swarmtui.wire.messages import Cancel, Ended, Failed, Goodbye, Hello, More, 
 from swarmtui.wire.node_calls import (
     Fate,
     Outcome,
-    Propose,
     Proposed,
 )
 
-Message = AnyMessage | AgentMessage | Request | Reply | Ended | Failed | Cancel | More | Hello | Goodbye
+if TYPE_CHECKING:
+    from swarmtui.raft.messages import AnyMessage
+
+Message: TypeAlias = "AnyMessage | AgentMessage | Request | Reply | Ended | Failed | Cancel | More | Hello | Goodbye"
 
 OUTCOMES_MAX = 100_000  # in one answer
 REASON_OPERANDS_MAX = 20
@@ -66,16 +68,14 @@ class _Codec:
 
 
 def _plain_codec(cls: type) -> _Codec:
-    """Return a codec that puts all fields in the head."""
-    write = converter.get_unstructure_hook(cls)
-    read = converter.get_structure_hook(cls)
+    """Return a codec that puts all fields in the head. Each direction's hook is built on its first use."""
 
     def read_fields(fields: Any, blob: bytes) -> Any:
         if blob:
             raise MalformedMessage(f"{cls.__name__} with {len(blob)} bytes too many")
-        return read(fields, cls)
+        return converter.structure(fields, cls)
 
-    return _Codec(lambda message: (write(message), b""), read_fields)
+    return _Codec(lambda message: (converter.unstructure(message), b""), read_fields)
 
 
 def _hooks_without(cls: type, *names: str) -> tuple[Callable[[Any], Any], Callable[[Any, Any], Any]]:
@@ -215,28 +215,44 @@ def _read_attestation(fields: Any) -> Attestation:
 
 # ---- codecs by class ----
 
-_SPECIAL_CODECS: dict[type, Callable[[], _Codec]] = {
-    Append: lambda: _blob_codec(Append, "entries", encode_entries, decode_entries),
-    SnapshotChunk: lambda: _blob_codec(SnapshotChunk, "data", bytes, bytes),
-    Propose: lambda: _blob_codec(Propose, "bundle", attrgetter("array"), Bundle.read),
-    Proposed: _proposed_codec,
-    KeyRows: _key_rows_codec,
-    Attestation: _attestation_codec,
+_SPECIAL_CODECS: dict[str, Callable[[type], _Codec]] = {
+    "Append": lambda cls: _blob_codec(cls, "entries", encode_entries, decode_entries),
+    "SnapshotChunk": lambda cls: _blob_codec(cls, "data", bytes, bytes),
+    "Propose": lambda cls: _blob_codec(cls, "bundle", attrgetter("array"), Bundle.read),
+    "Proposed": lambda _: _proposed_codec(),
+    "KeyRows": lambda _: _key_rows_codec(),
+    "Attestation": lambda _: _attestation_codec(),
 }
+"""The codecs that are not `_plain_codec`, keyed by the class name that is transmitted."""
 
 CALLS: dict[str, type] = {cls.__name__: cls for cls in get_args(Call)}
 ANSWERS: dict[str, type] = {cls.__name__: cls for cls in get_args(Answer)}
 _BARE_MESSAGES: dict[str, type] = {
-    cls.__name__: cls
-    for cls in (*get_args(AnyMessage), *get_args(AgentMessage), Hello, Goodbye, Ended, Failed, Cancel, More)
+    cls.__name__: cls for cls in (*get_args(AgentMessage), Hello, Goodbye, Ended, Failed, Cancel, More)
 }
 _codecs: dict[type, _Codec] = {}
+
+
+@cache
+def _raft_messages() -> dict[str, type]:
+    from swarmtui.raft.messages import AnyMessage  # slow to import, and clients never need it
+
+    return {cls.__name__: cls for cls in get_args(AnyMessage)}
+
+
+def is_raft_message(message: Message) -> TypeGuard[AnyMessage]:
+    return type(message).__name__ in _raft_messages()
+
+
+def _message_class(name: str) -> type:
+    """Return the class of a message other than Request and Reply. Raises KeyError."""
+    return _BARE_MESSAGES.get(name) or _raft_messages()[name]
 
 
 def _codec_for(cls: type) -> _Codec:
     codec = _codecs.get(cls)
     if codec is None:  # built on first use, because building all eighty codecs would slow down startup
-        codec = _codecs[cls] = _SPECIAL_CODECS[cls]() if cls in _SPECIAL_CODECS else _plain_codec(cls)
+        codec = _codecs[cls] = _SPECIAL_CODECS.get(cls.__name__, _plain_codec)(cls)
     return codec
 
 
@@ -246,9 +262,12 @@ def prepare(*only: type) -> None:
     A manager needs this to answer its first vote request without delay, and the fork server to share them with its
     forks.
     """
-    objects_codec.prepare()
-    for cls in only or (*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values()):
+    for cls in only or (*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values(), *_raft_messages().values()):
         _codec_for(cls)
+        if cls.__name__ not in _SPECIAL_CODECS:
+            converter.get_structure_hook(cls)
+            converter.get_unstructure_hook(cls)
+    objects_codec.prepare()
 
 
 def encode_message(message: Message) -> bytes:
@@ -265,7 +284,7 @@ def encode_message(message: Message) -> bytes:
             head = _pack(("Reply", (message.id, message.more), name, fields))
         else:
             name = cls.__name__
-            fields, blob = _codec_for(_BARE_MESSAGES[name]).write(message)
+            fields, blob = _codec_for(_message_class(name)).write(message)
             head = _pack((name, fields))
     except KeyError:
         raise MalformedMessage(f"{cls.__name__} is not a wire message, or does not contain one") from None
@@ -299,7 +318,7 @@ def _read_message(head: Any, blob: bytes) -> Message:
         _, (id, more), answered, fields = head
         return Reply(_check_int(id), _codec_for(ANSWERS[answered]).read(fields, blob), bool(more))
     _, fields = head
-    message: Message = _codec_for(_BARE_MESSAGES[name]).read(fields, blob)
+    message: Message = _codec_for(_message_class(name)).read(fields, blob)
     return message
 
 

@@ -39,6 +39,7 @@ from swarmtui.wire.codec import (
     CALLS,
     MalformedMessage,
     _codec_for,
+    _raft_messages,
     decode_message,
     encode_message,
     prepare,
@@ -130,10 +131,11 @@ def test_a_message_survives_encoding_and_decoding(message):
 
 def test_every_message_of_every_union_can_be_written_and_read():
     """A class added to a union needs no change in the codec, but its fields must be encodable."""
-    known = {*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values()}
+    known = {*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values(), *_raft_messages().values()}
     for union in (AnyMessage, AgentMessage, Call, Answer):
         assert known >= set(get_args(union))
     for cls in known:
+        prepare(cls)
         assert _codec_for(cls)
     assert not set(CALLS) & set(ANSWERS)
 
@@ -268,7 +270,7 @@ values = st.recursive(
 
 
 @given(
-    st.sampled_from(sorted({*_BARE_MESSAGES, *CALLS, *ANSWERS, "Request", "Reply"})),
+    st.sampled_from(sorted({*_BARE_MESSAGES, *_raft_messages(), *CALLS, *ANSWERS, "Request", "Reply"})),
     st.lists(values, max_size=4),
     st.binary(max_size=9),
 )
