@@ -60,9 +60,7 @@ class Fork(NamedTuple):
 
 
 class Server:
-    """The warm process's main loop. The pipe `parent` closes when the cluster stops; `imported` fingerprints our
-    code.
-    """
+    """The warm process's main loop. The pipe `parent` closes with the cluster; `imported` fingerprints our code."""
 
     def __init__(self, listener: socket.socket, parent: int, imported: str) -> None:
         self._listener = listener
@@ -94,9 +92,7 @@ class Server:
             self._wait()
 
     def _wait(self, *more: int, limit_s: float | None = None) -> set[int]:
-        """Wait for these descriptors and return the ready ones. Also reap forks, and kill those whose client is
-        gone.
-        """
+        """Wait for these descriptors and return the ready ones. Also reap forks, and kill any without a client."""
         waiting = select.poll()
         for descriptor in (self._signals, *more):
             waiting.register(descriptor, select.POLLIN)

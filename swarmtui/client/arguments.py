@@ -16,7 +16,6 @@ def as_text(what: str, value: object) -> str:
 
 
 def as_bytes(value: object) -> bytes:
-    """Return a value as bytes, encoding a string as UTF-8."""
     if isinstance(value, bytes):
         return value
     if isinstance(value, str):

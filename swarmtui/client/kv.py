@@ -39,8 +39,7 @@ class Keys:
         return (await self._state.transact(OnePut(as_text("key", key), as_bytes(value)))).index
 
     async def cas(self, key: str, expected: int, value: bytes | str) -> int:
-        """Set a key if it is at version `expected` (0: it must not exist), and return its new version. Raises
-        Conflict."""
+        """Set a key if it is at version `expected` (0: absent), and return its new version. Raises Conflict."""
         return (await self._state.transact(OnePut(as_text("key", key), as_bytes(value), expected))).index
 
     async def delete(self, key: str, *, expected: int | None = None) -> None:

@@ -292,7 +292,6 @@ class _Contender:
 
 
 def _holder_name() -> str:
-    """Return a readable name for this process as a lock holder."""
     service, slot, node = (os.environ.get(f"SWARMTUI_{suffix}", "") for suffix in ("SERVICE", "SLOT", "NODE"))
     who = f"{service}.{slot} on {node}" if service and node else socket.gethostname()
     return f"{who}, pid {os.getpid()}"

@@ -36,8 +36,7 @@ SERVICES_PER_TRANSACTION_MAX = 20  # services updated in one transaction
 
 
 class Values(Generic[V]):
-    """`cluster.secrets` and `cluster.configs`: manage secrets and configs, by name or ID. Strings are encoded as
-    UTF-8."""
+    """`cluster.secrets` and `cluster.configs`: manage secrets and configs by name or ID. Strings become UTF-8."""
 
     def __init__(self, state: ReplicatedState, cls: type[V]) -> None:
         self._state, self._cls, self._kind = state, cls, cls.TABLE
@@ -62,8 +61,7 @@ class Values(Generic[V]):
         return find_value(self._kind, name, await self.list())
 
     async def update(self, name: str, data: Data) -> Sequence[Service]:
-        """Set a new value and start a rolling update of the services that use it. Returns those services without
-        waiting."""
+        """Set a new value, start a rolling update of the services that use it, and return them without waiting."""
         found = await self.inspect(name)
         return await self._store_and_roll_out(found.name, self._new_record(found.name, data, found.labels))
 

@@ -118,7 +118,6 @@ class Names:
 
 
 def node_names(view: Names) -> dict[str, str]:
-    """Return the names of all known nodes, keyed by ID."""
     names = {node.id: node.name for node in view.nodes}
     return names | {node.id: node.name for node in view.status.nodes}
 

@@ -50,8 +50,7 @@ class Tasks:
         self._state = state
 
     async def list(self, *, service: str = "", node: str = "") -> list[Task]:
-        """Return tasks, including past ones, sorted by name and then newest first. Optionally filter by service or
-        node."""
+        """Return current and past tasks, sorted by name and then newest first. Optionally filter by service or node."""
         tables = (Task.TABLE, Service.TABLE)
         records = (await self._state.records(*tables)).records
         tasks = [one for one in records if isinstance(one, Task)]

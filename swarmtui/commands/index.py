@@ -75,7 +75,6 @@ def render_index(commands: Mapping[tuple[str, ...], Command], groups: Mapping[st
 
 
 def _non_default_fields(kind: type[IndexedCommand | IndexedParameter], thing: Any) -> dict[str, Any]:
-    """Return the fields of a command or parameter that differ from their defaults."""
     values = {name: getattr(thing, name) for name in kind._fields if name != "has_reader"}
     if kind is IndexedCommand:
         values["parameters"] = [_non_default_fields(IndexedParameter, parameter) for parameter in thing.parameters]

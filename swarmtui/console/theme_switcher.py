@@ -40,7 +40,6 @@ class ThemeSwitcher:
                 return
 
     def next(self) -> None:
-        """Switch to the next theme."""
         self._reload()
         names = self._themes.names
         if names:

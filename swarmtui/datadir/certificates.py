@@ -33,7 +33,6 @@ def read_authority(layout: Layout) -> Authority:
 
 
 def certificate_role(node: NodeEntry) -> PeerRole:
-    """Return the role for a node's certificate."""
     return PeerRole.MANAGER if node.role is NodeRole.MANAGER else PeerRole.WORKER
 
 

@@ -1,6 +1,4 @@
-"""Defines the paths of the files in a cluster's directory. `host.lock` is in `host_lock`, which is quicker to
-import.
-"""
+"""The paths of the files in a cluster's directory. `host.lock` is in `host_lock`, which is quicker to import."""
 
 from __future__ import annotations
 

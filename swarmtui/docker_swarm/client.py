@@ -74,9 +74,7 @@ async def connect(context: str, write: bool = False, allow_no_leader: bool = Fal
 
 
 class DockerSwarm:
-    """The swarm behind a Docker context. A broken connection is replaced by the next request. Methods raise
-    SwarmError.
-    """
+    """The swarm behind a Docker context. The next request replaces a broken connection. Methods raise SwarmError."""
 
     def __init__(self, context: str, write: bool = False) -> None:
         self.context, self.write = context, write

@@ -1,6 +1,4 @@
-"""Recognises credentials in the text of a spec: by the name that they are given, and by the notation of common
-programs.
-"""
+"""Recognises credentials in the text of a spec, by their names and by the notation of common programs."""
 
 from __future__ import annotations
 
@@ -55,9 +53,7 @@ def in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
 
 
 def in_options(options: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the credentials in driver options, whole and split at commas, since Docker's errors may quote only a
-    part.
-    """
+    """Yield the credentials in driver options, whole and split at commas: Docker's errors may quote only a part."""
     for key, value in options.items():
         for option in _NEXT_OPTION.split(f"{key}={value}"):
             name, _, text = option.partition("=")

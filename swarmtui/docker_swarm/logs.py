@@ -167,9 +167,7 @@ async def open_logs(
 
 
 async def _lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[LogLine | LogGap, None]:
-    """Parse the stream. Without `follow`, time out on silence, because Docker keeps waiting for a node that has
-    died.
-    """
+    """Parse the stream. Without `follow`, time out on silence, because Docker keeps waiting for a dead node."""
     parser = LogParser()
     while True:
         chunk = None
@@ -233,9 +231,7 @@ class _Follower:
             pause_s = min(2 * pause_s, RETRY_MAX_S)
 
     async def supervise(self) -> None:
-        """Poll for what silences a stream without ending it: a dead node, a new leader, or the removal of the
-        service.
-        """
+        """Poll for what silences a stream without ending it: a dead node, a new leader or the service's removal."""
         known_down: set[str] = set()
         known_leader = None
         while True:
@@ -263,9 +259,7 @@ class _Follower:
         return {Fields(task).text("NodeID") for task in await self._swarm.get("/tasks", query)}
 
     def _is_new(self, line: LogLine) -> bool:
-        """Whether the line is unseen. Docker repeats lines after we reconnect, and after a node reconnects to the
-        leader.
-        """
+        """Whether the line is unseen. Docker repeats lines when we reconnect, or a node reconnects to the leader."""
         time, texts = self._newest.get((line.task_id, line.stream), (0.0, set()))
         return line.time > time or (line.time == time and line.text not in texts)
 

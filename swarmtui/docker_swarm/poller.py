@@ -38,9 +38,7 @@ class Link(enum.StrEnum):
 
 @attrs.frozen
 class Update:
-    """The result of a poll. `snapshot` is the last complete one; the differences are relative to the previous
-    update.
-    """
+    """The result of a poll. `snapshot` is the last complete one; differences are relative to the previous update."""
 
     number: int
     state: Link
@@ -162,9 +160,7 @@ class Poller:
         self._report(self._last)
 
     async def _follow_events(self) -> None:
-        """Poll early on each Docker event. The retry pause has no limit, because a server may ban repeated failed
-        logins.
-        """
+        """Poll early on each Docker event. The retry pause is unbounded: a server may ban repeated failed logins."""
         query = filters(type=["node", "service", "container"], event=["create", "update", "remove", "start", "die"])
         pause_s = self._timing.interval_s
         while True:

@@ -161,9 +161,7 @@ def _spec_with_assigned_ports(service: Fields, name: str) -> ServiceSpec:
 
 
 def _template(spec: Fields) -> tuple[TaskSpec, int]:
-    """Return the task spec and its checksum. `Runtime` is ignored, because Docker sets it in services but not in
-    tasks.
-    """
+    """Return the task spec and its checksum. `Runtime` is ignored: Docker sets it in services but not in tasks."""
     return _shared_template(msgspec.json.encode({**spec.json, "Runtime": None}, order="sorted"))
 
 

@@ -179,9 +179,7 @@ def _hide_credentials(text: str, known: Collection[str]) -> str:
 
 
 def _hide_variable(error: str, entry: str) -> str:
-    """Hide a variable in an error. Docker quotes an invalid one whole, and then the template part that it cannot
-    expand.
-    """
+    """Hide a variable in an error. Docker quotes an invalid one whole, then the template part that it cannot expand."""
     name, _, value = entry.partition("=")
     if not value or f"{name}=" not in error:
         return error

@@ -58,9 +58,7 @@ class EngineRefused(Exception):
 
 
 class Engine:
-    """A client of the engine at an address from `find_engine`. It connects on demand; `aclose` closes all
-    connections.
-    """
+    """A client of the engine at an address from `find_engine`. It connects on demand, and `aclose` disconnects."""
 
     def __init__(self, address: str) -> None:
         self.address = address
@@ -95,9 +93,7 @@ class Engine:
         await self._request("GET", "/_ping")
 
     async def image(self, name: str, platform: str = "") -> Json | None:
-        """Inspect an image, or return None if the engine lacks it. Newer engines describe the variant for
-        `platform`.
-        """
+        """Inspect an image, or return None if it is missing. Newer engines describe the variant for `platform`."""
         if (wanted := parse_platform(platform)) and await self.use_version(IMAGE_PLATFORM_MINOR):
             return await self._get_or_none(f"/images/{name}/json", {"platform": json.dumps(wanted)})
         return await self._get_or_none(f"/images/{name}/json")
@@ -117,9 +113,7 @@ class Engine:
     # ----------------------------------------------------------------------------------------------------- containers
 
     async def create(self, name: str, config: Mapping[str, Any], platform: str = "") -> str:
-        """Create a container and return its ID. Volumes with options are created first, or Podman would ignore
-        those.
-        """
+        """Create a container and return its ID. Volumes with options are created first, or Podman drops the options."""
         for mount in config.get("HostConfig", {}).get("Mounts", ()):
             if (options := mount.get("VolumeOptions")) and mount["Source"]:
                 await self.create_volume(mount["Source"], options)
@@ -135,9 +129,7 @@ class Engine:
                 raise
 
     async def unpack(self, id: str, archive: IO[bytes]) -> None:
-        """Extract a tar archive at a container's root, running or not. As with `docker cp`, no file replaces a
-        directory.
-        """
+        """Extract a tar archive at a running or stopped container's root. No file replaces a directory."""
         query = {"path": "/", "noOverwriteDirNonDir": "true"}
         response = await self._send("PUT", f"/containers/{id}/archive", query, archive)
         await response.aclose()
@@ -152,9 +144,7 @@ class Engine:
 
     @asynccontextmanager
     async def begin_wait(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
-        """Begin waiting for a container, and yield a function that returns its exit code even if it is removed
-        meanwhile.
-        """
+        """Begin waiting for a container. Yield a function that returns its exit code even after its removal."""
         async with self._open_response("POST", f"/containers/{id}/wait", may_block=True) as response:
 
             async def exit_code() -> int:
@@ -247,7 +237,6 @@ class Engine:
     # -------------------------------------------------------------------------------------------------------- volumes
 
     async def volumes(self, labels: Mapping[str, str]) -> list[str]:
-        """Return the names of the volumes with these labels."""
         result = await self._request("GET", "/volumes", {"filters": _with_labels(labels)})
         return sorted(str(one["Name"]) for one in result.get("Volumes") or ())
 
@@ -277,7 +266,6 @@ class Engine:
     # ------------------------------------------------------------------------------------------------------- networks
 
     async def networks(self, labels: Mapping[str, str]) -> list[str]:
-        """Return the IDs of the networks with these labels."""
         return [str(one["Id"]) for one in await self.list_networks(labels)]
 
     async def list_networks(self, labels: Mapping[str, str]) -> list[Json]:
@@ -287,7 +275,6 @@ class Engine:
         return await self._get_or_none(f"/networks/{name}")
 
     async def create_network(self, name: str, settings: Mapping[str, Any]) -> Json:
-        """Create a network and return its description."""
         created = await self._request(
             "POST", "/networks/create", None, {"Name": name, "CheckDuplicate": True, **settings}
         )
@@ -314,9 +301,7 @@ class Engine:
         return str((await self._request("POST", f"/containers/{container}/exec", None, body))["Id"])
 
     async def run_exec(self, id: str) -> str:
-        """Run an exec instance and return its last line of output. If cancelled, it keeps running: the API cannot stop
-        it.
-        """
+        """Run an exec instance and return its last line of output. The API cannot stop it, even on cancellation."""
         written = b""
         body = {"Detach": False, "Tty": False}
         async with self._open_response("POST", f"/exec/{id}/start", None, body, may_block=True) as response:

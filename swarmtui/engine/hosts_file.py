@@ -96,9 +96,7 @@ class HostsFile:
         self._written: list[bytes] = []
 
     def make(self, extra_hosts: Sequence[str] = ()) -> None:
-        """Create the file with `extra_hosts` ("NAME:ADDRESS"), which the engine omits in a mounted file. Raises
-        OSError.
-        """
+        """Create the file with `extra_hosts` ("NAME:ADDRESS"), which the engine omits from a mount. Raises OSError."""
         extra = "".join(
             f"{self._gateway if address == 'host-gateway' else address}\t{name}\n"
             for name, _, address in (entry.partition(":") for entry in extra_hosts)
@@ -114,9 +112,7 @@ class HostsFile:
             self.update()
 
     def update(self) -> None:
-        """Rewrite our entries and keep the container's own. The write is in place, because the mount follows the
-        inode.
-        """
+        """Rewrite our entries and keep the container's own. Write in place, because the mount follows the inode."""
         with contextlib.suppress(OSError):  # the next update retries
             names = _read_names_file(self._directory, self._stack)[1:]
             names += [alias for name, alias in self._links if name in names]

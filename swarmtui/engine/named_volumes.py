@@ -81,7 +81,6 @@ def volume_labels(mount: Mount, name: str, manifest: Manifest) -> dict[str, str]
 
 
 async def compose_volumes(engine: Engine, manifest: Manifest) -> list[str]:
-    """Return the names of the volumes that Compose created for the project."""
     labelled = await engine.volumes({COMPOSE_PROJECT: manifest.compose_project})
     return [name for name in labelled if await volume_owner(engine, name, manifest) is Owner.COMPOSE]
 

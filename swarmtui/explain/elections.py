@@ -162,7 +162,6 @@ def _leader_of(term: int, facts: Facts) -> str:
 
 
 def describe_election_event(event: Event, events: Sequence[Event]) -> str:
-    """Describe an election event in one sentence."""
     node, term, data = event.node, event.term, event.data
     match role_of(event) or data.get("what"):
         case "leader":

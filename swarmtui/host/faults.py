@@ -162,7 +162,6 @@ class FaultTable:
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], order=order)))
 
     def without_power_fault(self, node: str) -> FaultTable:
-        """Remove the node's power fault."""
         return attrs.evolve(self, faults=tuple(f for f in self.faults if not (f.kind.is_power and node in f.nodes)))
 
     def partition(self, groups: Sequence[Sequence[str]], now: float, for_s: float | None = None) -> FaultTable:

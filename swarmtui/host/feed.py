@@ -32,9 +32,7 @@ class WatchCalls(Protocol):
     async def watch(
         self, node: NodeEntry, tables: tuple[str, ...], on_change: Callable[[RecordsChanged], None]
     ) -> None:
-        """Pass `on_change` all records (with `reset` set), then each change. Raises NotReached when the connection
-        ends.
-        """
+        """Pass `on_change` all records (with `reset` set), then each change. Raises NotReached on disconnection."""
 
 
 @attrs.define
@@ -106,7 +104,6 @@ class Feed:
         return max([*self._views.values(), self._last], key=lambda view: view.index)
 
     def set_managers(self, managers: Iterable[NodeEntry]) -> None:
-        """Replace the set of managers to watch."""
         self._managers = tuple(managers)
         self._managers_changed.set()
 

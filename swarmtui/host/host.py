@@ -157,9 +157,7 @@ class Host:
         self._directory.close()
 
     def _background_jobs(self) -> dict[str, Callable[[], Awaitable[object]]]:
-        """Return the background jobs that run while the directory is in place, keyed by their names in error
-        messages.
-        """
+        """Return the background jobs that run while the directory exists, keyed by their names in error messages."""
         return {
             "starting the nodes": self._start_all,
             "listening": self._listen,
@@ -349,9 +347,7 @@ class Host:
         self._save(lambda: replace_file(self.layout.faults, encode_json(table).encode(), durable=False))
 
     def _save(self, write: Callable[[], None]) -> None:
-        """Run a file write, reporting a failure as an event, so that a full disk does not keep the user from
-        healing.
-        """
+        """Run a file write. A failure is only an event, so that a full disk does not keep the user from healing."""
         if not self._directory.is_in_place():
             return
         try:

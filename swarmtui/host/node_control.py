@@ -148,9 +148,7 @@ class NodeControl:
     # -------------------------------------------------------------------------------------------------------- orders
 
     async def set_power(self, call: PowerNode) -> str:
-        """Kill, stop, start, restart, pause or resume a node, and return a message. Raises PowerRefused,
-        InvalidFault.
-        """
+        """Kill, stop, start, restart, pause or resume a node; return a message. Raises PowerRefused, InvalidFault."""
         supervisor = self._supervisor(call.node)
         name = supervisor.node.name
         if call.for_s is not None and call.action not in ACTIONS:
@@ -240,9 +238,7 @@ class NodeControl:
         self._set_table(self._table.at_full_speed(), why)
 
     async def heal(self, call: Heal) -> str:
-        """End all faults, or those of the named nodes, services and slots. Also start nodes that exited on their
-        own.
-        """
+        """End all faults, or those of the named nodes, services and slots. Also start nodes that exited unprompted."""
         is_all = not (call.nodes or call.services)
         names = list(self.supervisors) if is_all else [self._supervisor(name).node.name for name in call.nodes]
         down = [name for name in names if self.supervisors[name].power in DOWN_WITHOUT_FAULT]
@@ -354,17 +350,13 @@ class NodeControl:
         return table.faults[-1].text
 
     async def _end_faults(self, table: FaultTable) -> tuple[list[str], list[str]]:
-        """Install a table with fewer faults. Return the ended faults' texts, and the errors of nodes that cannot
-        start.
-        """
+        """Install a table with fewer faults. Return the ended faults' texts, and the errors of failed node starts."""
         ended = self._set_table(table)
         refused = await self._undo_effects(ended)
         return [fault.text for fault in ended], refused
 
     async def _undo_effects(self, ended: list[Fault]) -> list[str]:
-        """Undo the effects of ended faults: start nodes and update links. Return the errors of nodes that cannot
-        start.
-        """
+        """Undo the effects of ended faults: start nodes and update links. Return the errors of failed starts."""
         powered = {name for fault in ended if fault.kind.is_power for name in fault.nodes}
         refused = await self._power_on(name for name in self.supervisors if name in powered)
         await self._pacing.wait_reached()

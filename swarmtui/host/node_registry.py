@@ -39,16 +39,13 @@ class NodeRegistry:
         calls: RoleCalls,
         start_supervisor: Callable[[NodeSupervisor], Awaitable[None]],
     ) -> None:
-        """Finish construction with the parts that themselves need the registry. `start_supervisor` runs a new
-        supervisor.
-        """
+        """Finish construction with the parts that need the registry. `start_supervisor` runs a new supervisor."""
         self._power, self._feed, self._start_supervisor = power, feed, start_supervisor
         self.roles = RoleKeeper(self, calls, self._events, lambda: self._lock)
 
     # ------------------------------------------------------------------------------------------------------- reading
 
     def record_of(self, node_id: str) -> Node | None:
-        """Return the latest known record of a node."""
         return self._feed.best.nodes.get(node_id)
 
     def power_of(self, node_id: str) -> Power | None:

@@ -241,9 +241,7 @@ class PublishedPorts:
     # ---------------------------------------------------------------------------------------------------- forwarding
 
     async def forward_from_bridge(self, connection: Connection, port: int) -> bool:
-        """Forward a connection from a bridge directly, so its caller stays known. Return False if `port` is not
-        ours.
-        """
+        """Forward a connection from a bridge directly, so its caller stays known. Return False if `port` is foreign."""
         published = self._published.get(port)
         if published is None or not published.listening:
             return False
@@ -333,9 +331,7 @@ class PublishedPorts:
         )
 
     def _report_not_listening(self, published: _Published) -> None:
-        """Report that no running task accepted a connection in time. This is reported once, until a task accepts
-        again.
-        """
+        """Report that no running task accepted a connection in time, but only once until a task accepts again."""
         targets = [target for target in self._targets(published) if not target.is_starting]
         if not targets or published.unresponsive_task in [target.task.id for target in targets]:
             return

@@ -43,7 +43,6 @@ def _log_traceback(error: BaseException) -> None:
 
 
 def describe_error(error: BaseException) -> str:
-    """Describe an exception for the user."""
     if isinstance(error, OSError):
         reason = error.strerror or str(error)
         return f"{error.filename}: {reason}" if error.filename else reason

@@ -69,9 +69,7 @@ class PresenceFiles:
         self._files = 0  # the directory's file count at the previous check, or 0 if nothing was missing
 
     def publish(self, address: str, process: ProcessName, command_socket: str) -> None:
-        """Publish the host's address in `host.json`. Raises OSError, in which case `restore_missing` retries the
-        write.
-        """
+        """Publish the host's address in `host.json`. Raises OSError, after which `restore_missing` retries."""
         self._info = HostInfo.at(address, process, self._lock, command_socket)
         write_info(self._layout, self._info)
 

@@ -164,9 +164,7 @@ class NodeSupervisor:
         return ""
 
     async def stop(self, grace_s: float) -> None:
-        """Stop the node gracefully: it hands over leadership, stops its tasks and exits. After `grace_s` it is
-        killed.
-        """
+        """Stop the node: it hands over leadership, stops its tasks and exits. After `grace_s` it is killed."""
         async with self._lock:
             run = self._run
             if run is None:

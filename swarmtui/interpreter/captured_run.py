@@ -158,10 +158,8 @@ async def _capture(
 
 
 def console_command_names() -> tuple[str, ...]:
-    """Return the names of the commands that the console offers."""
     return tuple(command.words for command in REGISTRY.values() if command.in_console)
 
 
 def docker_console_command_names() -> tuple[str, ...]:
-    """Return the names of the commands that the console offers on a Docker swarm."""
     return tuple(command.words for command in REGISTRY.values() if command.in_console and command.on_docker)

@@ -51,7 +51,6 @@ def split_line(line: str) -> list[str]:
 
 
 def completions(words: Sequence[str], names: NameLookup) -> list[Completion]:
-    """Return the completions of the last word."""
     if not words:
         return []
     *before, typed = words
@@ -145,7 +144,6 @@ def _complete_flag(options: Iterable[IndexedParameter], written: Sequence[str]) 
 
 
 def _positional_at(entry: IndexedCommand, position: int) -> IndexedParameter | None:
-    """Return the positional parameter at this position, if there is one."""
     places = [word for word in entry.parameters if not word.flags and not word.rest]
     if position < len(places):
         return places[position]

@@ -43,9 +43,7 @@ def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]
 
 
 async def run_connected(command: Command, context: Context, arguments: Arguments) -> None:
-    """Run a command, confirming it first if it is risky and the user can be prompted. Add advice to no-quorum
-    errors.
-    """
+    """Run a command, confirming a risky one first if the user can be prompted. Add advice to no-quorum errors."""
     try:
         if command.effect is None:
             await command.run(context, arguments)

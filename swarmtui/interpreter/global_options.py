@@ -39,10 +39,7 @@ CHOICES = {"ansi": ("auto", "never"), "progress": ("auto", "plain")}
 
 
 def split_global_options(words: list[str]) -> tuple[dict[str, Any], list[str]]:
-    """Return the global options by name, and the arguments from the command or first unknown option onward.
-
-    Raises ValueError.
-    """
+    """Return the global options, and the arguments from the command or first unknown option on. Raises ValueError."""
     values: dict[str, Any] = {}
     rest = list(words)
     while rest:

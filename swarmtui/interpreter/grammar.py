@@ -45,9 +45,7 @@ class UsageProblem(ExpectedError):
 
 
 class Parsed(NamedTuple):
-    """A parsed command line. If `help` is set, it is printed and nothing runs. A bare `swarmtui` has no name or
-    help.
-    """
+    """A parsed command line. If `help` is set, it is printed and nothing runs. A bare `swarmtui` has neither field."""
 
     name: tuple[str, ...] = ()
     values: Mapping[str, Any] = {}

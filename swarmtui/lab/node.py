@@ -85,8 +85,7 @@ class Node:
         if self.is_leader:
             core.feed(Tick(), core.now + OPTIONS.heartbeat_s)
         else:
-            # An election started by a transfer matches Figure 2: it has no pre-vote, and even followers of a live
-            # leader vote.
+            # A transfer's election matches Figure 2: it has no pre-vote, and even followers of a live leader vote.
             core.begin_election(Why("timer", timer_ms=0), transfer=True)
 
     def sync(self) -> bool:

@@ -197,7 +197,6 @@ def _require(table: Table, *keys: str) -> None:
 
 
 def _one_or_many(reader: Callable[[str], T]) -> Callable[[Any], tuple[T, ...]]:
-    """Return a reader for a string or a list of strings."""
     return lambda value: tuple(reader(as_scalar_text(one)) for one in (value if isinstance(value, list) else [value]))
 
 

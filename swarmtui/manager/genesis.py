@@ -29,7 +29,6 @@ def genesis(store: Store, manifest: Manifest) -> list[Transaction]:
 
 
 def cluster_record(manifest: Manifest) -> Cluster:
-    """Return the Cluster record with the manifest's settings."""
     return Cluster(
         id=manifest.id,
         name=manifest.name,

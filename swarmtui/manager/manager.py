@@ -129,7 +129,6 @@ class Manager:
         return self.dispatcher.drain(moment)
 
     def take_narrations(self) -> list[Narration]:
-        """Return and clear the narrations to log."""
         narrations = self._narrations + self.dispatcher.narrations
         self._narrations = []
         self.dispatcher.narrations.clear()

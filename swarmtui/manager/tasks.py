@@ -73,7 +73,6 @@ def slot_key(task: Task) -> SlotKey:
 
 
 def slot_tasks(store: Store, key: SlotKey) -> Sequence[Task]:
-    """Return all tasks of a slot, including its history."""
     service_id, number, node_id = key
     if number:
         return store.tasks(service_id=service_id, slot=number)

@@ -237,7 +237,6 @@ class Node:
         return await wire_dial.probe(address, node_id=node_id, faults=self._faults)
 
     async def _serve(self, connection: Connection) -> None:
-        """Serve an incoming connection from a node or a client."""
         if connection.identity.is_node:
             await self.peers.adopt(connection, dialled_here=False)
         else:

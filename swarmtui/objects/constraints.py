@@ -39,7 +39,6 @@ def parse_constraint(text: str) -> Constraint | None:
 
 
 def satisfies(node: Node, placement: Placement) -> bool:
-    """Whether the node meets every constraint of the placement."""
     return all(_meets(node, parse_constraint(text)) for text in placement.constraints)
 
 

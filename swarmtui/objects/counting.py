@@ -19,7 +19,6 @@ STOPPING = "stopping"  # a running task that should stop
 
 
 def down_nodes(nodes: Iterable[Node]) -> frozenset[str]:
-    """Return the IDs of the nodes that are down."""
     return frozenset(node.id for node in nodes if node.status.state is NodeState.DOWN)
 
 

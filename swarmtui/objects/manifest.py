@@ -64,7 +64,6 @@ def raft_directory(promotions: int) -> str:
 
 
 def node_record(entry: NodeEntry) -> Node:
-    """Return the initial store record of a new node."""
     return Node(
         id=entry.id,
         spec=NodeSpec(name=entry.name, labels=entry.labels, role=entry.role, availability=entry.availability),

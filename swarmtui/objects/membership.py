@@ -24,5 +24,4 @@ def majority(voters: int) -> int:
 
 @lru_cache(maxsize=1024)  # called for every message
 def node_of(member: str) -> str:
-    """Return the node ID in a Raft member ID."""
     return member.partition(_SEPARATOR)[0]

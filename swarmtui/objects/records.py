@@ -362,7 +362,6 @@ TABLES: dict[str, type[Record]] = {
 
 
 def fields_of(cls: type[Record]) -> tuple[str, ...]:
-    """Return the field names of a record class."""
     if issubclass(cls, KeyValue):
         return cls.__struct_fields__
     return tuple([field.name for field in attrs.fields(cls)])  # type: ignore[arg-type]

@@ -8,9 +8,7 @@ TICKS = os.sysconf("SC_CLK_TCK")  # per second
 
 
 class Process:
-    """One process. `start` is in clock ticks from a system-specific origin. On Linux, `cpu_s` counts reaped
-    children.
-    """
+    """One process. `start` is in clock ticks from a system-specific origin. Linux's `cpu_s` counts reaped children."""
 
     __slots__ = ("cpu_s", "group", "parent", "pid", "resident_bytes", "session", "start", "threads", "zombie")
 

@@ -23,7 +23,6 @@ def child_pids(pid: int) -> list[int] | None:
 
 
 def read_process(pid: int) -> Process | None:
-    """Read one process, or return None if it is gone."""
     return _parse_stat(pid, _read(f"/proc/{pid}/stat", 1024))
 
 

@@ -36,7 +36,6 @@ class NodeDefinition:
 
 
 def named_tables(top: Table, key: str) -> list[tuple[str, Any]]:
-    """Return the name and value of each `[key.NAME]` table."""
     value = top.raw(key, {})
     if not isinstance(value, dict):
         top.refuse(key, f"must contain tables such as [{key}.NAME], not {describe_value(value)}")

@@ -175,9 +175,7 @@ class ProjectReader:
     # ---- extends and include ----
 
     def _with_bases(self, root: Located, document: Located, earlier: Located | None) -> Located:
-        """Resolve `extends` in `root`, which is `document` plus its includes. A base may also be in an `earlier`
-        file.
-        """
+        """Resolve `extends` in `root`, which is `document` plus its includes. A base may be in an `earlier` file."""
         services = _section(root, "services")
         scope = Scope(_section(earlier or root, "services") | services, _section(document, "services"))
         extended = dict(services)
@@ -269,7 +267,6 @@ def _section(root: Located, key: str) -> dict[str, Located]:
 
 
 def _include_entries(document: Located) -> list[Located]:
-    """Return the entries of the document's `include`."""
     references = without_tags(document.with_value({}).with_keys(include=document.get("include"))).get("include")
     if references is None or references.value is None:
         return []

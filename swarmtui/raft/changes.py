@@ -117,10 +117,7 @@ def next_configuration(current: Configuration, changes: Sequence[Change]) -> Con
 
 
 def promoted(current: Configuration, ids: Collection[str]) -> Configuration:
-    """Return the configuration in which these learners vote and the voters they replace do not.
-
-    Raises InvalidChange.
-    """
+    """Return the configuration in which these learners vote and the replaced voters do not. Raises InvalidChange."""
     draft = _Draft(current)
     for id in ids:
         draft.promote(id)

@@ -47,7 +47,6 @@ class Entry:
 
 
 def encode_entries(entries: Iterable[Entry]) -> bytes:
-    """Encode entries as concatenated records."""
     parts: list[bytes] = []
     for entry in entries:
         parts.append(_HEAD.pack(_HEAD_REST + len(entry.data), ENTRY_FORMAT, entry.kind, entry.index, entry.term))

@@ -62,9 +62,7 @@ class Session:
 
 
 class SimulatedAgent:
-    """The agent of one node. `last_assignment` is the highest (term, index) of any accepted assignment, and survives
-    crashes.
-    """
+    """A node's agent. `last_assignment` is the highest (term, index) that it has accepted, and survives crashes."""
 
     def __init__(
         self,
@@ -260,9 +258,7 @@ class SimulatedAgent:
             self.unreported[process.task.id] = None
 
     def _handle_failure(self, process: Process, program: Program) -> None:
-        """Fail a task whose program crashed or turned unhealthy. An unhealthy task stays if nothing would replace
-        it.
-        """
+        """Fail a task whose program crashed or turned unhealthy. An unhealthy one stays if nothing would replace it."""
         is_replaced = (
             self.session is not None and process.task.spec.restart_policy.condition is not RestartCondition.NONE
         )

@@ -154,9 +154,7 @@ class Client:
         )
 
     def _send(self, node: SimulatedNode, number: int, operation: Operation, transaction: Transaction | None) -> None:
-        """Send the request. A client with a session keeps resending a write to random nodes until it gets a
-        response.
-        """
+        """Send the request. A client with a session resends a write to random nodes until it gets a response."""
         if number != self.number or self.operation is None:
             return
         self.copies += 1
@@ -187,9 +185,7 @@ class Client:
             node.when_awake(lambda: self._write(node, number, transaction, None))
 
     def _write(self, node: SimulatedNode, number: int, transaction: Transaction, via: SimulatedNode | None) -> None:
-        """Propose the write if `node` is the leader. Otherwise forward it, at most once, to the leader that it
-        knows.
-        """
+        """Propose the write if `node` is the leader. Otherwise forward it, at most once, to the known leader."""
         core = node.core
         if core is None:
             return

@@ -72,7 +72,6 @@ def _shortest_violating_prefix(operations: Sequence[Operation], steps_max: int) 
 
 
 def history_at(operations: Sequence[Operation], end: float) -> list[Operation]:
-    """Return the history as it was at time `end`."""
     seen: list[Operation] = []
     for one in operations:
         if one.began > end:

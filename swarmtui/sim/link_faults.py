@@ -33,9 +33,7 @@ class LinkFaults:
     # ---- cuts ----
 
     def partition(self) -> None:
-        """Split the nodes into two groups, isolate each, or form a ring in which each node reaches only its
-        neighbors.
-        """
+        """Split the nodes into two groups, isolate each, or form a ring in which each reaches only its neighbors."""
         ids = self._shuffled_ids()
         shape = self.rng.choice(["halves", "halves", "ring", "all alone"])
         if shape == "halves":

@@ -30,7 +30,6 @@ class StateMachine:
         self.digest = 0
 
     def apply(self, entry: Entry) -> Sequence[Result]:
-        """Apply an entry and return the result of each of its transactions."""
         self.digest = zlib.crc32(entry.data, zlib.crc32(b"%d %d" % (entry.index, entry.term), self.digest))
         self.index = entry.index
         return ()
@@ -54,7 +53,6 @@ class StateMachine:
         return self.index.to_bytes(8, "big") + self.digest.to_bytes(4, "big")
 
     def payload(self, rng: random.Random, bytes_max: int) -> bytes:
-        """Return a random payload to propose."""
         return rng.randbytes(rng.randint(1, bytes_max))
 
 

@@ -358,9 +358,7 @@ class SimulatedNode:
             self.sim.after(self.sim.sync_time(), self._on_disk_synced, self.incarnation)
 
     def _on_disk_synced(self, incarnation: int) -> None:
-        """Finish the disk's batch and report it. The disk keeps working during a pause, but its reports are held
-        back.
-        """
+        """Finish the disk's batch and report it. During a pause the disk works on, but its reports are held back."""
         if incarnation != self.incarnation or self.hung:
             return
         before, base = list(self.disk.entries), self.disk.base

@@ -49,7 +49,6 @@ class NodeFaults:
         self._choose_target().effects_left = self.rng.randint(1, EFFECTS_UNTIL_CRASH_MAX)
 
     def cut_power(self) -> None:
-        """Crash all nodes at once."""
         for node in self.cluster.nodes.values():
             self.crash(node)
 
@@ -78,9 +77,7 @@ class NodeFaults:
     def _report_crash(
         self, peer: SimulatedNode, incarnation: int, node: SimulatedNode, node_incarnation: int, led: bool, term: int
     ) -> None:
-        """Tell a peer that the crashed node is unreachable, and that its leader is lost if that leader is still
-        down.
-        """
+        """Tell a peer that the crashed node is unreachable, and that its leader is lost if it is still down."""
         if peer.incarnation != incarnation or peer.core is None or (peer.id, node.id) in self.cluster.network.cuts:
             return
         peer.feed(Unreachable(node.id))

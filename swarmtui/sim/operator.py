@@ -54,9 +54,7 @@ class Operator:
         self.overlapping: set[str] = set()  # services that have ever had a start-first update
 
     def submit_command(self) -> None:
-        """Submit one command to the leader and schedule the next: a random change, or in the recovery phase a
-        repair.
-        """
+        """Submit a command to the leader and schedule the next: a random change, or in the recovery phase a repair."""
         if not self.scheduling.is_active:
             return
         every_s = VARIED_INTERVAL_S if self.is_varied or self.updates else COMMAND_INTERVAL_S

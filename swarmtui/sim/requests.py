@@ -111,9 +111,7 @@ class Requests:
             self.proposals.refused(effect)
 
     def applied(self, entry: Entry, results: Sequence[Result]) -> None:
-        """Resolve an applied entry's proposals. The leader that appended it acknowledges it, unless it crashed
-        since.
-        """
+        """Resolve an applied entry's proposals. The leader that appended it acknowledges it, unless it has crashed."""
         if entry.kind is EntryKind.TRANSACTIONS and entry.term in self.terms_led:
             self.sim.observer.check_acknowledged_write(self.node, entry.index, entry.term)
             self.sim.counts["writes"] += 1
@@ -122,9 +120,7 @@ class Requests:
     # ---- changes of the members, transfers of leadership ----
 
     def change(self, changes: tuple[Change, ...], callback: RequestCallback = lambda refused: None) -> None:
-        """Request a membership change in the current term. `callback` receives the refusal, or None if it was
-        accepted.
-        """
+        """Request a membership change in the current term. `callback` receives the refusal, or None on acceptance."""
         if self.node.core is not None:
             self.leader_requests.change_members(self.node.core.term, changes, callback)
 
@@ -134,9 +130,7 @@ class Requests:
     # ---- reads ----
 
     def read(self, callback: Callable[[str], None]) -> None:
-        """Confirm a read, and call `callback` with "" once the local state may be read, or with the reason for
-        refusal.
-        """
+        """Confirm a read. `callback` receives "" once the local state may be read, or the reason for refusal."""
         if self.node.core is not None:
             floor = self.sim.observer.acknowledged
             self.node.when_awake(lambda: self.reads.begin(partial(self._read, floor, callback)))

@@ -124,7 +124,6 @@ class TimedFaults:
 
 
 def rare_states(node: SimulatedNode) -> Iterator[RareState]:
-    """Yield the rare states that the node is in."""
     core = node.core
     if core is None:
         return

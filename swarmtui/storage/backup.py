@@ -104,7 +104,6 @@ class BackupWriter:
         self._size += len(data)
 
     def put(self, chunk: bytes) -> None:
-        """Append a chunk of the state."""
         if chunk:  # an empty chunk would mark the end
             with _wrap_write_errors(self._path):
                 self._add(_LENGTH.pack(len(chunk)) + chunk)

@@ -75,10 +75,7 @@ class NodeDirectory:
 
 
 def open_node_directory(path: Path) -> NodeDirectory:
-    """Lock a node's directory and read its identity.
-
-    Raises DirectoryMissing, DirectoryInUse, ForeignDirectory or NewerFormat.
-    """
+    """Lock and identify a node's directory. Raises DirectoryMissing, DirectoryInUse, ForeignDirectory, NewerFormat."""
     if not (path / BIRTH_FILE).is_file():
         raise DirectoryMissing(path)
     lock = _lock(path)

@@ -48,7 +48,6 @@ class Seen:
 
 
 def outer_marker_path(node_directory: Path) -> Path:
-    """Return the path of the outer start count."""
     return node_directory.with_name(f".{node_directory.name}.{SEEN_FILE}")
 
 

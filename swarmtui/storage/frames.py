@@ -147,7 +147,6 @@ def _classify_bad_checksum(data: bytes, offset: int, stop: int, number: int, see
 
 
 def _is_zero(data: bytes, start: int) -> bool:
-    """Whether the segment is all zeros from `start` on."""
     return data.endswith(bytes(max(0, len(data) - start)))  # a memoryview would be compared byte by byte
 
 

@@ -44,7 +44,6 @@ def describe_entry(data: bytes, store: Store | None = None) -> str:
 
 
 def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
-    """Describe one encoded transaction."""
     try:
         transaction, more = codec.decode_first_writes(encoded, OPERATIONS_SHOWN)
         return describe(transaction, store, more)

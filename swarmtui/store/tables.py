@@ -254,7 +254,6 @@ class KeyTable(Table[KeyValue]):
         return sorted(self._leased.get(lease, ()))
 
     def leased(self) -> tuple[str, ...]:
-        """The keys of all leases."""
         return tuple(chain.from_iterable(self._leased.values()))
 
     def index_leases(self, keys: Iterable[str]) -> None:

@@ -28,5 +28,4 @@ def split_in_half(answer: Records | RecordsChanged) -> list[Records | RecordsCha
 
 
 def join_records(parts: Sequence[Records]) -> Records:
-    """Join the parts of a split answer."""
     return attrs.evolve(parts[0], records=tuple(record for part in parts for record in part.records))

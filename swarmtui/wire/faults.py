@@ -55,7 +55,6 @@ class LinkFaults:
         self._changed = trio.Event()
 
     def current(self) -> tuple[LinkFault, ...]:
-        """Return the faults that are in force."""
         return tuple(fault for peer_id in list(self._faults) if (fault := self.fault(peer_id)) is not None)
 
     def fault(self, peer_id: str) -> LinkFault | None:

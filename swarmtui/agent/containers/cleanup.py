@@ -42,5 +42,4 @@ def record_engine(engine: Engine, env: TaskEnvironment, config: Mapping[str, Any
 
 
 def removal_command(address: str, labels: Mapping[str, str]) -> list[str]:
-    """Return the command that removes the containers with these labels."""
     return command(REMOVAL, address, *(f"{key}={value}" for key, value in labels.items()))

@@ -153,10 +153,7 @@ class ContainerExecutor:
 async def ensure_images(
     engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], on_progress: OnProgress
 ) -> dict[str, Any]:
-    """Pull the container's image and its mounted images if they are missing, and return the former's details.
-
-    Raises TaskRejected and EngineAway.
-    """
+    """Pull the missing images, mounted ones too, and inspect the container's. Raises TaskRejected and EngineAway."""
     for mount in spec.mounts:
         if mount.type is MountType.IMAGE:
             await _ensure_image(

@@ -55,7 +55,6 @@ CANNOT_RUN = 125  # the exit code of `docker run` in this case
 
 
 async def retry_while_engine_down(engine: Engine, on_progress: OnProgress, work: Callable[[], Awaitable[T]]) -> T:
-    """Return the result of `work`, retrying while the engine is unreachable."""
     is_reported = False
     while True:
         try:

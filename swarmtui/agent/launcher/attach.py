@@ -110,7 +110,6 @@ class Attachments:
                 self._disconnect(attachment)
 
     def send_output(self, running: RunningTask, data: bytes) -> None:
-        """Send new output of a task to its clients."""
         for attachment in self._attached_to(running):
             if len(attachment.unsent) < UNREAD_BYTES_MAX:
                 self._send_frame(attachment, {"shown": data.decode("latin-1")})

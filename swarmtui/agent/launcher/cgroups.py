@@ -104,8 +104,7 @@ class Cgroup:
             _write(f"{directory}/pids.max", amount)
         elif resource == MEMORY:
             _write(f"{directory}/{'memory.max' if version == 2 else 'memory.limit_in_bytes'}", amount)
-            # Disable swap, or a task over its limit would crawl instead of being killed. Not every kernel supports
-            # this.
+            # Disable swap where the kernel allows it, or a task over its limit would crawl instead of being killed.
             no_swap = {"swap.max": 0} if version == 2 else {"memsw.limit_in_bytes": amount, "swappiness": 0}
             for name, value in no_swap.items():
                 with contextlib.suppress(OSError):

@@ -80,10 +80,7 @@ class FrameReader:
         self._buffer = bytearray()
 
     def feed(self, data: bytes) -> list[Frame | None]:
-        """Return the frames that `data` completes, with None for any that is not a JSON object.
-
-        Raises BadFrame if a length exceeds the limit.
-        """
+        """Return the frames that `data` completes, None for any but a JSON object. Raises BadFrame if too long."""
         self._buffer += data
         frames: list[Frame | None] = []
         while len(self._buffer) >= _LENGTH.size:

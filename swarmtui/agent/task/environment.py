@@ -208,7 +208,6 @@ def _read_default_env(path: Path, shell: Mapping[str, str]) -> EnvFile:
 def _swarmtui_variables(
     task: Task, env: TaskEnvironment, port: int, private: Path, addresses: Mapping[str, str]
 ) -> dict[str, str]:
-    """Return the variables that swarmtui sets for a task."""
     own = {
         "SWARMTUI_NODE": env.node.name,
         "SWARMTUI_SERVICE": task.service_name,

@@ -62,7 +62,6 @@ def run_as(account: Account, argv: Iterable[str]) -> tuple[str, ...]:
 
 
 def account_variables(account: Account) -> Mapping[str, str]:
-    """Return the environment variables that describe the user."""
     return {"HOME": account.home, "USER": account.name, "LOGNAME": account.name} if account.name else {}
 
 

@@ -69,7 +69,6 @@ def _is_marked(row: ProcessRow, cluster_id: str, node_id: str) -> bool:
 
 
 def _ancestry(pid: int, table: Table) -> set[int]:
-    """Return the PIDs of a process and its ancestors."""
     line = {pid}
     while (row := table.get(pid)) is not None and row.parent not in line:
         pid = row.parent

@@ -66,7 +66,6 @@ class Link:
 
     @property
     def is_dialling(self) -> bool:
-        """Whether a dial is in progress."""
         return self._dialling is not None
 
     @property

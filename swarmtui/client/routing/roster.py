@@ -48,7 +48,6 @@ class Roster:
             return False  # the host rewrites a missing manifest
 
     def entry(self, name_or_id: str) -> NodeEntry | None:
-        """Return the current entry of the node with this name or ID."""
         self._refresh_if_due()
         return self._entries.get(name_or_id)
 

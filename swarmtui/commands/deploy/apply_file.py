@@ -104,7 +104,6 @@ class Changes:
 
 
 def with_digest_label(spec: ServiceSpec) -> ServiceSpec:
-    """Return the file's spec with a label that holds its digest."""
     return _with_digest_of(spec, spec)
 
 
@@ -239,9 +238,7 @@ def find_orphans(services: Iterable[Service], known: Collection[str], stack: str
 
 
 def group_by_shared_ports(changes: Iterable[Change]) -> list[list[Change]]:
-    """Group the changes that share a published port, because a port can move between services only in one
-    transaction.
-    """
+    """Group the changes that share a published port: a port can move between services only in one transaction."""
     groups: list[list[Change]] = []
     for change in changes:
         joined = [group for group in groups if any(change.ports & other.ports for other in group)]

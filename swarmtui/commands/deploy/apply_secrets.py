@@ -80,9 +80,7 @@ def _read(path: Path, limit: int) -> bytearray:
 async def store_values(
     context: Context, services: Mapping[str, ServiceSpec], sources: Sequence[ValueSource]
 ) -> AsyncIterator[BoundServices]:
-    """Store the values that the services use, let the caller write the services, then update other users of the
-    values.
-    """
+    """Store the values that the services use, let the caller write the services, then update the other users."""
     if not sources:
         yield BoundServices(dict(services), [])
         return

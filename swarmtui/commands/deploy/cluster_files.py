@@ -158,9 +158,7 @@ def refusal(error: InvalidClusterFile, source: str) -> CommandFailed:
 
 
 def _with_source_modes(file: ClusterFile) -> ClusterFile:
-    """Set the mode of each secret and config from its source file, which Compose would mount. An explicit `mode`
-    wins.
-    """
+    """Give each secret and config without a `mode` that of its source file, which Compose would mount."""
     modes = {(source.kind, source.name): _mode_of(source) for source in file.sources if not source.external}
 
     def with_mode(kind: str, reference: FileReference) -> FileReference:

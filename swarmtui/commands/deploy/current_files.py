@@ -20,9 +20,7 @@ from swarmtui.project.compose.secrets import ValueSource
 
 
 async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec:
-    """Store the files that have changed, and return the spec with their new values. Raises CommandFailed on a read
-    error.
-    """
+    """Store the changed files and return the spec with their new values. Raises CommandFailed on a read error."""
     used = {(kind, reference.name) for kind, reference in references_of(spec)}
     sources = {
         (one.kind, one.name): one for one in _sources(context, spec) if one.file and (one.kind, one.name) in used

@@ -19,9 +19,7 @@ CHECK_LIMIT_S = 10.0
 
 
 async def compare_volumes(mounts: Iterable[Mount], env: TaskEnvironment) -> tuple[list[str], list[str]]:
-    """Return errors and warnings. Both are empty if the engine is unreachable; each task checks again when it
-    starts.
-    """
+    """Return errors and warnings. Both are empty if the engine is unreachable; each task checks again at its start."""
     errors, warnings = [], []
     with trio.move_on_after(CHECK_LIMIT_S), contextlib.suppress(NoEngine, NotReached):
         async with engine_at(find_engine(env.shell_variables)) as engine:

@@ -28,9 +28,7 @@ def _project(context: Context, arguments: Arguments, directory: Path) -> Cluster
 
 
 async def before_shutdown(context: Context, arguments: Arguments, directory: Path) -> None:
-    """Apply --timeout and --remove-orphans. Errors are only shown: `down` must work without a quorum or a valid
-    file.
-    """
+    """Apply --timeout and --remove-orphans. Errors are only shown: `down` must work without a quorum or valid file."""
     try:
         async with context.machine.connect(directory) as cluster:
             connected = attrs.evolve(context, found=cluster)

@@ -14,9 +14,7 @@ from swarmtui.objects.specs import ServiceSpec
 async def check_declared_networks(
     context: Context, services: Iterable[ServiceSpec], running: Manifest | None, stack: str = ""
 ) -> None:
-    """Raise CommandFailed if an external network is missing, or a network of the `running` cluster has other
-    settings.
-    """
+    """Raise CommandFailed if an external network is missing, or one of the `running` cluster has other settings."""
     networks = {
         one.network.key: one.network
         for service in services

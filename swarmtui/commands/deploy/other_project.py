@@ -58,9 +58,7 @@ def refuse_second_project(context: Context, options: UpOptions, plan: UpPlan) ->
 
 
 def is_second_project(context: Context, options: UpOptions, selection: Selection) -> bool:
-    """Whether the selected files have their own project name. They would expect their own volumes but get this
-    cluster's.
-    """
+    """Whether the selected files name another project, which would get this cluster's volumes instead of its own."""
     manifest = context.machine.manifest(selection.directory)
     if not manifest.compose_project or read_kept_files(selection.directory, manifest).is_from_run:
         return False

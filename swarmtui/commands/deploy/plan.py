@@ -52,14 +52,11 @@ class UpPlan:
 
     @property
     def file_to_apply(self) -> ClusterFile | None:
-        """The file whose services `up` applies. None for a backup without a project, whose services are in its
-        state.
-        """
+        """The file whose services `up` applies. None for a backup without a project: its state has the services."""
         return None if self.backup is not None and not self.paths else self.file
 
     @property
     def services(self) -> Mapping[str, ServiceSpec]:
-        """The services to apply."""
         return self.file_to_apply.services if self.file_to_apply is not None else {}
 
     @property

@@ -31,9 +31,7 @@ async def restart_service(context: Context, name: str, *, has_new_image: bool) -
 
 
 async def current_spec(context: Context, service: Service) -> ServiceSpec:
-    """Return the spec to start or restart with. Compose containers get the current content of their secrets and
-    configs.
-    """
+    """Return the spec to start or restart with. Compose containers get their current secrets and configs."""
     if not follows_compose(service.spec.task_template) or not any(references_of(service.spec)):
         return service.spec
     from swarmtui.commands.deploy.current_files import with_current_files  # loads the project's parsers
@@ -64,18 +62,14 @@ class Restarts:
         self._written.append(await change_service(self._context.cluster, service, change))
 
     async def wait(self) -> None:
-        """Wait for the restarted services and for the dependents that restart with them. Raises CommandFailed if one
-        fails.
-        """
+        """Wait for the restarted services and the dependents that restart too. Raises CommandFailed if one fails."""
         if self._written:
             await wait_for_written(self._context, self._written)
             services = (await fetch(self._context, "service")).services
             await wait_for_services(self._context, _restarted_dependents(self._written, services))
 
     async def _refuse_to_spread_update(self, service: Service) -> None:
-        """Raise CommandFailed if an update is paused halfway, because a restart would give every task the failed
-        spec.
-        """
+        """Raise CommandFailed if an update is paused halfway: a restart would give every task the failed spec."""
         if service.restarted or phase_of(service) not in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
             return
         tables = await fetch(self._context, "task", "node", service_id=service.id)

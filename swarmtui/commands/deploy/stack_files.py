@@ -96,9 +96,7 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
 
 
 def _mark_deployed(file: ClusterFile) -> ClusterFile:
-    """Label services from outside the project's own files, so that `up` does not treat them as deleted from the
-    project.
-    """
+    """Label services from outside the project's files, so that `up` does not treat them as deleted from the project."""
     services = {
         name: attrs.evolve(spec, labels={**spec.labels, DEPLOYED_LABEL: "true"}) for name, spec in file.services.items()
     }

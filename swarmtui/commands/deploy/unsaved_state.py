@@ -35,9 +35,7 @@ async def describe_unsaved(context: Context, directory: Path) -> str:
 
 
 def unsaved(records: Sequence[object], file: ClusterFile | None) -> list[str]:
-    """Return a phrase such as `2 keys (a, b)` for each kind of unsaved record. Leased keys expire anyway and are
-    skipped.
-    """
+    """Return a phrase like `2 keys (a, b)` for each kind of unsaved record. Leased keys are skipped, as they expire."""
     services = {*file.services, *file.others} if file else set()
     values = {(one.kind, one.name) for one in (file.sources if file else ()) if _is_readable(one)}
     found: dict[str, set[str]] = {"key": set(), Secret.TABLE: set(), Config.TABLE: set(), Service.TABLE: set()}
@@ -58,9 +56,7 @@ def _first_names(names: set[str]) -> str:
 
 
 def _is_changed_by_hand(service: Service) -> bool:
-    """Whether the spec differs from the file's. The replica count is ignored, and so are labels, since `up` adds
-    some.
-    """
+    """Whether the spec differs from the file's, ignoring the replica count and the labels, since `up` adds some."""
     file = service.file_spec
     return file is None or bool(differences(file, attrs.evolve(service.spec, labels=file.labels, mode=file.mode)))
 

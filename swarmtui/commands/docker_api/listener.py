@@ -22,9 +22,7 @@ SOCKET_MODE = 0o600
 
 @asynccontextmanager
 async def serving(context: Context, name: str) -> AsyncIterator[str]:
-    """Serve the API and yield its address. The socket is outside the project, whose path may be too long for a
-    socket.
-    """
+    """Serve the API and yield its address. The socket is outside the project, whose path may be too long for one."""
 
     async def serve(stream: trio.SocketStream) -> None:
         await Connection(stream, partial(answer, context), partial(explain, context)).serve()

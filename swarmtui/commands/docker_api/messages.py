@@ -51,9 +51,7 @@ class Request:
         return _decode(self.body, Json, "request body")
 
     def filters(self) -> list[tuple[str, str]]:
-        """Return the (key, value) filters. The CLI sends `{"name": {"web": true}}`, and SDKs send `{"name":
-        ["web"]}`.
-        """
+        """Return the (key, value) filters. The CLI sends `{"name": {"web": true}}`, SDKs `{"name": ["web"]}`."""
         found = _decode(self.query.get("filters") or "{}", dict[str, dict[str, bool] | list[str]], "filters")
         return [(key, value) for key, values in found.items() for value in values]
 

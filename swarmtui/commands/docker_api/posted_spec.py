@@ -70,9 +70,7 @@ def read_spec(
 
 
 def _with_task_networks(body: Json) -> Json:
-    """Move `Networks` into the task template. Before API 1.44 it could be top-level, and the Python SDK still does
-    that.
-    """
+    """Move a top-level `Networks`, which the Python SDK sends as APIs before 1.44 allowed, into the task template."""
     match body:
         case {"Networks": networks, "TaskTemplate": dict(task), **rest}:
             return {**rest, "TaskTemplate": task | {"Networks": task.get("Networks") or networks}}
@@ -110,18 +108,14 @@ def _with_networks(spec: ContainerSpec, networks: Sequence[Network], manifest: M
 
 
 def _port(port: PortConfig, is_container: bool) -> PortConfig:
-    """Set the publish mode. The nodes share a machine, so the host forwards TCP ports; only the engine can publish
-    UDP.
-    """
+    """Set the publish mode. The nodes share a machine, so the host forwards TCP; only the engine can publish UDP."""
     mode = PublishMode.INGRESS if port.protocol == "tcp" else PublishMode.HOST
     choices = () if port.published_port else EPHEMERAL_PORTS
     return attrs.evolve(port, publish_mode=mode if is_container else PublishMode.UNSET, published_range=choices)
 
 
 def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
-    """Raise ApiError if the spec is invalid. `kept_mounts` are skipped, because a project file may use relative
-    paths.
-    """
+    """Raise ApiError if the spec is invalid. `kept_mounts` are skipped, as a project file may use relative paths."""
     task = spec.task_template
     try:
         _check_program(task.container_spec, task.is_container)

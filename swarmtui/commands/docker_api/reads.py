@@ -33,9 +33,7 @@ N = TypeVar("N", bound=Named)
 
 
 async def read(context: Context, *tables: str, service_id: str = "") -> Tables:
-    """Read the tables, waiting out an election. Fails without a quorum, because the API cannot mark a result as
-    stale.
-    """
+    """Read the tables, waiting out an election. Fails without a quorum, as the API cannot mark a result as stale."""
     began = trio.current_time()
     while True:
         try:

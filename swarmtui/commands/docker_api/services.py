@@ -120,9 +120,7 @@ async def _choose_ports(context: Context, spec: ServiceSpec, known: Sequence[Por
 
 
 def _with_spec(service: Service, spec: ServiceSpec) -> Service:
-    """Return the service with the new spec. As with swarmtui's commands, any change but scaling resumes a paused
-    update.
-    """
+    """Return the service with the new spec. As in our commands, any change but scaling resumes a paused update."""
     if spec == service.spec:
         return resumed(service)
     if spec.task_template.force_update != service.spec.task_template.force_update:

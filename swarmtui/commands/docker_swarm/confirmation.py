@@ -60,7 +60,5 @@ def with_effect(effect: QuorumEffect, arguments: Arguments) -> Callable[[View], 
 
 
 def stopped_services(effect: Effect) -> str:
-    """Name the services that the change stops. A task count is omitted: on a busy swarm it would change at every
-    prompt.
-    """
+    """Name the services that the change stops, without a task count, which on a busy swarm changes at every prompt."""
     return f"this stops every running task of {', '.join(effect.last_replicas)}" if effect.last_replicas else ""

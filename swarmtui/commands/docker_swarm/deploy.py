@@ -1,6 +1,4 @@
-"""`stack deploy` on a Docker swarm: translate the project, check it, show the diff, confirm, hand it to Docker, and
-wait.
-"""
+"""`stack deploy` on a Docker swarm: translate and check the project, show the diff, confirm, deploy and wait."""
 
 from __future__ import annotations
 

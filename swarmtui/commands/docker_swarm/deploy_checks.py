@@ -24,9 +24,7 @@ Json = Mapping[str, Any]
 
 
 def check_networks(plan: Plan, created: Sequence[tuple[str, str]]) -> None:
-    """Report network conflicts and changes. `created` holds the (kind, name) of each object that Docker would
-    create.
-    """
+    """Report network conflicts and changes. `created` holds the (kind, name) of each object that Docker would add."""
     existing = plan.existing["networks"]
     for name in sorted(name for kind, name in created if kind == "network" and name in existing):
         plan.errors.append(f"a network named {name} exists outside this stack; to use it, declare it as external")

@@ -24,9 +24,7 @@ Json = Mapping[str, Any]
 
 @attrs.frozen
 class ServiceDiff:
-    """The diff of one service. `replacement` is None if it is new; `dropped` are fields the engine is too old to
-    store.
-    """
+    """The diff of a service. `replacement` is None if it is new; the engine is too old for the `dropped` fields."""
 
     name: str
     fields: tuple[FieldChange, ...]

@@ -115,9 +115,7 @@ class ServiceHealth:
         self._unchanged_since = 0.0
 
     def restart_timers(self) -> None:
-        """Restart the timers, because time without a leader shows neither that the service is stable nor that it is
-        stuck.
-        """
+        """Restart the timers: time without a leader shows neither that the service is stable nor that it is stuck."""
         self._count = None
 
     def observe(

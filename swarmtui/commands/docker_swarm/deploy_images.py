@@ -1,6 +1,4 @@
-"""Checks that a Docker swarm can get a stack's images, by having the manager ask each registry with the user's
-login.
-"""
+"""Checks that a Docker swarm can get a stack's images: the manager queries each registry with the user's login."""
 
 from __future__ import annotations
 

@@ -50,9 +50,7 @@ async def preview_deploy(
     words: Sequence[str],
     file: bytes,
 ) -> Preview:
-    """Run docker with the arguments `words` and `file` on stdin against the recorder. Raises CommandFailed if it
-    fails.
-    """
+    """Run `docker WORDS` against the recorder, with `file` on stdin. Raises CommandFailed if it fails."""
     recorder = _Recorder(swarm, plan, values, registries)
     async with _serving(recorder, swarm.api_version) as address:
         command = ("docker", "--host", address, *words)

@@ -179,9 +179,7 @@ def _refer_to(plan: Plan, source: ValueSource, name: str) -> None:
 
 
 async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
-    """Write the labels. Raises CommandFailed if a secret's value differs, and marks it for the next deploy to
-    replace.
-    """
+    """Write the labels. If a secret's value differs, mark it for the next deploy to replace and raise CommandFailed."""
     different = []
     for change in changes:
         spec = change.stored["Spec"]

@@ -78,9 +78,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
 
 
 def with_context(text: str, name: str) -> str:
-    """Add `--docker NAME`, and `--write` if needed, to the commands that a message suggests, so that they can be
-    pasted.
-    """
+    """Add `--docker NAME`, and `--write` if needed, to the commands in a message, so that they can be pasted."""
 
     def completed(hint: re.Match[str]) -> str:
         return f"{hint[0]}--docker {shlex.quote(name)} " + ("--write " if _CHANGE.match(text, hint.end()) else "")

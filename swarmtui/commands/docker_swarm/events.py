@@ -1,6 +1,4 @@
-"""`events` on a Docker swarm. New events are the differences between polls. Past ones are Docker's own, which omit
-tasks.
-"""
+"""`events` on a Docker swarm. New events are differences between polls. Past ones are Docker's, which omit tasks."""
 
 from __future__ import annotations
 

@@ -93,9 +93,7 @@ async def _remove_stack(context: Context, stack: str, contents: Contents, *, det
 
 
 async def _have_stopped(context: Context, stack: str) -> bool:
-    """Whether the stack's tasks are gone. Tasks on nodes that are down are ignored, because they never report a
-    stop.
-    """
+    """Whether the stack's tasks are gone. Tasks on nodes that are down are ignored: they never report a stop."""
     down = down_nodes((await fetch(context, "node")).nodes)
     return all(task.get("NodeID") in down for task in await _list(context, "task", stack))
 

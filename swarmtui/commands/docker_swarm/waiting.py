@@ -77,9 +77,7 @@ async def wait_until_converged(
 
 
 class DockerUpdateOutcome(UpdateOutcome):
-    """The result of an update on Docker. Every write clears the update status, so any rollback began after our
-    write.
-    """
+    """The result of an update on Docker. Every write clears the update status, so any rollback began after ours."""
 
     def __init__(self, *, fails_on_rollback: bool) -> None:
         super().__init__()

@@ -60,10 +60,7 @@ def short_id(id: str, no_trunc: bool = False) -> str:
 
 
 def format_ports(endpoint: EndpointSpec, default_address: str = "*") -> str:
-    """Format ports as `*:8080->80/tcp`, or as `*:8080->auto/tcp` if each task has its own port.
-
-    Three or more consecutive ports are shown as a range.
-    """
+    """Format ports as `*:8080->80/tcp` (`auto/tcp` if each task has its own), and 3 or more in a row as a range."""
 
     def run_of(item: tuple[int, PortConfig]) -> tuple[str, str, int, int]:
         position, port = item

@@ -58,9 +58,7 @@ class Ending:
 
 @attrs.frozen
 class Effect:
-    """The predicted effect of a command. `text` is empty if it is harmless, and `voters` is None if no voter is
-    lost.
-    """
+    """The predicted effect of a command. `text` is empty if it is harmless; `voters` is None if no voter is lost."""
 
     text: str = ""
     loses_quorum: bool = False
@@ -96,7 +94,6 @@ def predict_node_loss(
 
 
 def predict_service_stop(view: View, services: Collection[Service], how_long: str = "permanently") -> Effect:
-    """Predict the effect of stopping all tasks of these services."""
     ids = {service.id for service in services}
     ended = {task.id for task in view.tasks if task.service_id in ids}
     endings = tuple(
@@ -111,7 +108,6 @@ def _describe_ended_tasks(count: int) -> str:
 
 
 def predict_demotion(view: View, names: Collection[str]) -> Effect:
-    """Predict the effect of demoting these managers."""
     voters = {node.name for node in view.status.nodes if node.role == "manager"}
     lost = sorted(voters & set(names))
     if not lost:
@@ -165,9 +161,7 @@ def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
 
 
 def predict_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
-    """Predict the effect of cutting these links. A one-way cut counts fully, as it drops the request or the
-    response.
-    """
+    """Predict the effect of cutting these links. A one-way cut counts fully: it drops the request or the response."""
     up = _voters_up(view)
     cut = frozenset(map(frozenset, pairs))
     before = _count_reachable(view)

@@ -68,9 +68,7 @@ class Machine(Protocol):
         ...
 
     async def wake_host(self, directory: Path) -> bool:
-        """Return whether a host process can receive a shutdown request. Wait for a starting one; resume a stopped
-        one.
-        """
+        """Return whether a host can receive a shutdown request. Wait for a starting one; resume a stopped one."""
         ...
 
     def force_shutdown(self, directory: Path) -> None:
@@ -92,9 +90,7 @@ class Machine(Protocol):
         ...
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[Cluster]: ...
-    async def accepts(self, port: int) -> bool:
-        """Whether this port accepts connections."""
-        ...
+    async def accepts(self, port: int) -> bool: ...
 
     def holder_of(self, port: int) -> str:
         """Describe the process that listens on this port, or return "" if it is unknown."""
@@ -126,9 +122,7 @@ class Machine(Protocol):
         """Return the resource usage of the tasks with these main processes, omitting those that have exited."""
         ...
 
-    def memory_bytes(self) -> int:
-        """Return the machine's total memory."""
-        ...
+    def memory_bytes(self) -> int: ...
 
     async def attach(self, socket: str, *, is_terminal: bool, keys: bytes | None) -> int:
         """Attach this terminal to a task until it exits or the user types `keys`. Return the exit code."""

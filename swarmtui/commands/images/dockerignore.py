@@ -14,9 +14,7 @@ _WILD = {"*": "[^/]*", "?": "[^/]", "**": "(.*/)?", "**/": "(.*/)?"}
 
 
 class DockerIgnore:
-    """The patterns of one `.dockerignore`, for paths relative to the context. Raises ValueError for an invalid
-    pattern.
-    """
+    """The patterns of a `.dockerignore`, for paths relative to the context. Raises ValueError for an invalid one."""
 
     def __init__(self, lines: Iterable[str]) -> None:
         self._patterns: list[tuple[bool, re.Pattern[str]]] = []
@@ -34,9 +32,7 @@ class DockerIgnore:
         return next((ignores for ignores, pattern in reversed(self._patterns) if pattern.fullmatch(path)), False)
 
     def enters(self, directory: str) -> bool:
-        """Whether the classic builder enters the directory. It enters an ignored one only if a `!` pattern names it
-        literally.
-        """
+        """Whether the classic builder enters the directory. An ignored one needs a literal `!` pattern."""
         return not self.ignores(directory) or any(f"{one}/".startswith(f"{directory}/") for one in self._exceptions)
 
 

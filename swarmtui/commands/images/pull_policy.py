@@ -38,9 +38,7 @@ def _policies(file: ClusterFile) -> set[tuple[str, str]]:
 
 
 async def _is_older(context: Context, image: str, limit_s: int) -> bool:
-    """Whether the engine last tagged the image at least `limit_s` ago, as Compose checks. An unknown age counts as
-    old.
-    """
+    """Whether the image was last tagged at least `limit_s` ago, as Compose checks. An unknown age counts as old."""
     words = ("image", "inspect", "--format", "{{json .Metadata.LastTagTime}}", "--", image)
     try:
         tagged = datetime.fromisoformat((await docker_output(context.place.environment, *words)).strip('"\n'))

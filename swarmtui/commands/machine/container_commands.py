@@ -49,9 +49,7 @@ async def attach_container(found: TaskSurroundings, *, is_terminal: bool, keys: 
 
 
 async def container_usage(cluster: Cluster, tasks: Sequence[Task], nodes: Mapping[str, str]) -> dict[str, Usage]:
-    """Return the resource usage by task ID, omitting tasks that have ended or are unreachable. `nodes` maps IDs to
-    names.
-    """
+    """Return the resource usage by task ID, omitting ended and unreachable tasks. `nodes` maps IDs to names."""
     used: dict[str, Usage] = {}
     limiter = trio.CapacityLimiter(CONCURRENT_REQUESTS_MAX)
 

@@ -38,9 +38,7 @@ async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo
 
 
 def signal_shutdown(info: HostInfo) -> None:
-    """Shut the host down with SIGTERM. This works when a request cannot, as with no free descriptors or a lost
-    certificate.
-    """
+    """Stop the host with SIGTERM, which, unlike a request, works without free descriptors or a certificate."""
     _signal(info, signal.SIGTERM)
 
 

@@ -44,9 +44,7 @@ async def run_in_foreground(engine: Engine, id: str, *, is_terminal: bool, grace
 
 
 async def _forward_signals(signals: AsyncIterator[int], engine: Engine, id: str, grace_s: float) -> None:
-    """Forward signals, then kill the container if it keeps running: PID 1 ignores signals that it has no handler
-    for.
-    """
+    """Forward signals, then kill the container if it keeps running: PID 1 ignores signals without a handler."""
     interrupts = 0
     with trio.CancelScope() as kill_timer:
         async for number in signals:

@@ -14,9 +14,7 @@ AIRPLAY = "AirPlay Receiver; turn it off in System Settings or use another port 
 
 
 def holder_of(port: int) -> str:
-    """Describe the port's listener, as in `python3, process 123, in /home/ann/shop`, or return "" if it is not
-    visible.
-    """
+    """Describe the port's listener, as in `python3, process 123, in /home/ann/shop`, or return "" if it is hidden."""
     try:
         process = listener_of(port)
         if process is None:

@@ -47,10 +47,7 @@ class Headline:
 
 
 def headline(quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Replicas]) -> Headline:
-    """Pick the most urgent of: no writes, a service in trouble, missing managers, missing tasks.
-
-    `troubles` must be sorted worst first.
-    """
+    """Pick the first of: no writes, trouble (sort `troubles` worst first), missing managers, missing tasks."""
     if troubles and quorum.health.takes_writes:
         kind = troubles[0].kind
         names = {trouble.service for trouble in troubles if trouble.kind is kind}

@@ -60,7 +60,6 @@ def resolve_node(word: str, view: View) -> NodeTarget:
 
 
 def find_service(word: str, services: Sequence[Service]) -> Service:
-    """Find a service by name, ID or ID prefix."""
     exact = [service for service in services if word in (service.name, service.id)]
     matches = exact or [service for service in services if word and service.id.startswith(word)]
     if not matches:
@@ -73,7 +72,6 @@ def find_service(word: str, services: Sequence[Service]) -> Service:
 
 
 def find_node(word: str, nodes: Sequence[Node]) -> Node:
-    """Find a node by name, ID or ID prefix."""
     exact = [node for node in nodes if word in (node.id, node.name)]
     if not exact:
         with as_command_errors():

@@ -201,9 +201,7 @@ class _Selector:
         return bases.pop() if bases else self._surroundings.working_directory()
 
     def _named_cluster(self) -> Path:
-        """Return the cluster named by -f or -p. If several have that name, prefer the one in or above this
-        directory.
-        """
+        """Return the cluster named by -f or -p. Among several, prefer the one in or above this directory."""
         name = self._options.name
         if self._options.paths:
             directory = self._named_base() / DIRECTORY_NAME
@@ -260,9 +258,7 @@ class _Selector:
         return self._require_cluster(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))
 
     def _require_cluster(self, project: FoundFiles, missing: NoCluster) -> Path:
-        """Return the project's cluster or raise `missing`. The upward search misses it if COMPOSE_FILE leads
-        elsewhere.
-        """
+        """Return the project's cluster, which COMPOSE_FILE may hide from the upward search, or raise `missing`."""
         directory = project.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
         if not discovery.holds_cluster(directory):

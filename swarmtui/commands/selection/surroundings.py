@@ -85,9 +85,7 @@ class Surroundings:
         return None
 
     def search_leniently(self, directories: Sequence[Path]) -> FoundFiles | None:
-        """Search for project files, ignoring a stale COMPOSE_FILE or missing env file so that the cluster stays
-        usable.
-        """
+        """Search for project files. A stale COMPOSE_FILE or missing env file is ignored to keep the cluster usable."""
         try:
             return files.search(directories, self._env_files)
         except CommandFailed:

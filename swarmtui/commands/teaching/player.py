@@ -47,9 +47,7 @@ class Player:
                 self.request_log.nursery = None
 
     async def poll(self, cluster: Cluster) -> Figures:
-        """Refresh `figures`. This needs no quorum, because it reads from the manager that has applied the most
-        entries.
-        """
+        """Refresh `figures`. This needs no quorum: it reads from the manager that has applied the most entries."""
         reports = await cluster.reports(timeout_s=REPORT_TIMEOUT_S)
         best = max(reports, key=lambda report: report.applied, default=None)
         found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None

@@ -1,6 +1,4 @@
-"""The process that owns the cluster of one `swarmtui.start`. `client.temporary` starts it and describes the
-protocol.
-"""
+"""The process that owns the cluster of one `swarmtui.start`. `client.temporary` starts it and defines the protocol."""
 
 from __future__ import annotations
 

@@ -55,9 +55,7 @@ class _PortChange:
 
 
 class Reservations:
-    """Reserves ports among temporary clusters by locking one byte per port in a shared file, until this process
-    exits.
-    """
+    """Reserves ports among temporary clusters until this process exits, by locking a byte per port in a shared file."""
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file

@@ -126,9 +126,7 @@ def _describe_origin(plan: UpPlan) -> str:
 
 
 def _save_shell_path(context: Context, plan: UpPlan) -> Mapping[str, str]:
-    """Save this shell's PATH for new tasks. Return the new program of each service whose command resolves
-    differently.
-    """
+    """Save this shell's PATH for new tasks. Return the new program of each service that now resolves differently."""
     here = context.place.environment
     before = with_saved_shell(plan.directory, {}).get("PATH")
     try:

@@ -1,5 +1,4 @@
-"""`up --foreground`: show all output, and stop the cluster on Ctrl-C, on hangup, or when the service of
-`--exit-code-from` exits."""
+"""`up --foreground`: show all output, and stop the cluster on Ctrl-C, hangup or the exit of `--exit-code-from`."""
 
 from __future__ import annotations
 
@@ -143,9 +142,7 @@ async def _run_until(stopping: trio.Event, step: Step, context: Context) -> obje
 
 
 async def _run_showing_errors(act: Step, context: Context) -> bool:
-    """Run `act` and return whether it succeeded. Expected errors are shown, not raised, so that the cluster keeps
-    running.
-    """
+    """Run `act` and return whether it succeeded. Expected errors are only shown, so that the cluster keeps running."""
     try:
         return not await act(context)
     except Exception as group:

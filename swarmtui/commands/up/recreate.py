@@ -17,9 +17,7 @@ from swarmtui.objects.updates import restarted, with_newer_image
 
 
 async def mark_for_recreation(context: Context, names: Collection[str], *, force: bool) -> list[Service]:
-    """Return the services to recreate. Call this before applying the file, so that no new task reuses an old
-    container.
-    """
+    """Return the services to recreate. Call this before applying the file, or a new task may reuse an old container."""
     services = [one for one in (await fetch(context, "service")).services if one.name in names]
     for service in services:
         if force and service.spec.task_template.is_container:
@@ -44,9 +42,7 @@ async def recreate(context: Context, marked: Sequence[Service]) -> None:
 
 
 async def _newer_images(context: Context, services: Sequence[Service]) -> dict[str, str]:
-    """Return the newer image by service ID. Images built from the file are skipped, because applying it updates
-    them.
-    """
+    """Return the newer image by service ID. Images built from the file are skipped, as applying it updates them."""
     return await newer_images(context, (one for one in services if one.image_id != built_image(one.spec)))
 
 

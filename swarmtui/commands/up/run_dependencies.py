@@ -96,9 +96,7 @@ async def _run_until_signal(step: Callable[[], Awaitable[None]]) -> None:
 
 
 def _lock(path: Path, kind: int, held: ExitStack) -> bool:
-    """Try to lock `path` without blocking. Return False if the file is missing or another process holds a conflicting
-    lock.
-    """
+    """Try to lock `path` without blocking. Return False if it is missing or another process's lock conflicts."""
     with suppress(OSError):
         fcntl.flock(held.enter_context(path.open("r+b")), kind | fcntl.LOCK_NB)
         return True
@@ -106,9 +104,7 @@ def _lock(path: Path, kind: int, held: ExitStack) -> bool:
 
 
 class _Dependencies:
-    """The dependencies of one service. One that the user stopped stays stopped, since they may be running it by
-    hand.
-    """
+    """The dependencies of a service. One that the user stopped stays stopped, as they may be running it by hand."""
 
     def __init__(self, context: Context, options: UpOptions, plan: UpPlan, name: str) -> None:
         self._context, self._options, self._plan, self._name = context, options, plan, name

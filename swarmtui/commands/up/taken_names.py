@@ -44,9 +44,7 @@ async def report_taken_names(context: Context, deployment: Deployment) -> None:
 
 
 async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, running: bool) -> list[str]:
-    """Report a volume with an unusual name. This repeats at each start, or a backup script would save the wrong
-    volume.
-    """
+    """Report a volume with an unusual name at every start, or a backup script would save the wrong volume."""
     volume, usual = await find_volume(engine, mount, env.manifest), compose_name(mount.source, env.manifest)
     if running and volume.owner is not None:
         return []

@@ -45,7 +45,6 @@ def _timeout_s(arguments: Arguments) -> float:
 
 
 def note_printer(context: Context) -> Callable[[str], None]:
-    """Return a callback that prints progress messages as notes."""
     return lambda text: context.out.show(Note(text))
 
 

@@ -221,9 +221,7 @@ class HealthWait:
         return HealthOutcome(lost_nodes, lasting)
 
     def _is_awaited(self, service: Service) -> bool:
-        """Whether to wait for the service. Scheduled jobs are excluded, so that an earlier failed run does not fail
-        `up`.
-        """
+        """Whether to wait for the service. Scheduled jobs are excluded, or an earlier failed run would fail `up`."""
         return self._is_counted(service.name) and not service.schedule
 
     def _is_counted(self, name: str) -> bool:
@@ -246,9 +244,7 @@ class HealthWait:
         return worst_first([*filter(None, found), *self._lasting_port_troubles(port_troubles(report, tables.services))])
 
     def _is_fatal(self, trouble: Trouble) -> bool:
-        """Whether the trouble ends the wait at once. Failures from before the wait do not, since `up` may have fixed
-        them.
-        """
+        """Whether the trouble ends the wait at once. Earlier failures do not, since `up` may have fixed them."""
         if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
             return (
                 not self._exits[trouble.service].keys() <= (self._earlier_exits or {}).get(trouble.service, {}).keys()
@@ -335,9 +331,7 @@ class HealthWait:
         )
 
     def _show_other_notes(self, others: Sequence[_ServiceState], report: HostReport) -> None:
-        """Show notes that do not fail `up`: troubles of other services, scheduled runs, and ports with waiting
-        connections.
-        """
+        """Show notes that do not fail `up`: other services' troubles, scheduled runs and waiting connections."""
         now = self._context.wall()
         troubles = [diagnose_service(one.service, one.tasks, one.convergence, now) for one in others]
         coming = [next_run_text(one.service) for one in others if job_status_of(one.service).next_at]

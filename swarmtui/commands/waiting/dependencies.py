@@ -20,9 +20,7 @@ _FATAL = (Kind.PAUSED, Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED)
 
 
 async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, quiet: bool) -> None:
-    """Wait for the given services that others among them need to complete. Raises CommandFailed if one fails or
-    stalls.
-    """
+    """Wait for the given services that others among them need completed. Raises CommandFailed on failure or stall."""
     poller = Poller()
     async for _ in poller:
         tables = await fetch(context, "service", "task", "node")
@@ -42,9 +40,7 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
 
 
 def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, known: RecordLookup) -> None:
-    """Record a poll of a service, counting the progress of its unmet dependencies. Raises CommandFailed if one
-    fails.
-    """
+    """Record a poll of a service, with the progress of its unmet dependencies. Raises CommandFailed if one fails."""
     needed = _unmet_dependencies(service, known)
     _raise_if_failed(needed, tables, known)
     one_shots = unfinished_one_shots([service, *needed], known) if needed and not tables.stale else set()

@@ -141,9 +141,7 @@ class _ServiceWait:
         return self._until_updated and self._outcome.is_open
 
     def fail_if_tasks_failed(self, service: Service, own: Sequence[Task], standing: Convergence, wall: float) -> None:
-        """Raise CommandFailed if the tasks cannot recover. Failures from before the wait do not count, as they may be
-        fixed.
-        """
+        """Raise CommandFailed if the tasks cannot recover. Failures before the wait may be fixed, so do not count."""
         ends = list_exits(service, own)
         ended = {end.task_id for end in ends}
         self._ended_before = ended if self._ended_before is None else self._ended_before

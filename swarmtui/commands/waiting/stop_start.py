@@ -142,9 +142,7 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
 
 
 async def release_held(context: Context) -> None:
-    """Release the services that were held until the file was applied, including any that an interrupted `up` left
-    held.
-    """
+    """Release the services held until the file was applied, including any that an interrupted `up` left held."""
     for service in (await fetch(context, "service")).services:
         if service.held:
             await _change(context, service, lambda now: attrs.evolve(now, held=False))
@@ -172,7 +170,6 @@ async def start_lost_services(context: Context, names: Collection[str]) -> set[s
 
 
 def report_stopped(context: Context, services: Iterable[Service]) -> None:
-    """Show a note for each service that is stopped."""
     for service in services:
         if service.stopped:
             context.out.show(Note(f"{service.name} is stopped; start it with: swarmtui start {service.name}"))

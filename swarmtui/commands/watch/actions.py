@@ -157,9 +157,7 @@ async def _restart(
 
 
 async def _sync(context: Context, name: str, files: Sequence[Path], rule: WatchRule, base: Path) -> None:
-    """Copy the files into the service's containers. Directories are not copied, so their owners and links are
-    preserved.
-    """
+    """Copy the files into the service's containers. Directories are skipped, to preserve their owners and links."""
     if rule.target and files:
         with _showing_errors(context, name):
             count = await sync(context, name, container_paths(files, rule, base), rule)

@@ -24,9 +24,7 @@ from swarmtui.wire.task_calls import EnterTask
 
 
 def container_paths(files: Iterable[Path], rule: WatchRule, base: Path) -> SyncedFiles:
-    """Map container paths to local paths. As with COPY, a single file keeps its name if the target ends with a
-    slash.
-    """
+    """Map container paths to local paths. As with COPY, a single file keeps its name if the target ends in a slash."""
     root = base / rule.path
 
     def relative_path(path: Path) -> Path:

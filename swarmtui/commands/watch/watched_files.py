@@ -47,9 +47,7 @@ class WatchedFiles:
         return directory.is_relative_to(self._root) and not self._skips(directory)
 
     def matching_files(self, paths: Iterable[Path]) -> Iterator[Path]:
-        """Yield the matching files among `paths`. Directories are expanded, because a move reports only the
-        directory.
-        """
+        """Yield the matching files among `paths`, expanding directories: a move reports only the directory."""
         left = sorted((path for path in paths if path.is_relative_to(self._root)), reverse=True)
         seen: set[Path] = set()
         while left:

@@ -63,8 +63,7 @@ def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
             case LogLines():
                 yield moment, LogSeen(node, item)
             case HostReport():
-                # Yield it twice: the first is backdated to its fault, so a killed node's last marks follow it and
-                # revive the node.
+                # Yield it twice: the first is backdated to its fault, so a killed node's last marks would revive it.
                 yield from [(moment, HostSeen(item))] * 2
             case Manifest():
                 yield moment, NodesSeen(item.nodes)

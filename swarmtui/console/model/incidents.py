@@ -52,7 +52,6 @@ class Incidents:
         self._banners: dict[float, Banner] = {}  # the last banner of each recent incident, by start time
 
     def record_response(self, node: str, moment: float) -> None:
-        """Record that a node responded at `moment`."""
         if self.current is not None:
             self.current.record_response(node, moment)
 

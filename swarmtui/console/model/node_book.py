@@ -66,7 +66,6 @@ class NodeKnowledge:
         return self.role is NodeRole.MANAGER
 
     def apply_connect(self, report: NodeReport, now: float) -> None:
-        """Record a new connection to the node, and its status report."""
         self.link, self.link_reason, self.link_since = LinkState.LINKED, "", now
         self.apply_report(report, now)
 

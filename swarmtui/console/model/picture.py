@@ -92,10 +92,7 @@ class Connection(enum.Enum):
 
 @attrs.frozen
 class Banner:
-    """The summary of a fault and its consequences. `settled` means that its figures are final.
-
-    `ink` is `good`, `warn` or `bad`.
-    """
+    """A fault and its consequences. `settled` means that its figures are final. `ink` is `good`, `warn` or `bad`."""
 
     parts: tuple[str, ...]
     settled: bool

@@ -103,7 +103,6 @@ class ListPane(FramedPane, can_focus=True):
         raise NotImplementedError
 
     def row(self, position: int, width: int) -> Line:
-        """Draw one row."""
         raise NotImplementedError
 
     def empty(self) -> str:

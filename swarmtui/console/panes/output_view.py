@@ -162,7 +162,6 @@ def wrapped(text: str, width: int) -> tuple[str, ...]:
 
 
 def coloured(row: OutputRow, start: int, end: int) -> list[Span]:
-    """Return the coloured spans of `row.text[start:end]`."""
     spans = []
     for first, last, ink in _colour_runs(row.coloured):
         first, last = max(first, start), min(last, end)

@@ -87,7 +87,6 @@ class ServiceList(ListPane):
         return one.name, f"{one.running}/{one.wanted}", one.mode, one.version, one.address or one.ports, one.text
 
     def chosen(self) -> ServiceRow | None:
-        """Return the service under the cursor."""
         return self.services[self.chosen_row] if self.chosen_row is not None else None
 
     def empty(self) -> str:

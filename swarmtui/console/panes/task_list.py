@@ -89,7 +89,6 @@ class TaskList(ListPane):
         return self._columns_of(self.tasks[position])
 
     def chosen(self) -> TaskRow | None:
-        """Return the task under the cursor."""
         return self.tasks[self.chosen_row] if self.chosen_row is not None else None
 
     def detail(self) -> list[Span]:

@@ -26,7 +26,6 @@ def screen_svg(app: App[Any]) -> str:
 
 
 def screen_text(app: App[Any]) -> str:
-    """Return the screen as plain text."""
     text = "".join(segment.text for segment in app.console.render(whole_screen(app)) if not segment.control)
     return "".join(f"{line.rstrip()}\n" for line in text.split("\n"))
 

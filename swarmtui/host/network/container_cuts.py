@@ -55,9 +55,7 @@ def blocked_addresses(
 
 
 class ContainerCuts:
-    """Applies cuts to containers. `containers` lists all that run on the cluster's engines, and `report` emits an
-    event.
-    """
+    """Applies cuts to containers. `containers` lists all running on the cluster's engines; `report` emits an event."""
 
     def __init__(
         self,

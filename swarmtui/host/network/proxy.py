@@ -31,9 +31,7 @@ class Connection:
 
 
 class Proxy:
-    """Tracks the forwarded connections. Users `accept` one, find the `reachable` tasks, dial one and `forward` to
-    it.
-    """
+    """Tracks the forwarded connections. Users `accept` one, dial one of the `reachable` tasks and `forward` to it."""
 
     def __init__(self, callers: Callers, place_of: Callable[[Task], Place]) -> None:
         self._callers, self._place_of = callers, place_of

@@ -36,9 +36,7 @@ class _Chunk:
 
 @attrs.define
 class _Direction:
-    """One direction of a relay. A chunk stays in `queue` until it is sent, so an empty queue means no pending
-    delivery.
-    """
+    """One direction of a relay. A chunk stays in `queue` until it is sent, so if that is empty nothing is pending."""
 
     source: trio.SocketStream
     target: trio.SocketStream
@@ -47,9 +45,7 @@ class _Direction:
 
 
 class Relay:
-    """The relay of one connection. It is created on accept, because a cut also blocks a connection without a
-    backend.
-    """
+    """The relay of one connection. It is created on accept, as a cut also blocks a connection without a backend."""
 
     def __init__(self, client: trio.SocketStream) -> None:
         self.client = client

@@ -48,9 +48,7 @@ class _Applied:
 
 
 class TaskNetwork:
-    """The network faults between one cluster's tasks. They apply while `run` runs; call `changed` when `view`
-    changes.
-    """
+    """The network faults between a cluster's tasks. They apply during `run`; call `changed` when `view` changes."""
 
     def __init__(
         self,

@@ -23,9 +23,7 @@ class Condition(enum.StrEnum):
 
 @attrs.frozen(kw_only=True)
 class Survey:
-    """One manager's data. `voters` and `outgoing` are member IDs from its own log. Numbers are 0 if it is
-    unreadable.
-    """
+    """One manager's data. `voters` and `outgoing` are member IDs from its log. Numbers are 0 if it is unreadable."""
 
     name: str
     id: str

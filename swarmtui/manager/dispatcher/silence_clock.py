@@ -28,7 +28,6 @@ class SilenceClock:
         self._check_at: float | None = None  # the next check; may be too early, but never too late
 
     def start(self, node_id: str, now: float, timeout_s: float) -> None:
-        """Start or restart a node's timeout."""
         self._nodes[node_id] = _Timeout(now, timeout_s)
         due = now + timeout_s
         self._check_at = due if self._check_at is None else min(self._check_at, due)

@@ -118,7 +118,6 @@ def delay_s(cause: Cause, task: Task, node: Node | None, service: Service, clust
 
 
 def _delay_after_failure_s(failures: int, service: Service, cluster: Cluster) -> float:
-    """Return the restart delay after this many consecutive failures."""
     own_s = _service_delay_s(service)
     if own_s is not None:
         return max(FAILURE_DELAY_MIN_S, own_s)
@@ -127,7 +126,6 @@ def _delay_after_failure_s(failures: int, service: Service, cluster: Cluster) ->
 
 
 def _total_delay_s(attempts: int, service: Service, cluster: Cluster) -> float:
-    """Return the sum of the delays of this many attempts."""
     growing = min(attempts, DOUBLINGS_MAX)
     delays = sum(_delay_after_failure_s(number, service, cluster) for number in range(1, growing + 1))
     return delays + (attempts - growing) * _delay_after_failure_s(DOUBLINGS_MAX + 1, service, cluster)

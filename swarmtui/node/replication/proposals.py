@@ -341,7 +341,6 @@ def _to_outcomes(results: Sequence[Result]) -> list[Outcome]:
 
 
 def _to_outcome(result: Result) -> Outcome:
-    """Convert a result of the store to an outcome."""
     if result.verdict is Verdict.DONE:
         return Outcome(Fate.DONE, result)
     return Outcome(Fate.REFUSED, result, rule=str(result.verdict), reason=result.text)

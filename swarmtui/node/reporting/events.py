@@ -84,7 +84,6 @@ class Events:
         return min((event.seq for event in newer if event.kind in kinds), default=0)
 
     def listen(self, callback: Callable[[], None]) -> None:
-        """Register a callback that is called for every new event."""
         self._listeners.add(callback)
 
     def unlisten(self, callback: Callable[[], None]) -> None:

@@ -92,7 +92,6 @@ class ConsensusRefusals:
 
 
 def event_data(effect: Narrate | RoleChanged) -> Mapping[str, Any]:
-    """Return the event data for an effect of the Raft core."""
     if isinstance(effect, Narrate):
         return {"what": effect.what, **effect.operands, **reason_data(effect.why)}
     return {"role": str(effect.role), "leader": effect.leader, "cause": effect.cause, **reason_data(effect.why)}

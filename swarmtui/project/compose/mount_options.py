@@ -1,6 +1,4 @@
-"""Parses the options of a mount: `:ro,z` in the short syntax, and `bind`, `volume`, `tmpfs` and `image` in the long
-one.
-"""
+"""Parses a mount's options: `:ro,z` in the short syntax, and `bind`, `volume`, `tmpfs` and `image` in the long one."""
 
 from __future__ import annotations
 
