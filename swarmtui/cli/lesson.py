@@ -32,7 +32,6 @@ if TYPE_CHECKING:
 
 
 def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> int:
-    """Run a `lesson` or `tour` command and return the exit code."""
     lesson = (
         load_tour(check_command) if request.is_tour else find_lesson(request.word, context.place.start, check_command)
     )

@@ -19,7 +19,6 @@ from swarmtui.interpreter.streams import open_missing_streams, replace_unencodab
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run one command line and return its exit code."""
     open_missing_streams()
     try:
         parsed = parse(sys.argv[1:] if argv is None else argv)

@@ -20,7 +20,6 @@ DOCKER_OPTIONS = ("--docker", "--write")
 
 
 def main() -> int:
-    """Run the `swarmtui` command and return its exit code."""
     if IS_WINDOWS:
         print(f"swarmtui: {USE_WSL}", file=sys.stderr)
         return 1
@@ -43,5 +42,4 @@ def main() -> int:
 
 
 def is_completion_request(argv: list[str]) -> bool:
-    """Whether these arguments are a shell's completion request."""
     return argv[:1] == [COMPLETE] and len(argv) > 2

@@ -194,10 +194,7 @@ class Engine:
         await self._request("POST", f"/containers/{id}/unpause")
 
     async def remove(self, id: str, *, with_volumes: bool = False) -> None:
-        """Force the removal of a container, and `with_volumes` of its anonymous volumes.
-
-        A missing container is no error, and a removal that is already in progress is awaited.
-        """
+        """Force the removal of a container. A missing one is no error, and a removal in progress is awaited."""
         try:
             await self._request("DELETE", f"/containers/{id}", {"force": "1", "v": str(int(with_volumes))})
         except EngineRefused as error:

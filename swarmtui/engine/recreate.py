@@ -28,10 +28,7 @@ def recreate_token(directory: Path, service: str) -> str:
 
 
 def request_new_volumes(directory: Path, service: str) -> None:
-    """Make the service's next containers use new anonymous volumes. Raises OSError.
-
-    The write is durable, or a power failure would bring the old volumes back.
-    """
+    """Durably record that the service's next containers get new anonymous volumes. Raises OSError."""
     (directory / VOLUMES_DIRECTORY_NAME).mkdir(exist_ok=True)
     replace_file(directory / VOLUMES_DIRECTORY_NAME / service, new_id().encode())
 

@@ -18,10 +18,7 @@ from swarmtui.engine.labels import CLUSTER, TASK
 async def remove_containers(
     address: str, labels: Mapping[str, str], *, with_networks: bool = False, keep_stopped: bool = False
 ) -> int:
-    """Kill and remove the matching containers concurrently, and return their number.
-
-    If one removal fails, the others still finish before EngineAway or EngineRefused is raised.
-    """
+    """Remove the matching containers and return their number. An error is raised only after all were tried."""
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
     engine, errors = Engine(address), list[Exception]()

@@ -36,10 +36,7 @@ POLL_INTERVAL_S = 1.0
 
 
 def listening_ports() -> dict[int, str]:
-    """Return all listening ports, each with its loopback address, or "" if it listens only on other addresses.
-
-    This reads the kernel's socket table, because a probe connection would show in the program's log.
-    """
+    """Map each listening port to its loopback address, or to "". Unlike a probe, this leaves no trace in any log."""
     found: dict[int, str] = {}
     for one in linux_listeners():
         found[one.port] = found.get(one.port) or (one.address if one.address in loopback.ADDRESSES else "")

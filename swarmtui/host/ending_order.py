@@ -63,7 +63,6 @@ async def stop_dependents(
 
 
 def _running_tasks(view: View, usable: Callable[[str], bool]) -> dict[str, list[Task]]:
-    """Return the running tasks on usable nodes, by service name."""
     found = defaultdict(list)
     for task in view.tasks.values():
         if _is_running(task) and usable(task.node_id):

@@ -237,7 +237,6 @@ class FaultTable:
     # ------------------------------------------------------------------------------------------------------ endings
 
     def undo(self) -> FaultTable:
-        """Remove the latest fault, if there is one."""
         return attrs.evolve(self, faults=self.faults[:-1])
 
     def heal(self, nodes: Iterable[str] = ()) -> FaultTable:
@@ -256,7 +255,6 @@ class FaultTable:
         return attrs.evolve(self, faults=tuple(fault for fault in left if fault is not None))
 
     def expire(self, now: float) -> FaultTable:
-        """Remove the faults whose time limit has passed."""
         return attrs.evolve(self, faults=tuple(f for f in self.faults if f.until is None or f.until > now))
 
     def at_full_speed(self) -> FaultTable:
@@ -296,7 +294,6 @@ class FaultTable:
 
     @property
     def deadline(self) -> float | None:
-        """The time at which the next fault expires."""
         return min((fault.until for fault in self.faults if fault.until is not None), default=None)
 
     def ended(self, after: FaultTable) -> list[Fault]:

@@ -27,8 +27,6 @@ TABLES = (Cluster.TABLE, Node.TABLE, Service.TABLE, Task.TABLE)
 
 
 class WatchCalls(Protocol):
-    """The call with which the feed watches a manager's records."""
-
     async def watch(
         self, node: NodeEntry, tables: tuple[str, ...], on_change: Callable[[RecordsChanged], None]
     ) -> None:

@@ -92,7 +92,6 @@ class HostJournal:
 
 
 async def stream_journal(directory: Path, *, events_only: bool) -> AsyncIterator[JournalPiece]:
-    """Yield the responses to a ReadJournal call."""
     for lines in read_journal(directory):
         yield JournalPiece(b"".join(line for line in lines if not events_only or is_line_of(line, Event)))
         await trio.lowlevel.checkpoint()

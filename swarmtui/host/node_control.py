@@ -47,8 +47,6 @@ CLOCK_JUMP_S = 0.5  # a wall clock jump larger than this means that the clock wa
 
 
 class LinkCalls(Protocol):
-    """The call that sends link faults to a node."""
-
     async def set_link_faults(self, node: NodeEntry, call: SetLinkFaults) -> None:
         """Send the link faults and wait until the node enforces them. Raises NotReached."""
 
@@ -256,7 +254,6 @@ class NodeControl:
         return _format_result("healed", done, refusals)
 
     async def undo(self) -> str:
-        """End the latest fault."""
         return _format_result("undone", *await self._end_faults(self._table.undo()))
 
     def clear_faults(self) -> None:

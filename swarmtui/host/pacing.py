@@ -49,7 +49,6 @@ class Pacing:
         return True
 
     async def wait_reached(self) -> None:
-        """Wait until the nodes run at the requested pace."""
         if self.stretch != Stretch() or self._pace != 1:
             await self._reached.wait()
 

@@ -93,7 +93,6 @@ class PublishedPorts:
     # ------------------------------------------------------------------------------------------------------- reading
 
     def report(self) -> tuple[PublishedPort, ...]:
-        """Return the status of every published port, sorted by number."""
         listened = {port: self._report(one) for port, one in self._published.items()}
         return tuple(port for _, port in sorted({**self._refused, **listened}.items()))
 

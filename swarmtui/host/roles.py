@@ -28,8 +28,6 @@ RETRY_DISK_S = 5.0  # after a failed write
 
 
 class RoleCalls(Protocol):
-    """The call that notifies a node of its new role."""
-
     async def read_role(self, node: NodeEntry) -> None:
         """Have the node reload its certificate and role, and wait until it has. Raises NotReached."""
 

@@ -34,7 +34,6 @@ class ServedDirectory:
         os.close(self._descriptor)
 
     def is_in_place(self) -> bool:
-        """Whether the directory is still at its original path."""
         try:
             return self._is_at(self._path)
         except OSError:

@@ -59,8 +59,6 @@ class NotReached(Exception):
 
 
 class NodeCalls(Protocol):
-    """The call with which a supervisor stops its node."""
-
     async def stop_node(self, node: NodeEntry, call: StopNode, timeout_s: float) -> None:
         """Ask the node to stop, and wait until it has accepted. Raises NotReached."""
 
@@ -119,7 +117,6 @@ class NodeSupervisor:
 
     @property
     def process_name(self) -> ProcessName | None:
-        """The identity of the node's process, if it has one."""
         return self._run.name if self._run is not None else None
 
     def report(self) -> NodePower:

@@ -14,7 +14,8 @@ descriptors.raise_limit()
 descriptors.raise_limit()
 print(resource.getrlimit(resource.RLIMIT_NOFILE)[0], descriptors.original_limit(), descriptors.for_connections())
 odd = {"spring.datasource.url": "jdbc", "with-dash": "1"}
-child = subprocess.Popen(descriptors.with_original_limit(ask), stdout=subprocess.PIPE, text=True, env={**os.environ, **odd})
+child = subprocess.Popen(descriptors.with_original_limit(ask), stdout=subprocess.PIPE, text=True,
+    env={**os.environ, **odd})
 pid, soft, hard, *found = child.communicate()[0].split()
 print(int(pid) == child.pid, soft, hard, *found)
 """

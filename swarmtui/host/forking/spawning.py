@@ -57,7 +57,6 @@ class ProcessHandle:
             self._pidfd = open_process(pid)
 
     async def wait(self) -> None:
-        """Wait until the process has exited, then close the handle."""
         try:
             if self._pidfd >= 0:
                 await trio.lowlevel.wait_readable(self._pidfd)
@@ -194,7 +193,6 @@ class ForkServer:
         return ""
 
     async def _allow_reap(self, pid: int) -> None:
-        """Allow the fork server to reap this process."""
         with contextlib.suppress(OSError, trio.ClosedResourceError):  # the fork server has exited, which `run` handles
             await self._send({"seen": pid})
 

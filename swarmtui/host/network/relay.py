@@ -69,7 +69,6 @@ class Relay:
         self._wake()
 
     async def wait_open(self) -> None:
-        """Wait until no cut blocks this connection."""
         while self.is_cut:
             await self._changed.wait()
 

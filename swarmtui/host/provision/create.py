@@ -150,7 +150,6 @@ def _delete_replaced(old: Path, directory: Path) -> None:
 
 
 def _write_and_sync(layout: Layout, manifest: Manifest, plant: Plant | None, step: Step) -> None:
-    """Write and sync the whole cluster directory."""
     _write_files(layout, manifest, step)
     if plant is not None:
         for node in manifest.managers:

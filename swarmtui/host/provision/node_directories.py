@@ -55,10 +55,7 @@ def _convert_errors(what: str) -> Iterator[None]:
 
 
 def make_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> tuple[Manifest, NodeEntry]:
-    """Create the directory of a new node, and return the updated manifest and the entry. Raises NodeChangeRefused.
-
-    An existing directory of the same name is left over from a crash, and is replaced.
-    """
+    """Create a new node's directory, replacing any left by a crash. Return the new manifest and entry."""
     if manifest.node(entry.name) is not None or manifest.node(entry.id) is not None:
         raise NodeChangeRefused(f"node {entry.name} already exists; choose another name")
     entry = attrs.evolve(entry, address=_choose_address(manifest, entry.address))

@@ -122,10 +122,7 @@ def _to_survey(node: NodeEntry, holding: LogSummary, why_older: str) -> Survey:
 
 
 def force_new_cluster(directory: Path, name: str) -> Epoch:
-    """Make this stopped manager the only voter of a new epoch. Raises RecoveryRefused.
-
-    The change is durable on return, and a crash leaves either the old state or the new one.
-    """
+    """Make a stopped manager the only voter of a new epoch, atomically and durably. Raises RecoveryRefused."""
     layout, manifest = Layout(directory), read_manifest(directory)
     node = manifest.node(name)
     if node is None or node.role is not NodeRole.MANAGER:
