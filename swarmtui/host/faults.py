@@ -146,7 +146,7 @@ class FaultTable:
     faults: tuple[Fault, ...] = ()
     next_id: int = 1
 
-    # ------------------------------------------------------------------------------------------------------- orders
+    # --------------------------------------------------------------------------------------------------------- commands
 
     def power(self, kind: FaultKind, node: str, now: float, for_s: float | None = None, order: str = "") -> FaultTable:
         """Add a kill, pause or stop, replacing the node's previous power fault. Repeating one only resets its limit."""
@@ -234,7 +234,7 @@ class FaultTable:
         fault = attrs.evolve(table.faults[-1], pace=pace, stops_timers=stop)
         return attrs.evolve(table, faults=(*table.faults[:-1], fault))
 
-    # ------------------------------------------------------------------------------------------------------ endings
+    # ---------------------------------------------------------------------------------------------------- ending faults
 
     def undo(self) -> FaultTable:
         return attrs.evolve(self, faults=self.faults[:-1])
@@ -282,7 +282,7 @@ class FaultTable:
                 table = attrs.evolve(table, faults=tuple(fault.with_new_node(name) for fault in table.faults))
         return attrs.evolve(table, nodes=nodes)
 
-    # ------------------------------------------------------------------------------------------------------ reading
+    # ---------------------------------------------------------------------------------------------------------- queries
 
     @property
     def pace(self) -> float:
@@ -342,7 +342,7 @@ class FaultTable:
             enforced[ids[source]].append(total)
         return {id: tuple(faults) for id, faults in enforced.items()}
 
-    # ------------------------------------------------------------------------------------------- making and checking
+    # -------------------------------------------------------------------------------------- construction and validation
 
     def _add_fault(
         self,

@@ -124,7 +124,7 @@ class Host:
             next_change=lambda: self._records,
         )
 
-    # ------------------------------------------------------------------------------------------------------ the life
+    # -------------------------------------------------------------------------------------------------------- lifecycle
 
     async def run(self) -> None:
         await retry_with_backoff("cleaning up after the previous run", self._kill_leftovers, self.events)
@@ -208,7 +208,7 @@ class Host:
     def is_shutting_down(self) -> bool:
         return self._shutdown.requested.is_set()
 
-    # ------------------------------------------------------------------------------------------------------- waking up
+    # --------------------------------------------------------------------------------------------------------- starting
 
     async def _kill_leftovers(self) -> None:
         ran = read_processes(self.layout).values()
@@ -248,7 +248,7 @@ class Host:
             self._renewals.renew(self.manifest, wall_time())
         return why
 
-    # ----------------------------------------------------------------------------------------------------- being there
+    # ---------------------------------------------------------------------------------------------------------- serving
 
     async def _listen(self) -> None:
         async with trio.open_nursery() as nursery:
@@ -319,7 +319,7 @@ class Host:
         running = {each.node.id: each.process_name for each in self.power.supervisors.values()}
         self._save(lambda: write_processes(self.layout, {id: name for id, name in running.items() if name is not None}))
 
-    # -------------------------------------------------------------------------------------------------------- the end
+    # --------------------------------------------------------------------------------------------------------- stopping
 
     async def _shut_down_after_rename(self, renamed: Path) -> None:
         """Shut down after the directory was renamed, because the paths that nodes and tasks use are no longer valid."""
@@ -327,7 +327,7 @@ class Host:
         self.shut_down()
         await self._shutdown.stop_all()
 
-    # --------------------------------------------------------------------------------------------------------- on disk
+    # ------------------------------------------------------------------------------------------------------ saved state
 
     def _read_faults(self) -> FaultTable:
         """Load the saved link faults. Power and pace faults are dropped, because every node is about to start."""

@@ -88,7 +88,7 @@ class NodeControl:
         self._pacing = Pacing(self._push_pace, lambda: self.end_slow_motion("the command that requested it has exited"))
         self.supervisors = {node.name: make_supervisor(node, self.startup_faults) for node in manifest.nodes}
 
-    # ------------------------------------------------------------------------------------------------------- reading
+    # ---------------------------------------------------------------------------------------------------------- queries
 
     def faults(self) -> tuple[FaultReport, ...]:
         self._now()
@@ -122,7 +122,7 @@ class NodeControl:
         name = self._names.get(node_id)
         return None if name is None else self.supervisors[name].power
 
-    # -------------------------------------------------------------------------------------------- nodes come and go
+    # ---------------------------------------------------------------------------------------- adding and removing nodes
 
     def add(self, node: NodeEntry) -> NodeSupervisor:
         """Add a local node and return its supervisor, which the caller must run."""
@@ -143,7 +143,7 @@ class NodeControl:
         self._set_table(self._table.with_nodes(self._ids), "the node was removed")
         self.power_changed()
 
-    # -------------------------------------------------------------------------------------------------------- orders
+    # --------------------------------------------------------------------------------------------------------- commands
 
     async def set_power(self, call: PowerNode) -> str:
         """Kill, stop, start, restart, pause or resume a node; return a message. Raises PowerRefused, InvalidFault."""
@@ -260,7 +260,7 @@ class NodeControl:
         """Clear all faults during `down`, so that the next `up` starts without any."""
         self._set_table(self._table.heal(), "shut down")
 
-    # ------------------------------------------------------------------------------------------------------- the loop
+    # -------------------------------------------------------------------------------------------------- background work
 
     async def run(self) -> None:
         """Expire faults and send each node its link faults, until cancelled."""

@@ -43,7 +43,7 @@ class NodeRegistry:
         self._power, self._feed, self._start_supervisor = power, feed, start_supervisor
         self.roles = RoleKeeper(self, calls, self._events, lambda: self._lock)
 
-    # ------------------------------------------------------------------------------------------------------- reading
+    # ---------------------------------------------------------------------------------------------------------- queries
 
     def record_of(self, node_id: str) -> Node | None:
         return self._feed.best.nodes.get(node_id)
@@ -63,7 +63,7 @@ class NodeRegistry:
             supervisor.node = entry
         self._feed.set_managers(manifest.managers)
 
-    # -------------------------------------------------------------------------------------------------------- orders
+    # --------------------------------------------------------------------------------------------------------- commands
 
     async def add_node(self, call: MakeNode) -> str:
         """Create and start a node, and return its address. Raises NodeChangeRefused, PowerRefused."""

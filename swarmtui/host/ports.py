@@ -90,7 +90,7 @@ class PublishedPorts:
         self._drained: set[_TaskKey] = set()  # tasks that their nodes are stopping
         self._listening: set[_TaskKey] = set()  # tasks that are not healthy yet, but known to accept connections
 
-    # ------------------------------------------------------------------------------------------------------- reading
+    # ---------------------------------------------------------------------------------------------------------- queries
 
     def report(self) -> tuple[PublishedPort, ...]:
         listened = {port: self._report(one) for port, one in self._published.items()}

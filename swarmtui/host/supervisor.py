@@ -104,7 +104,7 @@ class NodeSupervisor:
         self._lock = trio.Lock()
         self._nursery: trio.Nursery | None = None
 
-    # ------------------------------------------------------------------------------------------------------- reading
+    # ---------------------------------------------------------------------------------------------------------- queries
 
     @property
     def power(self) -> Power:
@@ -124,7 +124,7 @@ class NodeSupervisor:
         node = self.node
         return NodePower(node.id, node.name, node.role.value, node.address, pid, self._power, self._text, self._since)
 
-    # -------------------------------------------------------------------------------------------------------- orders
+    # --------------------------------------------------------------------------------------------------------- commands
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Keep open the nursery in which the node's processes are watched."""
@@ -202,7 +202,7 @@ class NodeSupervisor:
                 self._nursery.cancel_scope.cancel()
                 self._nursery = None
 
-    # ------------------------------------------------------------------------------------------------------- the life
+    # -------------------------------------------------------------------------------------------------------- lifecycle
 
     async def _start(self) -> None:
         if self._nursery is None:

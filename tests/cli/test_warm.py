@@ -221,7 +221,7 @@ def test_suspending_and_resuming_the_caller_also_affects_the_fork(running) -> No
     assert caller.returncode == 7
 
 
-# ------------------------------------------------------------------------------------------------------- not taken
+# --------------------------------------------------------------------------------------------------------- falling back
 
 
 def test_swarmtui_warm_0_disables_the_handover(run) -> None:

@@ -20,7 +20,7 @@ from swarmtui.engine.registry_login import login_for, registry_of
 from swarmtui.engine.removal import remove_containers
 from tests.agent.canned_engine import Response, canned_engine, json_response
 
-# --------------------------------------------------------------------------------------------------------- which engine
+# --------------------------------------------------------------------------------------------------- finding the engine
 
 
 def context(home: Path, name: str, host: str) -> None:

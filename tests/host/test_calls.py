@@ -20,7 +20,7 @@ from tests.waiting import until
 pytestmark = pytest.mark.cluster
 
 
-# ------------------------------------------------------------------------------------------------------------- orders
+# ------------------------------------------------------------------------------------------------------------- commands
 
 
 async def test_kill_ends_every_process_of_the_node_and_start_brings_it_back(shared: Machine) -> None:
@@ -162,7 +162,7 @@ async def test_a_resumed_node_receives_the_faults_that_it_missed(shared: Machine
     await until(lambda: shared.recorded("n2", "links.json"), "n2 is told")
 
 
-# ---------------------------------------------------------------------------------------------------- who may, and what
+# ------------------------------------------------------------------------------------------- permissions and robustness
 
 
 async def test_an_observer_can_read_the_report_but_not_kill_a_node(shared: Machine) -> None:

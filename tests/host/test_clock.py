@@ -97,7 +97,7 @@ def test_processes_are_written_and_read(tmp_path: Path) -> None:
     assert read_processes(Layout(tmp_path)) == {"node": own_name()}
 
 
-# ------------------------------------------------------------------------------------------------------ whose directory
+# --------------------------------------------------------------------------------------------------- the directory lock
 
 
 def test_a_copy_of_a_locked_directory_has_no_running_host(tmp_path: Path) -> None:

@@ -132,7 +132,7 @@ def test_only_link_faults_survive_a_power_cut() -> None:
     assert [report.kind for report in table.powered_on().reports()] == ["cut"]
 
 
-# -------------------------------------------------------------------------------------------------------------- endings
+# -------------------------------------------------------------------------------------------------------- ending faults
 
 
 def test_healing_one_node_leaves_the_partition_between_the_others() -> None:
@@ -183,7 +183,7 @@ def test_setting_the_clock_back_does_not_prolong_a_fault() -> None:
     assert table.deadline == 430.0
 
 
-# ----------------------------------------------------------------------------------------------------------------- laws
+# ----------------------------------------------------------------------------------------------------------- properties
 
 nodes = st.sampled_from(NODES)
 limits = st.none() | st.floats(0.1, 100.0)

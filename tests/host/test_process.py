@@ -266,7 +266,7 @@ async def test_link_faults_survive_a_power_cut_and_power_faults_do_not(machine: 
     assert machine.recorded("n2", "handover.json")["faults"][0]["cut_in"] is True
 
 
-# ----------------------------------------------------------------------------------------------- copies and fresh nodes
+# ----------------------------------------------------------------------------------------------- forked and fresh nodes
 
 
 @linux_only("the fork server")

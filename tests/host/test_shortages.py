@@ -36,7 +36,7 @@ def texts(events: EventRing) -> list[str]:
     return [event.text for event in events._events]
 
 
-# --------------------------------------------------------------------------------------------------------- the nursery
+# ------------------------------------------------------------------------------------------------------ background work
 
 
 async def test_failing_work_is_reported_and_retried_with_backoff(autojump_clock: trio.testing.MockClock) -> None:
@@ -121,7 +121,7 @@ async def test_the_end_of_a_node_is_noticed_without_pidfds(tmp_path: Path, monke
         assert await process.wait() == 7
 
 
-# ------------------------------------------------------------------------------------------------------- a node's power
+# --------------------------------------------------------------------------------------------------- supervising a node
 
 
 class NoCalls:

@@ -123,7 +123,7 @@ class TaskNetwork:
         gaps = (*fault.gaps, self._cuts.failure) if fault.cuts_containers and self._cuts.failure else fault.gaps
         return attrs.evolve(report, held=self.proxy.held_by(fault.rule), bypasses=bypasses, gaps=gaps)
 
-    # ------------------------------------------------------------------------------------------------------ the loop
+    # -------------------------------------------------------------------------------------------------- background work
 
     def changed(self) -> None:
         if self._faults:
@@ -186,7 +186,7 @@ class TaskNetwork:
             containers = await self._containers(index)
         return await run_in_thread(survey, index, containers)
 
-    # ------------------------------------------------------------------------------------------------------- reading
+    # ---------------------------------------------------------------------------------------------------------- queries
 
     def _index(self) -> TaskIndex:
         return TaskIndex(self._view(), self._cluster_id, self._node_pids())

@@ -267,7 +267,7 @@ def replacement_commands(node: NodeEntry) -> str:
     return f"swarmtui node rm --force {node.name} && swarmtui swarm join --role manager --name {node.name}{labels}"
 
 
-# ------------------------------------------------------------------------------------------------------------- choices
+# ---------------------------------------------------------------------------------------------------- IDs and addresses
 
 
 def _build_manifest(definition: ClusterFile, layout: Layout, files: Sequence[str]) -> Manifest:

@@ -140,7 +140,7 @@ def write_manifest(layout: Layout, manifest: Manifest) -> None:
     replace_file(layout.manifest, encode_manifest(manifest))
 
 
-# --------------------------------------------------------------------------------------------------------------- inside
+# -------------------------------------------------------------------------------------------------------------- helpers
 
 
 def _save_entry(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
