@@ -115,9 +115,7 @@ def _as_stack(file: ClusterFile, stack: str) -> ClusterFile:
 
 @attrs.frozen
 class Translated:
-    """A project converted for Docker Swarm, with every file that was read, in order, and the variables that were
-    set.
-    """
+    """A project converted for Docker Swarm, with the files that were read, in order, and the variables that are set."""
 
     file: SwarmFile
     paths: tuple[Path, ...]
