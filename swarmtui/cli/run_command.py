@@ -17,14 +17,7 @@ import trio
 
 from swarmtui.cli.following import cancel_when_closed
 from swarmtui.client.discovery import CLUSTER_VARIABLE
-from swarmtui.commands.framework.command import (
-    Arguments,
-    Command,
-    Context,
-    DockerTarget,
-    Needs,
-    Place,
-)
+from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place
 from swarmtui.commands.selection.project import ProjectNotStarted, select
 from swarmtui.commands.selection.scopes import command_scope
 from swarmtui.interpreter.execution import (

@@ -109,9 +109,8 @@ async def _receive_pieces(state: ReplicatedState, name: str, stale: bool) -> Asy
     """Yield a manager's state in pieces. There is no overall timeout, but a stall raises NotReached."""
     call = StreamState(stale=stale)
     answers = state.connections.stream(name, call)
-    timeout_s = (
-        PIECE_TIMEOUT_S if stale else PIECE_TIMEOUT_S + call.timeout_s
-    )  # the first piece also waits for the quorum
+    # The first piece also waits for the quorum.
+    timeout_s = PIECE_TIMEOUT_S if stale else PIECE_TIMEOUT_S + call.timeout_s
     while True:
         with trio.move_on_after(timeout_s) as waiting:
             answer = await anext(answers, None)

@@ -18,15 +18,7 @@ from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import KeyValue, Node, Service, Task
 from swarmtui.wire.host_calls import HostReport
-from swarmtui.wire.node_calls import (
-    Consistency,
-    GetKey,
-    ListRecords,
-    Outcome,
-    Records,
-    RecordsChanged,
-    WatchRecords,
-)
+from swarmtui.wire.node_calls import Consistency, GetKey, ListRecords, Outcome, Records, RecordsChanged, WatchRecords
 from swarmtui.wire.rules import NOT_A_MANAGER
 
 PROPOSE_TIMEOUT_S = 10.0

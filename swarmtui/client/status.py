@@ -142,9 +142,8 @@ async def _ask_all_nodes(cluster: Connections) -> _Responses:
 
         async def ask_node(node: NodeEntry) -> None:
             try:
-                await cluster.link(node.name).caller(
-                    NO_ANSWER_TIMEOUT_S
-                )  # `ask` alone would give up on the connection sooner
+                # Connect first, because the request alone would give up on the connection sooner.
+                await cluster.link(node.name).caller(NO_ANSWER_TIMEOUT_S)
                 answer = await cluster.ask(node.name, GetStatus(), NO_ANSWER_TIMEOUT_S)
             except ClientError as error:
                 if isinstance(error, NotReached) and error.refused:

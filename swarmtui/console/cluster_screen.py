@@ -63,7 +63,7 @@ class ClusterScreen(Screen[None]):
     AUTO_FOCUS: ClassVar[str | None] = ""
     BINDINGS: ClassVar[list[BindingType]] = [
         # Like the change keys, these need priority, so that K typed right after an arrow acts on the new row.
-        *(Binding(key, action, show=False, priority=True) for key, action in MOVE_KEYS),
+        *(Binding(key, action, show=False, priority=True) for key, action in MOVE_KEYS)
     ]
 
     def __init__(self, layout: Layout = Layout.RAFT) -> None:

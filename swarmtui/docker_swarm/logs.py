@@ -149,13 +149,7 @@ def _with_text(line: LogLine, text: bytes) -> LogLine:
 
 @asynccontextmanager
 async def open_logs(
-    swarm: DockerSwarm,
-    kind: Kind,
-    id: str,
-    *,
-    follow: bool = False,
-    tail: int | None = None,
-    since: float = 0.0,
+    swarm: DockerSwarm, kind: Kind, id: str, *, follow: bool = False, tail: int | None = None, since: float = 0.0
 ) -> AsyncIterator[AsyncIterator[LogLine | LogGap]]:
     """Open the logs and yield their lines. `tail` is the number of past lines per task; `since` is a Unix time."""
     query = dict.fromkeys(("stdout", "stderr", "timestamps", "details"), "1")
@@ -184,13 +178,7 @@ async def _lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[L
 
 
 async def follow_logs(
-    swarm: DockerSwarm,
-    kind: Kind,
-    id: str,
-    report: Report,
-    *,
-    tail: int | None = None,
-    since: float = 0.0,
+    swarm: DockerSwarm, kind: Kind, id: str, report: Report, *, tail: int | None = None, since: float = 0.0
 ) -> None:
     """Report the output across reconnects, and the nodes that are down. Returns when the service or task is gone."""
     follower = _Follower(swarm, kind, id, report)

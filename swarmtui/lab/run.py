@@ -111,9 +111,8 @@ class Run:
         with suppress(InvalidMove):
             for step, played in zip(self.steps, earlier, strict=False):
                 self._play(step.move, len(earlier))
-                if (
-                    attrs.evolve(self.played[-1], sentence=played.sentence) != played
-                ):  # a different sentence alone does not count
+                # A different sentence alone does not count.
+                if attrs.evolve(self.played[-1], sentence=played.sentence) != played:
                     return played
         return None
 

@@ -36,14 +36,7 @@ from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.faults import LinkFaults
-from swarmtui.wire.key_calls import (
-    KEYS_BYTES_MAX,
-    KEYS_PER_CALL_MAX,
-    QUORUM_NODES_MAX,
-    Attest,
-    GetKeys,
-    KeyRows,
-)
+from swarmtui.wire.key_calls import KEYS_BYTES_MAX, KEYS_PER_CALL_MAX, QUORUM_NODES_MAX, Attest, GetKeys, KeyRows
 from swarmtui.wire.node_calls import (
     Consistency,
     Done,

@@ -104,13 +104,7 @@ def _make_optional_hook(cls: Any) -> Callable[[Any, Any], Any]:
     return lambda value, _: None if value is None else hook()(value, member)
 
 
-_KEY_DEFAULTS = {
-    "version": 0,
-    "created_at": 0.0,
-    "updated_at": 0.0,
-    "value": b"",
-    "lease": "",
-}
+_KEY_DEFAULTS = {"version": 0, "created_at": 0.0, "updated_at": 0.0, "value": b"", "lease": ""}
 """The fields of a KeyValue that are omitted from its map form when they have these values."""
 
 

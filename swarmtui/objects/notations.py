@@ -7,12 +7,7 @@ import re
 import signal
 from collections.abc import Iterable
 
-from swarmtui.objects.specs import (
-    NAME_LENGTH_MAX,
-    PORT_MAX,
-    REPLICAS_MAX,
-    SERVICE_NAME,
-)
+from swarmtui.objects.specs import NAME_LENGTH_MAX, PORT_MAX, REPLICAS_MAX, SERVICE_NAME
 from swarmtui.parsing.tables import as_integer, nearest
 
 _NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?")

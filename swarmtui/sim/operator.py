@@ -132,9 +132,8 @@ class Operator:
                 )
             )
             for number in range(1, self.cluster.parameters.services + 1)
-            for health in [
-                HealthConfig(("TCP",)) if number % 2 == 0 else None
-            ]  # every second service depends on the previous one
+            # Every second service depends on the previous one.
+            for health in [HealthConfig(("TCP",)) if number % 2 == 0 else None]
         ]
         return (
             Create(Cluster(id="sim", name="sim", restart_delay_s=0.5, node_timeout_s=1.5, agent_heartbeat_s=0.4)),

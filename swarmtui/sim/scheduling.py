@@ -177,9 +177,8 @@ class Scheduling:
                 return f"{service.name}: {found} of {wanted}"
             if service.is_job and places and (owed := why_unfinished(service, len(places))):
                 return owed
-            if places and (
-                old := _outdated_tasks(store, service, store.index)
-            ):  # an update cannot finish without a node
+            # An update cannot finish without a node.
+            if places and (old := _outdated_tasks(store, service, store.index)):
                 return f"{service.name}: {old} replaced"
         if self.operator.is_varied and (left := _why_not_reaped(store)):
             return left

@@ -25,16 +25,7 @@ from swarmtui.objects.specs import (
     with_forced_update,
 )
 from swarmtui.objects.states import Availability, FailureAction, RestartCondition, UpdateOrder
-from swarmtui.objects.updates import (
-    awaits_update,
-    forced,
-    restarted,
-    resumed,
-    rolled_back,
-    started,
-    stopped,
-    with_spec,
-)
+from swarmtui.objects.updates import awaits_update, forced, restarted, resumed, rolled_back, started, stopped, with_spec
 from swarmtui.sim.agents import SimulatedAgent
 from swarmtui.sim.node_faults import NodeFaults
 from swarmtui.sim.programs import Program

@@ -8,6 +8,7 @@ from pathlib import Path
 UNUSABLE_STATUS = 3  # exit status of a node that cannot use its directory; its last log line gives the reason
 DISK_FAILED_STATUS = 5  # exit status after a disk failure at run time; a restart may recover
 
+# Errors that do not indicate a failing disk, so the operation may be retried.
 _ADVICE = {
     errno.EMFILE: "this node has too many files and connections open",
     errno.ENFILE: "this machine has too many files open",
@@ -16,7 +17,7 @@ _ADVICE = {
     errno.EDQUOT: "free some space",
     errno.EACCES: "restore write permission, for example with chmod -R u+w",
     errno.EPERM: "restore write permission, for example with chmod -R u+w",
-}  # errors that do not indicate a failing disk, so the operation may be retried
+}
 
 REJOIN = (
     "a manager cannot vote with a damaged log: keep the other managers running, and replace this "

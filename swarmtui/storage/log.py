@@ -13,14 +13,7 @@ from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.log import Restored
 from swarmtui.raft.messages import SnapshotMark
-from swarmtui.storage.errors import (
-    DamagedLog,
-    DiskFailure,
-    DiskRefuses,
-    ForeignDirectory,
-    OutOfSequence,
-    wrap_os_error,
-)
+from swarmtui.storage.errors import DamagedLog, DiskFailure, DiskRefuses, ForeignDirectory, OutOfSequence, wrap_os_error
 from swarmtui.storage.files import REAL, File, FileOps
 from swarmtui.storage.frames import encode_frame, frame_size
 from swarmtui.storage.records import Image, Record, encode_record

@@ -7,16 +7,7 @@ so an entry reads the same on every node whether or not it has been applied.
 from __future__ import annotations
 
 from swarmtui.objects import codec
-from swarmtui.objects.operations import (
-    Advance,
-    Create,
-    Operation,
-    Put,
-    Remove,
-    Require,
-    Transaction,
-    Update,
-)
+from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.records import TABLES, Config, KeyValue, Lease, Node, Record, Secret, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, TaskState, UpdateState

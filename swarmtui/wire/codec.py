@@ -35,11 +35,7 @@ from swarmtui.raft.reasons import Why, heard
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.key_calls import Attestation, KeyRows
 from swarmtui.wire.messages import Cancel, Ended, Failed, Goodbye, Hello, More, Reply, Request
-from swarmtui.wire.node_calls import (
-    Fate,
-    Outcome,
-    Proposed,
-)
+from swarmtui.wire.node_calls import Fate, Outcome, Proposed
 
 if TYPE_CHECKING:
     from swarmtui.raft.messages import AnyMessage

@@ -278,9 +278,8 @@ class Connection:
                     await self._stream.drain()
                     self._needs_drain = False
                 elif self._closing or self.ended is not None:
-                    if (
-                        self._closes_socket
-                    ):  # the peer's side may still be cut and miss the Goodbye, so close the socket
+                    # The peer's side may still be cut and miss the Goodbye, so close the socket.
+                    if self._closes_socket:
                         self._end(FRAMES_LOST)
                         await trio.aclose_forcefully(self._stream)  # type: ignore[arg-type]
                     return

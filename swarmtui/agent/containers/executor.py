@@ -77,15 +77,7 @@ class ContainerExecutor:
             writable_volumes(task.spec.container_spec, config),
             output,
         )
-        return ContainerWorkload(
-            plan,
-            engine,
-            self._launcher,
-            self._env,
-            on_progress,
-            release,
-            self._stopped,
-        )
+        return ContainerWorkload(plan, engine, self._launcher, self._env, on_progress, release, self._stopped)
 
     async def _resolve_image(
         self, engine: Engine, task: Task, on_progress: OnProgress

@@ -367,9 +367,8 @@ class ContainerWorkload:
             await hosts.follow()
         elif peer := self._networking.peer:
             await peer.wait_until_replaced(self._engine)
-            if (
-                not self._stop_requested
-            ):  # Stop a container that has lost its network, and let the restart policy decide.
+            # Stop a container that has lost its network, and let the restart policy decide.
+            if not self._stop_requested:
                 self._failure = f"lost its network because {peer.service} was restarted"
                 await self.stop()
 

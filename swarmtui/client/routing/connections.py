@@ -14,15 +14,7 @@ from pathlib import Path
 import trio
 
 from swarmtui.client.compatibility import VersionCheck
-from swarmtui.client.errors import (
-    ClientError,
-    NoCluster,
-    NoHost,
-    NoQuorum,
-    NotReached,
-    Refused,
-    Unknown,
-)
+from swarmtui.client.errors import ClientError, NoCluster, NoHost, NoQuorum, NotReached, Refused, Unknown
 from swarmtui.client.routing.host import HostClient
 from swarmtui.client.routing.links import Link
 from swarmtui.client.routing.roster import Roster

@@ -19,12 +19,7 @@ from swarmtui.wire.dial import DialFailed, TooManyConnections, dial
 from swarmtui.wire.dial import Refused as DialRefused
 from swarmtui.wire.host_calls import GetHost
 from swarmtui.wire.key_calls import Attest, GetKeys
-from swarmtui.wire.node_calls import (
-    GetKey,
-    GetStatus,
-    ListRecords,
-    LogRange,
-)
+from swarmtui.wire.node_calls import GetKey, GetStatus, ListRecords, LogRange
 from swarmtui.wire.rpc import Broken, Caller, CallRefused, NotSent
 
 CONNECT_WAIT_S = 2.0  # how long a call waits for a connection

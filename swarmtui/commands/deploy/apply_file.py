@@ -207,9 +207,8 @@ def plan_changes(
     create: list[Change] = []
     update: list[Change] = []
     refused = []
-    groups = topological_groups(
-        wanted, dependency_graph(wanted.values())
-    )  # a dependency must exist before its dependents
+    # A dependency must exist before its dependents.
+    groups = topological_groups(wanted, dependency_graph(wanted.values()))
     for name in (name for group in groups for name in group):
         file, service = wanted[name], existing.get(name)
         # New services come first, unless the old tasks of a changed dependency would satisfy their `depends_on`.

@@ -126,9 +126,8 @@ class _Program:
         status, _, number = self._result.decode().partition(" ")
         if status == "refused":
             raise FailedWith(f"{name}: {os.strerror(int(number))}", NOT_EXECUTABLE)
-        code = (
-            int(number) if status else -signal.SIGKILL
-        )  # no result: the supervisor was killed, and the program with it
+        # No result: the supervisor was killed, and the program with it.
+        code = int(number) if status else -signal.SIGKILL
         return code if code >= 0 else SIGNALED - code
 
 

@@ -164,9 +164,8 @@ class _ServiceWait:
             self._steady_since = None
             return False
         self._steady_since = self._steady_since or now
-        is_checked = (
-            enabled_health_check(service.spec.task_template.container_spec) is not None
-        )  # a passed check needs no wait
+        # A passed check needs no wait.
+        is_checked = enabled_health_check(service.spec.task_template.container_spec) is not None
         steady_s = 0.0 if is_checked or not standing.wanted else STEADY_S
         return now - self._steady_since >= steady_s and not self._awaits_update
 

@@ -119,9 +119,8 @@ class LoopDetector:
     An editor with autosave looks the same, so a loop only causes a warning.
     """
 
-    _streaks: dict[tuple[str, Path], tuple[int, float]] = attrs.field(
-        factory=dict
-    )  # restart count and time of the last
+    # The number of restarts and the time of the last one.
+    _streaks: dict[tuple[str, Path], tuple[int, float]] = attrs.field(factory=dict)
 
     def record(self, name: str, files: Iterable[Path], now: float) -> list[Path]:
         """Record that the service was restarted for `files`, and return the files that have just become a loop."""

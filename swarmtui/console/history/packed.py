@@ -22,9 +22,8 @@ T = TypeVar("T")
 
 POINTER_BYTES = 8
 SHARED = (Task, Service)  # not copied: they are frozen, large and rarely change
-TUPLE_GETTERS = {
-    cls: attrgetter(*attrs.fields_dict(cls)) for cls in (Event, Mark, LogLine, MarkSeen)
-}  # pickled as tuples, which is twice as fast
+# These classes are pickled as tuples, which is twice as fast.
+TUPLE_GETTERS = {cls: attrgetter(*attrs.fields_dict(cls)) for cls in (Event, Mark, LogLine, MarkSeen)}
 
 
 class _Shared:

@@ -36,11 +36,7 @@ class TextPage(Dialog[None]):
     ]
 
     def __init__(
-        self,
-        title: str,
-        lines: Sequence[str] | Callable[[], Sequence[str]],
-        *,
-        ascii_only: bool = False,
+        self, title: str, lines: Sequence[str] | Callable[[], Sequence[str]], *, ascii_only: bool = False
     ) -> None:
         super().__init__()
         self.page_title = title

@@ -161,9 +161,8 @@ class Model:
                     known.apply_disconnect(reason, refused, now)
                     self._record_lane(known, now)
                     if refused and not was_known_dead and self.host is None and known.heard_at is not None:
-                        self.incidents.open(
-                            now, "ended", (known.name,), True, self.state(now)
-                        )  # no host is there to report the cause
+                        # No host is there to report the cause.
+                        self.incidents.open(now, "ended", (known.name,), True, self.state(now))
             case SwarmSeen():
                 self.swarm = observation
                 self._record_state(now)

@@ -88,11 +88,4 @@ def _is_placed_and_live(task: Task) -> bool:
 
 def _placement_fields(node: Node) -> tuple[object, ...]:
     """Return the node's fields that constraints and reservations depend on."""
-    return (
-        node.spec.availability,
-        node.spec.labels,
-        node.spec.name,
-        node.role,
-        node.description,
-        node.status.address,
-    )
+    return (node.spec.availability, node.spec.labels, node.spec.name, node.role, node.description, node.status.address)

@@ -47,12 +47,7 @@ class Compaction:
     """Takes a manager's snapshots, and frees the data that they replace."""
 
     def __init__(
-        self,
-        consensus: Consensus,
-        snapshots: SnapshotFiles,
-        worker: DiskWorker,
-        events: Events,
-        settings: RaftSettings,
+        self, consensus: Consensus, snapshots: SnapshotFiles, worker: DiskWorker, events: Events, settings: RaftSettings
     ) -> None:
         self._consensus = consensus
         self._snapshots = snapshots

@@ -52,14 +52,7 @@ from swarmtui.raft.effects import (
     Write,
 )
 from swarmtui.raft.entries import Entry, EntryKind
-from swarmtui.raft.inputs import (
-    Applied,
-    Gap,
-    Input,
-    ReadAsked,
-    SnapshotInstalled,
-    Tick,
-)
+from swarmtui.raft.inputs import Applied, Gap, Input, ReadAsked, SnapshotInstalled, Tick
 from swarmtui.raft.status import Status
 from swarmtui.store import Frozen, Store
 from swarmtui.stretched_clock import NODE_CLOCK

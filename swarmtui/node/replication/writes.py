@@ -94,11 +94,7 @@ class Writes:
         except NotSent as error:
             return str(error)
         except Lost as error:
-            unknown = Outcome(
-                Fate.UNKNOWN,
-                rule=LOST,
-                reason=f"sent to the leader, but {error}; {CHECK_BEFORE_RETRY}",
-            )
+            unknown = Outcome(Fate.UNKNOWN, rule=LOST, reason=f"sent to the leader, but {error}; {CHECK_BEFORE_RETRY}")
             return (unknown,) * call.count
         return self._outcomes_or_retry_reason(answer.outcomes)
 

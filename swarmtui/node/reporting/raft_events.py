@@ -10,9 +10,7 @@ from swarmtui.node.reporting.refusals import ConsensusRefusals, event_data, in_r
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Node
 from swarmtui.raft.core import RaftCore
-from swarmtui.raft.effects import (
-    Narrate,
-)
+from swarmtui.raft.effects import Narrate
 from swarmtui.raft.reasons import Why
 from swarmtui.store import Store
 
