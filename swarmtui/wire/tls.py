@@ -35,6 +35,7 @@ class TlsStream(SocketStream):
     ) -> None:
         super().__init__(sock)
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side, hostname)
+        self._is_closed_by_peer = False
 
     async def handshake(self, lock: HandshakeLock = NO_LOCK) -> None:
         """Perform the handshake. Raises ssl.SSLError, trio.BrokenResourceError."""
@@ -63,15 +64,18 @@ class TlsStream(SocketStream):
         """Decrypt all complete TLS records. Return None if there is none, or b"" if the peer has closed the stream."""
         parts: list[bytes] = []
         try:
-            while self._incoming.pending:
-                parts.append(self._tls.read(RECEIVE_BYTES_MAX))
+            while self._incoming.pending and not self._is_closed_by_peer:
+                if part := self._tls.read(RECEIVE_BYTES_MAX):
+                    parts.append(part)
+                else:
+                    self._is_closed_by_peer = True  # TLS reads nothing after a close_notify
         except ssl.SSLWantReadError:
             pass  # the next record is incomplete
         except ssl.SSLZeroReturnError:
-            parts = parts or [b""]
+            self._is_closed_by_peer = True
         except ssl.SSLError as error:
             raise trio.BrokenResourceError(str(error)) from error
-        return (parts[0] if len(parts) == 1 else b"".join(parts)) if parts else None
+        return b"".join(parts) if parts or self._is_closed_by_peer else None
 
 
 async def handshake(
