@@ -7,7 +7,7 @@
     codec           encodes a message as a msgpack head and an optional raw payload
     admission       checks messages against the peer's certificate; rights restricts tasks and observers
     connection      one stream, with bounded send queues (queues, outgoing) and a receive loop (incoming)
-    listener, dial  accept and open connections; connection_slots enforces the connection limit
+    listener, dial  accept and open connections; connection_slots and throttle limit the clients
     faults          injected link faults: cuts, delay and loss
     rpc, responder  the client and server sides of calls; messages has the envelopes, and answers splits long ones
     calls           who may make which call; the types are in node_calls, key_calls, task_calls and host_calls

@@ -30,6 +30,7 @@ from swarmtui.wire.messages import Goodbye, Hello
 from swarmtui.wire.outgoing import Outgoing
 from swarmtui.wire.queues import Budget, Queue, Statistics
 from swarmtui.wire.stream import Stream
+from swarmtui.wire.throttle import Throttle
 
 GOODBYE_TIMEOUT_S = 0.5  # for sending the queued frames and the Goodbye
 LINGER_TIMEOUT_S = 0.25  # closing with unread input would reset the connection and discard the Goodbye
@@ -65,8 +66,9 @@ class Connection:
         faults: LinkFaults | None = None,
         on_refused: Callable[[Refusal], None] | None = None,
         clients: Budget | None = None,
+        throttle: Throttle | None = None,
     ) -> None:
-        """`clients` is the queue budget that all client connections of a listener share."""
+        """The client connections of a listener share the queue budget `clients` and the `throttle`."""
         self.local = local
         self.identity = identity
         self.address = address
@@ -77,6 +79,7 @@ class Connection:
         self.calls_in_progress: Sized = ()
         """The peer's calls in progress. Set by `Responder`."""
         self._stream = stream
+        self._throttle = None if identity.is_node else throttle
         self._faults = faults if identity.is_on_node and local.is_node else None
         self._on_refused = on_refused
         self._outgoing = Outgoing(self._faults, identity, clients)
@@ -317,7 +320,12 @@ class Connection:
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
             await self._end_broken(_describe_error(error))
             return []
-        return self._decode(data)
+        if self._throttle is None:
+            return self._decode(data)
+        await self._throttle.wait()
+        messages = self._decode(data)
+        self._throttle.record(len(messages), len(data))
+        return messages
 
     def _decode(self, data: bytes | bytearray) -> Received:
         """Decode received data into messages. Empty data means that the peer has closed the stream."""

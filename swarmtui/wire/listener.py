@@ -31,6 +31,7 @@ from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.queues import Budget
 from swarmtui.wire.rules import TOO_MANY
 from swarmtui.wire.stream import SocketStream
+from swarmtui.wire.throttle import Throttle
 from swarmtui.wire.tls import HUNG_UP, HandshakeFailed, handshake
 
 HANDSHAKE_TIMEOUT_S = 30.0  # including the wait for other handshakes
@@ -71,6 +72,7 @@ class _Acceptor:
     handshake_lock: trio.Lock = attrs.field(factory=trio.Lock)
     handshakes: dict[int, trio.CancelScope] = attrs.field(factory=dict)
     arrivals: int = 0
+    throttle: Throttle = attrs.field(factory=Throttle)
     client_budget: Budget = attrs.field(factory=lambda: Budget(WAITING_BYTES_MAX))
 
     def __attrs_post_init__(self) -> None:
@@ -126,6 +128,7 @@ class _Acceptor:
                     faults=self.faults,
                     on_refused=self.on_refused,
                     clients=self.client_budget,
+                    throttle=self.throttle,
                 )
                 if self.faults is not None and identity.is_on_node:
                     await self.faults.wait_until_connectable(identity.node_id)  # a cut link makes the dial hang

@@ -3,6 +3,7 @@
 import errno
 import ssl
 import time
+from contextlib import AsyncExitStack
 
 import pytest
 import trio
@@ -15,9 +16,11 @@ from swarmtui.wire.connection import Connection
 from swarmtui.wire.dial import DIAL_TIMEOUT_S, DialFailed, Refused, dial, parse_address, probe
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.listener import ListenerLimits, serve
-from swarmtui.wire.node_calls import LinkFault
+from swarmtui.wire.messages import Request
+from swarmtui.wire.node_calls import GetStatus, LinkFault
+from swarmtui.wire.throttle import WORK_MAX
 from swarmtui.wire.tls import TlsStream
-from tests.wire.conftest import N1, N2, W1
+from tests.wire.conftest import N1, N2, W1, receive_all, tls_pair
 
 
 class Server:
@@ -297,3 +300,38 @@ async def test_running_out_of_descriptors_delays_clients_and_is_reported_once(se
         f"an unknown peer at {server.address} refused (no-room): cannot accept the connection: Too many open files"
     ]
     assert not caplog.records
+
+
+async def test_a_flood_from_many_clients_is_handled_in_parts_so_that_other_tasks_run(certified, nursery):
+    clients, requests_each = 12, WORK_MAX // 2
+    handled, handled_per_pass = [], []
+
+    async def handle(connection: Connection) -> None:
+        await connection.receive_loop(handled.extend)
+
+    address = await nursery.start(serve, "127.0.0.1:0", certified.credentials(PeerRole.MANAGER, N2), handle)
+    async with AsyncExitStack() as stack:
+        admin = certified.credentials(PeerRole.ADMIN)
+        connections = [await stack.enter_async_context(await dial(address, admin, N2)) for _ in range(clients)]
+        await trio.testing.wait_all_tasks_blocked()
+        for connection in connections:
+            for id in range(requests_each):
+                connection.post(Channel.CLIENT, Request(id, GetStatus()))
+            connection.flush()
+        with trio.fail_after(10):
+            while (before := len(handled)) < clients * requests_each:
+                await trio.lowlevel.checkpoint()
+                handled_per_pass.append(len(handled) - before)
+    assert max(handled_per_pass) <= 3 * WORK_MAX  # this task runs first in some passes and last in others
+
+
+@pytest.mark.timeout(10)
+async def test_data_after_a_tls_close_notify_ends_the_connection(certified):
+    n1, n2 = certified.credentials(PeerRole.MANAGER, N1), certified.credentials(PeerRole.MANAGER, N2)
+    async with tls_pair(n1, n2) as (left, right):
+        stream = right._stream
+        with pytest.raises(ssl.SSLWantReadError):
+            stream._tls.unwrap()
+        stream._socket.send(stream._outgoing.read() + b"x")
+        assert await receive_all(left) == []
+        assert left.ended == "the peer closed the connection"

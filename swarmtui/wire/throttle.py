@@ -1,0 +1,33 @@
+"""Keeps a flood of client requests from delaying a node's timers and its peers' messages.
+
+trio runs every runnable task before it looks at timers and sockets again. If a thousand connections became readable
+together, handling all their requests at once could take longer than an election timeout.
+"""
+
+from __future__ import annotations
+
+import trio
+
+WORK_MAX = 128  # between two passes of the event loop; one unit is a message, or BYTES_PER_UNIT of data
+BYTES_PER_UNIT = 256
+
+
+class Throttle:
+    """The amount of received data that the connections of all clients may handle before they must yield."""
+
+    def __init__(self) -> None:
+        self._work = 0
+        self._pass = 0
+
+    async def wait(self) -> None:
+        """Return at once if the limit has not been reached. Otherwise let the event loop make a pass first."""
+        while self._work >= WORK_MAX:
+            waited_in = self._pass
+            await trio.lowlevel.checkpoint()
+            if self._pass == waited_in:  # this is the first task to resume
+                self._pass += 1
+                self._work = 0
+
+    def record(self, messages: int, size: int) -> None:
+        """Count `messages` that were decoded from `size` bytes."""
+        self._work += messages + size // BYTES_PER_UNIT
