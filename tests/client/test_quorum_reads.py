@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 import trio
+import trio.testing
 
 from swarmtui.client import connect, lookups
 from swarmtui.client.requests import quorum_reads
@@ -224,3 +225,18 @@ async def test_attestations_from_outside_the_leaders_quorum_do_not_confirm_a_rea
     monkeypatch.setattr(world.nodes["n1"], "attest", lambda asked: Attestation(ids[0], 3, ids[0], 0, ids))
     await read(warm_client)
     assert len(world.nodes["n1"].confirmed) == 1
+
+
+async def test_a_client_that_stalls_past_the_timeout_still_receives_the_attestations(mock_clock):
+    request = quorum_reads._AttestationRequest(quorum_reads._Manager("a", link=None))
+
+    async def stall_and_receive() -> None:
+        await trio.testing.wait_all_tasks_blocked()
+        mock_clock.jump(2 * quorum_reads.ATTESTATION_TIMEOUT_S)
+        await trio.testing.wait_all_tasks_blocked()
+        request.attestation = Attestation("a", 1)
+        request.finished.set()
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(stall_and_receive)
+        assert await quorum_reads._collect([request]) == [Attestation("a", 1)]

@@ -16,7 +16,7 @@ from swarmtui.client.requests.writes import BATCH_MAX
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.frames import FRAME_BYTES_MAX
-from swarmtui.wire.node_calls import Fate, Outcome, Propose
+from swarmtui.wire.node_calls import Fate, GetStatus, Outcome, Propose
 from swarmtui.wire.queues import Queue
 from tests.client.conftest import connected
 
@@ -255,3 +255,14 @@ async def test_during_an_election_a_write_goes_to_any_manager_that_reaches_a_quo
             await cluster.reports(for_writing=True, timeout_s=60)
         await cluster.kv.put("a", "1")
     assert world.batches[0][0] in ("n3", "n4", "n5")
+
+
+async def test_every_write_fails_at_once_after_the_client_is_closed(world):
+    await world.start()
+    async with connect(world.directory) as cluster:
+        pass
+    for _ in range(2):
+        with trio.fail_after(5), pytest.raises(RuntimeError, match="closed"):
+            await cluster.kv.put("a", "1")
+        with trio.fail_after(5), pytest.raises(RuntimeError, match="closed"):
+            await cluster.ask("n1", GetStatus())

@@ -172,8 +172,9 @@ class LeaderFinder:
         """
         search = self._search
         if search is None:
-            search = self._search = _Search()
-            self._cluster.nursery.start_soon(self._run_search, search)
+            search = _Search()
+            self._cluster.nursery.start_soon(self._run_search, search)  # raises if the client is closed
+            self._search = search
         await search.done.wait()
         return search.reachable_counts
 

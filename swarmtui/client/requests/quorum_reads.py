@@ -165,9 +165,11 @@ class QuorumReads:
 
 async def _collect(requests: list[_AttestationRequest]) -> list[Attestation] | None:
     """Wait briefly for the attestations. Return None unless all of them arrive."""
-    with trio.move_on_after(ATTESTATION_TIMEOUT_S):
-        for request in requests:
-            await request.finished.wait()
+    for _ in range(2):  # if this process stalls past the first deadline, it can still receive what has arrived
+        with trio.move_on_after(ATTESTATION_TIMEOUT_S / 2):
+            for request in requests:
+                await request.finished.wait()
+            break
     for request in requests:
         if not request.finished.is_set():
             request.manager.overdue = request.finished

@@ -92,8 +92,9 @@ class Link:
         if self._dialling is not None:
             await self._dialling.done.wait()
             return
-        dialling = self._dialling = _PendingDial()
-        self._nursery.start_soon(self._dial_and_receive, dialling)
+        dialling = _PendingDial()
+        self._nursery.start_soon(self._dial_and_receive, dialling)  # raises if the client is closed
+        self._dialling = dialling
         await dialling.done.wait()
         if dialling.error is not None:
             raise dialling.error
