@@ -39,11 +39,9 @@ MODULES: tuple[tuple[str, str], ...] = (
     ("node", "drain, activate, node ls, node inspect, node ps, node update"),
     ("members", "node promote, node demote, node rm, swarm join, swarm leave"),
     ("swarm_init", "swarm init"),
-    (
-        "service",
-        "service create, service ls, service ps, service inspect, service logs, service update, service rollback, "
-        "service scale, service rm",
-    ),
+    ("service", "service create"),
+    ("service_listings", "service ls, service ps"),
+    ("service", "service inspect, service logs, service update, service rollback, service scale, service rm"),
     (
         "secret",
         "secret create, secret ls, secret inspect, secret update, secret rm, "

@@ -13,7 +13,7 @@ ROOT = Path(__file__).parents[2]
 STATUS = "from swarmtui.cli.main import main; main(['status']); import swarmtui.client.cluster"
 """Imports the client explicitly, because without a cluster the command exits before it connects."""
 
-PACKAGES = {"attr", "attrs", "cattrs", "click", "cryptography", "msgspec", "platformdirs", "psutil", "trio"}
+PACKAGES = {"attr", "attrs", "cattrs", "click", "msgspec", "platformdirs", "psutil", "trio"}
 THEIR_DEPENDENCIES = {"idna", "outcome", "sniffio", "sortedcontainers", "typing_extensions"}
 TOO_HEAVY = {"asyncio", "concurrent", "http", "multiprocessing", "pydoc", "tomllib", "unittest", "xml"}
 NOT_FOR_STATUS = {f"swarmtui.{name}" for name in ("console", "demo", "manager", "node", "sim", "store")}

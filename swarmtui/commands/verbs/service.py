@@ -1,8 +1,8 @@
-"""`service create | ls | ps | inspect | logs | update | rollback | scale | rm`: Docker's service commands."""
+"""`service create | inspect | logs | update | rollback | scale | rm`: Docker's service commands."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import (
@@ -24,24 +24,18 @@ from swarmtui.commands.options.scale import SCALES
 from swarmtui.commands.options.secrets import make_binder
 from swarmtui.commands.options.service import CREATE, FOREIGN, UPDATE, build_spec, scaled_spec, updated_spec
 from swarmtui.commands.options.update import refuse_besides_rollback
-from swarmtui.commands.query.filters import SERVICE_FILTERS, filtered
 from swarmtui.commands.query.inspect_json import to_engine, with_defaults
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
-    FILTER,
-    NO_RESOLVE,
-    NO_TRUNC,
-    QUIET,
     look_up,
     report_missing,
-    show_tasks,
 )
-from swarmtui.commands.query.listings import STALE, service_listing
+from swarmtui.commands.query.listings import STALE
 from swarmtui.commands.query.pretty import pretty_service
-from swarmtui.commands.query.service_health import fetch_troubles
 from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import Kind, find_service
-from swarmtui.commands.query.views import Tables, fetch, fetch_for_listing
+from swarmtui.commands.query.views import fetch, fetch_for_listing
+from swarmtui.commands.verbs.service_listings import SERVICES
 from swarmtui.commands.waiting.services import wait_for_services, wait_for_written
 from swarmtui.engine.recreate import request_recreate
 from swarmtui.objects.compose_containers import follows_compose
@@ -58,32 +52,6 @@ from swarmtui.project.compose.service import ServiceInputs
 DETACH = flag("-d --detach", "Return immediately instead of waiting for the service to converge")
 CONTINUES_IN_BACKGROUND = "the operation continues in the background; check with: swarmtui service ls"
 SERVICE = positional("service", completes=Completes.SERVICE)
-SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, metavar="SERVICE")
-
-
-async def run_ls(context: Context, arguments: Arguments) -> None:
-    tables = await fetch_for_listing(context, arguments, "service", "task", "node")
-    await show_services(context, arguments, tables, tables.services)
-
-
-async def show_services(context: Context, arguments: Arguments, tables: Tables, services: Iterable[Service]) -> None:
-    """Print Docker's table of the services that match the filters, followed by their problems."""
-    services = filtered(services, arguments.repeated(FILTER), SERVICE_FILTERS)
-    context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.shown(context, arguments)))
-    if not arguments.flag("quiet"):
-        names = {service.name for service in services}
-        for trouble in await fetch_troubles(context, tables):
-            if trouble.service in names:
-                context.out.show(Note(str(trouble)))
-
-
-async def run_ps(context: Context, arguments: Arguments) -> None:
-    tables = await fetch_for_listing(context, arguments, "service", "task", "node")
-    services, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
-    ids = {service.id for service in services}
-    if services:
-        show_tasks(context, arguments, tables, [task for task in tables.tasks if task.service_id in ids])
-    report_missing(context, missing)
 
 
 async def run_inspect(context: Context, arguments: Arguments) -> None:
@@ -273,22 +241,6 @@ COMMANDS: tuple[Command, ...] = (
         undo="service rm SERVICE",
         interrupted=CONTINUES_IN_BACKGROUND,
         examples=("service create --name web --replicas 3 -p 8080:auto -- app --port {{.Task.Port}}",),
-    ),
-    Command(
-        name=("service", "ls"),
-        summary="List services",
-        parameters=(FILTER, QUIET, CONSISTENT),
-        run=run_ls,
-        on_docker=run_ls,
-        brief=True,
-    ),
-    Command(
-        name=("service", "ps"),
-        summary="List the tasks of one or more services",
-        parameters=(FILTER, QUIET, NO_TRUNC, NO_RESOLVE, CONSISTENT, SERVICES),
-        run=run_ps,
-        on_docker=run_ps,
-        brief=True,
     ),
     Command(
         name=("service", "inspect"),

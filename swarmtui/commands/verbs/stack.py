@@ -25,7 +25,8 @@ from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
 from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
 from swarmtui.commands.query.views import fetch_for_listing
-from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, show_services
+from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND
+from swarmtui.commands.verbs.service_listings import show_services
 from swarmtui.objects.stacks import check_stack_name, stack_of
 from swarmtui.util.natural_order import natural
 

@@ -1,0 +1,77 @@
+"""`service ls | ps`. They are apart from `service`, whose options are slow to import."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from swarmtui.commands.framework.command import (
+    Arguments,
+    Command,
+    Completes,
+    Context,
+    positional,
+)
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.filters import SERVICE_FILTERS, filtered
+from swarmtui.commands.query.listing_options import (
+    CONSISTENT,
+    FILTER,
+    NO_RESOLVE,
+    NO_TRUNC,
+    QUIET,
+    look_up,
+    report_missing,
+    show_tasks,
+)
+from swarmtui.commands.query.listings import service_listing
+from swarmtui.commands.query.service_health import fetch_troubles
+from swarmtui.commands.query.targets import find_service
+from swarmtui.commands.query.views import Tables, fetch_for_listing
+from swarmtui.objects.records import Service
+
+SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, metavar="SERVICE")
+
+
+async def run_ls(context: Context, arguments: Arguments) -> None:
+    tables = await fetch_for_listing(context, arguments, "service", "task", "node")
+    await show_services(context, arguments, tables, tables.services)
+
+
+async def show_services(context: Context, arguments: Arguments, tables: Tables, services: Iterable[Service]) -> None:
+    """Print Docker's table of the services that match the filters, followed by their problems."""
+    services = filtered(services, arguments.repeated(FILTER), SERVICE_FILTERS)
+    context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.shown(context, arguments)))
+    if not arguments.flag("quiet"):
+        names = {service.name for service in services}
+        for trouble in await fetch_troubles(context, tables):
+            if trouble.service in names:
+                context.out.show(Note(str(trouble)))
+
+
+async def run_ps(context: Context, arguments: Arguments) -> None:
+    tables = await fetch_for_listing(context, arguments, "service", "task", "node")
+    services, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
+    ids = {service.id for service in services}
+    if services:
+        show_tasks(context, arguments, tables, [task for task in tables.tasks if task.service_id in ids])
+    report_missing(context, missing)
+
+
+COMMANDS: tuple[Command, ...] = (
+    Command(
+        name=("service", "ls"),
+        summary="List services",
+        parameters=(FILTER, QUIET, CONSISTENT),
+        run=run_ls,
+        on_docker=run_ls,
+        brief=True,
+    ),
+    Command(
+        name=("service", "ps"),
+        summary="List the tasks of one or more services",
+        parameters=(FILTER, QUIET, NO_TRUNC, NO_RESOLVE, CONSISTENT, SERVICES),
+        run=run_ps,
+        on_docker=run_ps,
+        brief=True,
+    ),
+)
