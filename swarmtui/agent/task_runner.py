@@ -328,9 +328,8 @@ class TaskRunner:
             await self._finish(TaskState.FAILED, error=ended.error)
         elif self._should_stop():
             failed_check = self.status.error if self.status.message == CHECK_FAILED else ""
-            await self._finish(
-                TaskState.SHUTDOWN, exit_code=ended.code, error=ended.error if ended.reason else failed_check
-            )
+            failure = ended.error if ended.reason else failed_check
+            await self._finish(TaskState.SHUTDOWN, exit_code=ended.code, error=failure)
         elif self._unhealthy:
             await self._finish(TaskState.FAILED, exit_code=ended.code, error=f"{UNHEALTHY}{self._unhealthy}")
         elif ended.code == 0:

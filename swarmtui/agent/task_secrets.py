@@ -44,9 +44,8 @@ class TaskSecrets:
         lines = {line.strip() for text in texts for line in text.splitlines()}
         try:
             directory = TaskDirectory(self._tasks, task.id)
-            self._lines[task.id] = sorted(
-                (one for one in lines if len(one) >= MASKED_LENGTH_MIN), key=len, reverse=True
-            )
+            maskable = (one for one in lines if len(one) >= MASKED_LENGTH_MIN)
+            self._lines[task.id] = sorted(maskable, key=len, reverse=True)
             await run_in_thread(directory.make)
             await run_in_thread(write_files, directory.path / SECRETS_NAME, files)
         except (OSError, ValueError) as error:

@@ -54,9 +54,8 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
                 return DONE
             code = _show_in_console(directory, lesson, player, request, share)
     if code == DONE:
-        after = (
-            f"; next: swarmtui lesson run {lesson.number + 1}" if 0 < lesson.number < len(packaged_lessons()) else ""
-        )
+        has_next = 0 < lesson.number < len(packaged_lessons())
+        after = f"; next: swarmtui lesson run {lesson.number + 1}" if has_next else ""
         context.out.show(Line(f"deleted the {lesson.noun}'s cluster{after}"))
     return code
 

@@ -103,9 +103,8 @@ def _run_in_trio(
     terminal = context.out
     assert isinstance(terminal, Terminal)
     try:
-        trio.run(
-            _execute_until_closed if command.name in FOLLOWING else _execute, command, context, arguments, when_done
-        )
+        execute_function = _execute_until_closed if command.name in FOLLOWING else _execute
+        trio.run(execute_function, command, context, arguments, when_done)
     except BaseException as group:
         error = leading_error(group)
         if isinstance(error, KeyboardInterrupt):

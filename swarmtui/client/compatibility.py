@@ -62,11 +62,8 @@ class VersionCheck:
         if host is None or rank(host.version) >= rank(__version__):
             self._up_to_date_until = trio.current_time() + RECHECK_S
         elif missing := unsupported(request, host.version):
-            raise Refused(
-                OLDER_CLUSTER,
-                f"the cluster runs an older swarmtui ({host.version}) that does not support {', '.join(missing)}; "
-                f"upgrade it to {__version__} with: swarmtui up",
-            )
+            problem = f"the cluster runs an older swarmtui ({host.version}) that does not support {', '.join(missing)}"
+            raise Refused(OLDER_CLUSTER, f"{problem}; upgrade it to {__version__} with: swarmtui up")
 
 
 def unsupported(request: object, version: str) -> list[str]:

@@ -186,11 +186,8 @@ def nearest_cluster(start: Path) -> Path | None:
 
 def check_trusted(directory: Path) -> None:
     """Raise UntrustedCluster if the directory may hold a cluster and another user could have written to it."""
-    if (
-        os.path.isdir(directory)
-        and not directory_identity.only_we_can_write(directory)
-        and _may_hold_cluster(directory)
-    ):
+    is_exposed = os.path.isdir(directory) and not directory_identity.only_we_can_write(directory)
+    if is_exposed and _may_hold_cluster(directory):
         raise UntrustedCluster(directory)
 
 
@@ -208,10 +205,8 @@ def _refuse_nearer_cluster_file(start: Path, cluster: Path) -> None:
 
 def no_cluster_yet_message(file: Path, other: Path) -> str:
     """Return the message that explains why a command does not use the cluster `other`."""
-    return (
-        f"{file} has no cluster yet: start one with swarmtui up, or select the one in {other.parent} with --cluster "
-        f"{shlex.quote(str(other.parent))}"
-    )
+    select = f"select the one in {other.parent} with --cluster {shlex.quote(str(other.parent))}"
+    return f"{file} has no cluster yet: start one with swarmtui up, or {select}"
 
 
 def holds_cluster(directory: Path) -> bool:

@@ -68,7 +68,6 @@ async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncItera
 
 async def best_manager(cluster: Connections) -> NodeReport | None:
     """Return a manager that is in contact with the quorum, otherwise the most up-to-date one that responds."""
-    reports = [
-        report for report in await HedgedRequest(cluster, cluster.report, reaches_quorum).answers() if report.raft_role
-    ]
+    responses = await HedgedRequest(cluster, cluster.report, reaches_quorum).answers()
+    reports = [report for report in responses if report.raft_role]
     return max(reports, key=lambda report: (reaches_quorum(report), report.applied), default=None)

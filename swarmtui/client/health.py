@@ -65,9 +65,8 @@ def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
 
 def _is_healthy(task: Task, snapshot: Snapshot) -> bool:
     runs = task.status.state is task.desired_state is TaskState.RUNNING and task.node_id not in snapshot.off
-    is_steady = enabled_health_check(task.spec.container_spec) is not None or not _is_younger(
-        task, HEALTHY_AFTER_S, snapshot
-    )
+    is_checked = enabled_health_check(task.spec.container_spec) is not None
+    is_steady = is_checked or not _is_younger(task, HEALTHY_AFTER_S, snapshot)
     return runs and is_steady and not is_unhealthy(task)
 
 

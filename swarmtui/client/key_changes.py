@@ -79,9 +79,8 @@ class _ReaderState:
             self._keys = {id: key.version for id, key in found.items()}
             return []  # the watch starts here
         changed = [key for key in found.values() if key.version > self.version]
-        changes = [
-            KeyChange(key.id, key, key.version, missed=True) for key in sorted(changed, key=lambda key: key.version)
-        ]
+        by_version = sorted(changed, key=lambda key: key.version)
+        changes = [KeyChange(key.id, key, key.version, missed=True) for key in by_version]
         return changes + [KeyChange(id, None, parts[-1].index, missed=True) for id in self._keys.keys() - found.keys()]
 
 

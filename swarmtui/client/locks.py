@@ -228,9 +228,8 @@ class _Contender:
         """Acquire the lock if it is free and this client is first in the queue. Return its version, or 0."""
         try:
             held, waiting = await self._read_lock()
-            if held is not None or any(
-                (other.version, other.id) < (queue_version, self._queue_key) for other in waiting
-            ):
+            is_behind = any((other.version, other.id) < (queue_version, self._queue_key) for other in waiting)
+            if held is not None or is_behind:
                 return 0
             return (await self._write(Remove(KeyValue.TABLE, self._queue_key), self._put(self._key))).index
         except Conflict:
@@ -259,9 +258,8 @@ class _Contender:
             return "its lease was revoked"
         if not self.scope.cancelled_caught and trio.current_time() < self._valid_until:
             return ""
-        return (
-            f"its lease could not be renewed for {self._lease.ttl_s - self._grace_s:g} s" if self._renewing else BLOCKED
-        )
+        unrenewed_s = self._lease.ttl_s - self._grace_s
+        return f"its lease could not be renewed for {unrenewed_s:g} s" if self._renewing else BLOCKED
 
     async def _renew(self) -> None:
         """Retry a renewal until it succeeds or the lease is gone."""

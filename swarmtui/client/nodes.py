@@ -76,9 +76,8 @@ class Nodes:
 
     async def _find(self, node: str) -> Node | None:
         nodes = await self.list()
-        return next((one for one in nodes if one.id == node), None) or next(
-            (one for one in nodes if one.name == node), None
-        )
+        by_id = next((one for one in nodes if one.id == node), None)
+        return by_id or next((one for one in nodes if one.name == node), None)
 
     async def update(
         self, node: str, *, availability: Availability | str, order: UpdateOrder | str = "stop-first"
@@ -160,11 +159,8 @@ class Nodes:
                 if status.leader is not None:
                     return status.leader
                 quorum = status.quorum
-                if (
-                    quorum.known
-                    and quorum.reachable < quorum.needed
-                    and trio.current_time() >= begun + QUORUM_TIMEOUT_S
-                ):
+                is_lost = quorum.known and quorum.reachable < quorum.needed
+                if is_lost and trio.current_time() >= begun + QUORUM_TIMEOUT_S:
                     raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters)
                 await trio.sleep(POLL_INTERVAL_S)
         raise NoLeader("no leader is available to check whether quorum would be lost; try again")
@@ -287,11 +283,8 @@ class Nodes:
             await self.demote(found.id, timeout_s=timeout_s, say=say)
             found = await self.inspect(found.id)
         elif found.status.state is NodeState.READY and not force and not await self._is_off(found):
-            raise Refused(
-                "ready",
-                f"node {found.name} is not down and can't be removed; stop it first: swarmtui stop {found.name}, or "
-                f"swarmtui node rm --force {found.name}",
-            )
+            advice = f"stop it first: swarmtui stop {found.name}, or swarmtui node rm --force {found.name}"
+            raise Refused("ready", f"node {found.name} is not down and can't be removed; {advice}")
         await self._cluster.transact(Transaction((Remove(Node.TABLE, found.id, spec_version=found.spec_version),)))
         try:
             await self._cluster.host.forget(found.id)
@@ -302,11 +295,8 @@ class Nodes:
         is_off = manager.status.state is NodeState.DOWN or await self._is_off(manager)
         if force and is_off:
             return
-        down = (
-            f"; it is down, so you can demote and remove it with: swarmtui node rm --force {manager.name}"
-            if is_off
-            else ""
-        )
+        command = f"swarmtui node rm --force {manager.name}"
+        down = f"; it is down, so you can demote and remove it with: {command}" if is_off else ""
         raise Refused(
             "manager",
             f"node {manager.name} is a cluster manager and a member of the raft cluster; it must be demoted to worker "

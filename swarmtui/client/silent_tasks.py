@@ -33,11 +33,8 @@ class SilentTask:
 
     def __str__(self) -> str:
         name = self.task.name
-        where = (
-            f"$PORT ({self.port}) of {name}: the program must listen there"
-            if self.is_given
-            else f"port {self.port} of {name}"
-        )
+        given = f"$PORT ({self.port}) of {name}: the program must listen there"
+        where = given if self.is_given else f"port {self.port} of {name}"
         return f"nothing is listening on {where}; see: swarmtui logs {self.task.service_name}"
 
 
@@ -80,12 +77,8 @@ def _ports_to_probe(service: Service, task: Task) -> tuple[SilentTask, set[int]]
     """
     published = service.spec.endpoint_spec.ports
     port = task.status.port
-    if (
-        not published
-        or not port
-        or task.status.state is not TaskState.RUNNING
-        or task.desired_state > TaskState.RUNNING
-    ):
+    is_serving = task.status.state is TaskState.RUNNING and task.desired_state <= TaskState.RUNNING
+    if not (published and port and is_serving):
         return None
     own = {one.published_port for one in published if is_bound_directly(one)}
     if task.status.ports:  # a container, whose internal port differs from the published one

@@ -212,13 +212,8 @@ def argument_for(end: End) -> str:
 
 def current_tasks(view: Names, service: Service) -> list[Task]:
     """Return the tasks of a service that should be running, sorted by slot."""
-    tasks = [
-        task
-        for task in view.tasks
-        if task.service_id == service.id
-        and task.desired_state <= TaskState.RUNNING
-        and not task.status.state.is_terminal
-    ]
+    own = (task for task in view.tasks if task.service_id == service.id)
+    tasks = [task for task in own if task.desired_state <= TaskState.RUNNING and not task.status.state.is_terminal]
     return sorted(tasks, key=lambda task: (task.slot, task.node_id, task.spec_version))
 
 
@@ -241,11 +236,8 @@ def has_process(task: Task) -> bool:
 def live_tasks(view: Names, target: ServiceTarget | TaskTarget) -> list[Task]:
     """Return the target's tasks that have a process: first the current ones, then those that are still stopping."""
     down = down_nodes(view.nodes)
-    live = [
-        task
-        for task in tasks_of(view, target)
-        if has_process(task) and (task.desired_state <= TaskState.RUNNING or task.node_id not in down)
-    ]
+    started = filter(has_process, tasks_of(view, target))
+    live = [task for task in started if task.desired_state <= TaskState.RUNNING or task.node_id not in down]
     return sorted(live, key=lambda task: (task.desired_state, task.slot, task.node_id, task.spec_version))
 
 
@@ -289,9 +281,8 @@ def _no_such_role_message(argument: str, view: Names) -> str:
     if argument == "leader":
         return "there is no leader; specify a node, or try again after the election"
     is_service = any(service.name == argument for service in view.services)
-    return f"no {argument} is running; specify a node" + (
-        f", or service/{argument} for the service" if is_service else ""
-    )
+    hint = f", or service/{argument} for the service" if is_service else ""
+    return f"no {argument} is running; specify a node" + (hint)
 
 
 def _no_such_target_message(argument: str, candidates: Sequence[Target], kinds: Collection[Kind]) -> str:

@@ -330,9 +330,8 @@ class ConsoleApp(ShareableApp):
     def open_output(self, target: Target, *more: Target) -> None:
         # Keys can act only on a single target.
         self.main_screen.output_target = None if more or target == EVERYTHING else target
-        self.state.output_follower.follow(
-            target, self.view().picture if self.state.held else self.state.live_picture(), *more
-        )
+        picture = self.view().picture if self.state.held else self.state.live_picture()
+        self.state.output_follower.follow(target, picture, *more)
         self.main_screen.output_view.following = True
         self.state.travel.output = self.state.model.output
 
@@ -369,11 +368,8 @@ class ConsoleApp(ShareableApp):
     def action_save(self, name: str = "") -> None:
         """Save the screen to `name`, or by default to an SVG file and a text file named after the cluster."""
         try:
-            paths = (
-                [Path(os.path.expanduser(name))]
-                if name
-                else free_names(self.state.model.manifest.name, self.view().now)
-            )
+            cluster_name = self.state.model.manifest.name
+            paths = [Path(os.path.expanduser(name))] if name else free_names(cluster_name, self.view().now)
             for path in paths:
                 save_screen(self, path)
         except OSError as error:

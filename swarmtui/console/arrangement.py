@@ -51,9 +51,8 @@ def arrange(needs: Needs) -> Regions:
         return {needs.active: area}
     if needs.layout is Layout.RAFT:
         is_roomy = needs.height - needs.nodes[-1] - needs.managers - TABLE_EDGES >= 2 * STORY_ROWS + 1
-        return (
-            _arrange_wide_raft(needs, area) if needs.width >= WIDE and is_roomy else _arrange_narrow_raft(needs, area)
-        )
+        arrange_raft = _arrange_wide_raft if needs.width >= WIDE and is_roomy else _arrange_narrow_raft
+        return arrange_raft(needs, area)
     if needs.layout is Layout.SWARM:
         return _arrange_swarm(needs, area)
     return _arrange_services(needs, area)

@@ -129,11 +129,8 @@ class ClusterScreen(Screen[None]):
         if task is None or task.past:
             self._scrolled_to_service = ""
         self.story.service = service.name if service is not None else ""
-        if (
-            self.story.service != self._scrolled_to_service
-            and current_pane is self.service_list
-            and self.task_list.display
-        ):
+        is_new_service = self.story.service != self._scrolled_to_service
+        if is_new_service and current_pane is self.service_list and self.task_list.display:
             self._scrolled_to_service = self.story.service
             self.task_list.scroll_to_service(self._scrolled_to_service)
         self._arrange()
@@ -298,11 +295,8 @@ class ClusterScreen(Screen[None]):
         """
         if self._has_rows:
             return "key ignored: the selection no longer exists; select with ↑ ↓"
-        if (
-            isinstance(current_pane := self.current_pane, ListPane)
-            and self._view is not None
-            and current_pane.is_unknown(self._view)
-        ):
+        current_pane = self.current_pane
+        if isinstance(current_pane, ListPane) and self._view is not None and current_pane.is_unknown(self._view):
             return "key ignored: this pane is still loading; try again"
         return "select a node (0), service (2) or task (3) first"
 

@@ -53,10 +53,8 @@ def _node_lines(node: NodeRow, picture: Picture) -> list[str]:
             ("labels", " ".join(f"{key}={value}" for key, value in record.spec.labels.items())),
         ]
     elif node.is_manager:
-        fields += [
-            ("term", str(node.term)),
-            ("log", f"{node.first} to {node.last}, committed {node.commit}, applied {node.applied}"),
-        ]
+        log_range = f"{node.first} to {node.last}, committed {node.commit}, applied {node.applied}"
+        fields += [("term", str(node.term)), ("log", log_range)]
         if (standing := picture.facts.standings.get(node.name)) is not None:
             fields.append(("voted for", standing.vote or "nobody in this term"))
             fields.append(("follows", "" if standing.follows == node.name else standing.follows or "nobody"))

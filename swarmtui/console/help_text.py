@@ -93,11 +93,8 @@ def help_lines(
 
     def rows_of(keys: Iterable[Key]) -> list[tuple[str, str]]:
         keys = (key for key in keys if not (replay and key.id == "view.hold"))
-        return [
-            (shown_key(key, custom_keys), reworded.get(key.id, key.help))
-            for key in keys
-            if key.is_offered(watch=watch, can=can)
-        ]
+        offered = (key for key in keys if key.is_offered(watch=watch, can=can))
+        return [(shown_key(key, custom_keys), reworded.get(key.id, key.help)) for key in offered]
 
     if lesson:
         section("LESSON", [("pgdn  .", "run the step or continue"), ("pgup", "read earlier pages; nothing is undone")])

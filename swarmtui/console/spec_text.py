@@ -15,11 +15,8 @@ HIDDEN = "<hidden>"
 def spec_lines(spec: ServiceSpec, *, hides_values: bool) -> list[str]:
     """Return a line for each field that differs from its default."""
     defaults = _fields(ServiceSpec(name=spec.name))
-    return [
-        f"{field_name(field)}: {_text(field, value, hides_values)}"
-        for field, value in _fields(spec).items()
-        if value != defaults.get(field)
-    ]
+    changed = {field: value for field, value in _fields(spec).items() if value != defaults.get(field)}
+    return [f"{field_name(field)}: {_text(field, value, hides_values)}" for field, value in changed.items()]
 
 
 def change_lines(before: ServiceSpec, after: ServiceSpec, *, hides_values: bool) -> list[str]:

@@ -32,11 +32,8 @@ def leave_out(directory: Path, names: Collection[str], in_project: Collection[st
 
 
 def transactions_to_stop(directory: Path, services: Collection[Service]) -> list[Transaction]:
-    return [
-        Transaction((Update(left_out(service), version=service.version),))
-        for service in unwanted_services(directory, services)
-        if not service.stopped
-    ]
+    running = (service for service in unwanted_services(directory, services) if not service.stopped)
+    return [Transaction((Update(left_out(service), version=service.version),)) for service in running]
 
 
 def expect_digests(directory: Path, digests: Collection[str] | None) -> None:
@@ -49,11 +46,8 @@ def transactions_to_hold(directory: Path, services: Collection[Service]) -> list
         return []
     unwanted = {one.id for one in unwanted_services(directory, services)}
     starting = (one for one in services if not (one.stopped or one.held or one.id in unwanted))
-    return [
-        Transaction((Update(attrs.evolve(one, held=True), version=one.version),))
-        for one in starting
-        if is_from_project(one) and one.spec.labels[FILE_LABEL] not in digests
-    ]
+    outdated = (one for one in starting if is_from_project(one) and one.spec.labels[FILE_LABEL] not in digests)
+    return [Transaction((Update(attrs.evolve(one, held=True), version=one.version),)) for one in outdated]
 
 
 def unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:

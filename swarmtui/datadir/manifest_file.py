@@ -34,10 +34,8 @@ def read_manifest(directory: Path) -> Manifest:
     try:
         return _read_file(path)
     except FileNotFoundError:
-        why = (
-            f"{directory} is not a cluster directory: it has no {path.name}; "
-            "move it away and create a cluster with swarmtui up"
-        )
+        advice = "move it away and create a cluster with swarmtui up"
+        why = f"{directory} is not a cluster directory: it has no {path.name}; {advice}"
     except OSError as error:
         raise UnreadableCluster(f"{path} cannot be read: {error.strerror or error}") from None
     except MalformedObject as error:

@@ -248,10 +248,8 @@ class DockerSwarm:
             version = done.stdout.decode(errors="replace").strip()
         if not () < version_numbers(version) < version_numbers(self.api_version):
             return ""
-        return (
-            f"the docker command (API {version}) is older than the engine of {self.context} (API {self.api_version}) "
-            "and may drop settings that it does not know"
-        )
+        engine = f"the engine of {self.context} (API {self.api_version})"
+        return f"the docker command (API {version}) is older than {engine} and may drop settings that it does not know"
 
     # ------------------------------------------------------------------------------------------------------- requests
 
@@ -284,12 +282,10 @@ class DockerSwarm:
             self.require_write()
             await self.verify()
         prefix = "" if path == "/_ping" else f"/v{self.api_version}"
-        url = f"http://docker{prefix}{quote(path, safe='/:@', errors='replace')}" + (
-            f"?{urlencode(query)}" if query else ""
-        )
-        limit_s = (
-            SLOW_RESPONSE_LIMIT_S if path.startswith(REGISTRY_ROUTE) or not self._dialer.dials else RESPONSE_LIMIT_S
-        )
+        suffix = f"?{urlencode(query)}" if query else ""
+        url = f"http://docker{prefix}{quote(path, safe='/:@', errors='replace')}" + (suffix)
+        is_slow = path.startswith(REGISTRY_ROUTE) or not self._dialer.dials
+        limit_s = SLOW_RESPONSE_LIMIT_S if is_slow else RESPONSE_LIMIT_S
         limits = {"write": limit_s, "pool": limit_s, "read": None if is_stream else limit_s}
         try:
             with self._connection_errors():
@@ -357,9 +353,8 @@ class DockerSwarm:
         if state == "error":
             raise NotAManager(f"swarm mode has failed on {name}: {one_line(swarm.text('Error'))}")
         managers = ", ".join(sorted(one.text("Addr").rpartition(":")[0] for one in swarm.each("RemoteManagers")))
-        raise NotAManager(
-            f"{name} is a worker node; use a context for a manager" + (f" ({managers})" if managers else "")
-        )
+        hint = f" ({managers})" if managers else ""
+        raise NotAManager(f"{name} is a worker node; use a context for a manager" + (hint))
 
 
 def version_numbers(version: str) -> tuple[int, ...]:

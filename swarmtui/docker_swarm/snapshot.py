@@ -56,11 +56,8 @@ class SnapshotBuilder:
         nodes = with_unique_names([read_node(one) for one in decoded])
         pairs = sorted(zip(nodes, decoded, strict=True), key=lambda pair: pair[0].name)
         managers = (read_manager(node, one["ManagerStatus"]) for node, one in pairs if "ManagerStatus" in one)
-        self._node_keys, self._nodes, self._quorum = (
-            keys,
-            tuple(node for node, _ in pairs),
-            SwarmQuorum(tuple(managers)),
-        )
+        self._node_keys, self._nodes = keys, tuple(node for node, _ in pairs)
+        self._quorum = SwarmQuorum(tuple(managers))
         return True
 
     def set_services(self, listing: Listing, network_names: Mapping[str, str] = {}) -> set[str]:

@@ -110,10 +110,8 @@ def _parse_host(host: str, source: str) -> str:
         parts = urlsplit(host if "://" in host else f"tcp://{host}")
         if parts.scheme == "unix" and parts.path:
             if os.path.basename(os.path.realpath(parts.path)).startswith(OWN_API_PREFIX):
-                raise NoEngine(
-                    f"{source} points to swarmtui's own Docker API, which cannot run containers; "
-                    "use that address only for Docker clients"
-                )
+                problem = f"{source} points to swarmtui's own Docker API, which cannot run containers"
+                raise NoEngine(f"{problem}; use that address only for Docker clients")
             return f"unix://{parts.path}"
         if parts.scheme in ("tcp", "http") and _is_loopback(parts.hostname or ""):
             return f"http://{parts.netloc if parts.port else f'{parts.netloc}:2375'}"

@@ -272,15 +272,13 @@ class Engine:
         return await self._get_or_none(f"/networks/{name}")
 
     async def create_network(self, name: str, settings: Mapping[str, Any]) -> Json:
-        created = await self._request(
-            "POST", "/networks/create", None, {"Name": name, "CheckDuplicate": True, **settings}
-        )
+        request_body = {"Name": name, "CheckDuplicate": True, **settings}
+        created = await self._request("POST", "/networks/create", None, request_body)
         return await self._request("GET", f"/networks/{created['Id']}")
 
     async def connect_network(self, name: str, container: str, endpoint: Mapping[str, Any]) -> None:
-        await self._request(
-            "POST", f"/networks/{name}/connect", None, {"Container": container, "EndpointConfig": endpoint}
-        )
+        request_body = {"Container": container, "EndpointConfig": endpoint}
+        await self._request("POST", f"/networks/{name}/connect", None, request_body)
 
     async def remove_network(self, id: str) -> None:
         """Remove a network. A missing network is no error."""

@@ -26,10 +26,8 @@ def explain_cluster(facts: Facts) -> Explanation:
     recent = [event for event in facts.events if event.time >= since]
     head = f"At {facts.clock(last.time)}: {last.text}. " if last is not None else ""
     resigned = [event for event in recent if role_of(event) and event.data.get("rule") == "contact-lost"]
-    answer = [
-        head + _describe_quorum(facts),
-        *(f"{describe_election_event(event, facts.events)}." for event in resigned[-1:]),
-    ]
+    resignation = [f"{describe_election_event(event, facts.events)}." for event in resigned[-1:]]
+    answer = [head + _describe_quorum(facts), *resignation]
     tasks = _describe_displaced_tasks(facts, recent)
     cited = [rules.DRAIN] if last is not None and _is_drain(last) else [rules.MAJORITY]
     if lost := list(filter(is_truncation, recent)):
@@ -50,10 +48,8 @@ def _describe_quorum(facts: Facts) -> str:
     needs = f"{facts.needed} of {len(facts.voters)} managers"
     missing = f" There is no response from {join_names(silent)}." if silent else ""
     if facts.leader:
-        return (
-            f"{facts.leader} leads term {facts.standings[facts.leader].term} and accepts writes, "
-            f"which need {needs}.{missing}"
-        )
+        term = facts.standings[facts.leader].term
+        return f"{facts.leader} leads term {term} and accepts writes, which need {needs}.{missing}"
     claims = [name for name, standing in facts.standings.items() if standing.role == "leader"]
     doubted = f" {join_names(claims)} has not stepped down yet, but cannot commit anything." if claims else ""
     return f"Nothing can be written or scheduled until {needs} reach one another and have a leader.{missing}{doubted}"

@@ -102,11 +102,8 @@ def describe_win(events: Sequence[Event], term: int) -> str:
 
 def _was_first(win: Event, events: Sequence[Event]) -> bool:
     """Return whether no other timer expired while the winner's was running."""
-    timeouts = [
-        event
-        for event in events
-        if event.time <= win.time and event.data.get("rule") == "timer" and role_of(event) in ("", "pre-candidate")
-    ]
+    by_timer = (event for event in events if event.time <= win.time and event.data.get("rule") == "timer")
+    timeouts = [event for event in by_timer if role_of(event) in ("", "pre-candidate")]
     ended = max((event.time for event in timeouts if event.node == win.node), default=win.time)
     began = ended - _operand_seconds(win, "timer_ms")
     return not any(began < event.time < ended for event in timeouts if event.node != win.node)
@@ -231,10 +228,8 @@ def explain_term(term: int, facts: Facts) -> Explanation:
         count = f"Including its own, that is {own} of {len(rows)} votes; it needed {majority(len(rows))}."
         if lost := describe_lost_terms(term, facts):
             count += f" Before that, {lost}."
-        answer = [
-            f"{describe_win(events, term)}. {count}",
-            f"It was elected at {facts.clock(win.time)}. {_describe_end_of_leadership(win, facts)}",
-        ]
+        elected = f"It was elected at {facts.clock(win.time)}. {_describe_end_of_leadership(win, facts)}"
+        answer = [f"{describe_win(events, term)}. {count}", elected]
         cited = cited_rules(win)
     cited += [cited_rules(event)[0] for event in refusals]
     return Explanation(title, answer, cited, ("NODE", "VOTE", "WHY"), rows if votes else ())

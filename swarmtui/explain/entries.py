@@ -52,10 +52,8 @@ def explain_truncation(event: Event) -> Explanation:
     rows = [(str(index), str(term), text) for index, term, text in event.data.get("entries", ())]
     if rows and (more := event.data["last"] - event.data["after"] - len(rows)):
         rows.append(("", "", f"and {more} more"))
-    answer = (
-        f"{describe_truncations([event])}. The leader of term {event.term} has a different log after "
-        f"{event.data['after']}."
-    )
+    reason = f"The leader of term {event.term} has a different log after {event.data['after']}."
+    answer = f"{describe_truncations([event])}. {reason}"
     return Explanation("discarded entries", [answer], [rules.REPAIR], ("INDEX", "TERM", "DISCARDED"), rows)
 
 
@@ -117,10 +115,8 @@ def _describe_commit(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> t
 
 
 def _describe_uncommitted(entry: Copy, having: int, facts: Facts) -> tuple[str, list[rules.Rule]]:
-    text = (
-        "It is not committed, so it has changed nothing yet and may still be overwritten. "
-        f"It is known to be on {having} of {len(facts.voters)} managers"
-    )
+    copies = f"It is known to be on {having} of {len(facts.voters)} managers"
+    text = f"It is not committed, so it has changed nothing yet and may still be overwritten. {copies}"
     if entry.term >= facts.term:
         return f"{text}; the leader needs acknowledgements from {facts.needed}.", [rules.COMMIT]
     return (
@@ -134,11 +130,8 @@ def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
         return "It is empty and changed nothing."
     if changed_nothing(entry.text):
         return "It changed nothing: when it was applied, it was a duplicate or its condition no longer held."
-    texts = [
-        event.text
-        for event in facts.events
-        if event.index == index and event.data.keys() - {"availability"} == {"name"}
-    ]
+    at_index = (event for event in facts.events if event.index == index)
+    texts = [event.text for event in at_index if event.data.keys() - {"availability"} == {"name"}]
     more = f"; and {len(texts) - CHANGES_SHOWN} more" if len(texts) > CHANGES_SHOWN else ""
     return f"What it changed: {'; '.join(texts[:CHANGES_SHOWN])}{more}." if texts else ""
 

@@ -55,10 +55,8 @@ def _explain(event: Event, facts: Facts) -> Explanation:
         return explain_truncation(event)
     description = f"{_describe_event(event)}."
     if event.kind == "fault":
-        answer = [
-            description,
-            f"Writes continue while {facts.needed} of {len(facts.voters)} managers reach one another.",
-        ]
+        condition = f"Writes continue while {facts.needed} of {len(facts.voters)} managers reach one another."
+        answer = [description, condition]
         return Explanation(
             "", answer, [rules.HOST, rules.MAJORITY], ("AFTER", "WHAT FOLLOWED"), _consequence_rows(event, facts)
         )
@@ -94,10 +92,8 @@ def _describe_event(event: Event) -> str:
         case "hears no majority":
             return f"{node} is still the leader, but {elections.describe_reason(event)}"
         case "snapshot begun":
-            return (
-                f"{data['to']} needs entry {data['needs']}, which {node} no longer has: "
-                f"it gets snapshot {data['index']}"
-            )
+            problem = f"{data['to']} needs entry {data['needs']}, which {node} no longer has"
+            return f"{problem}: it gets snapshot {data['index']}"
         case "write" | "read" | "transfer" as what:
             return f"{node} refused a {what}: {elections.describe_reason(event)}"
     return event.text if event.kind == "fault" or event.text.startswith(node) else f"{node} reported: {event.text}"

@@ -73,15 +73,11 @@ def _describe_role(name: str, standing: Standing, facts: Facts) -> tuple[str, ru
         case "candidate":
             return f"{name} is a candidate in term {term} and needs {needs} votes.", rules.ELECTION
         case "learner":
-            return (
-                f"{name} replicates the log from {standing.follows or 'the leader'} and is not a voter yet.",
-                rules.MEMBERS,
-            )
+            learning = f"{name} replicates the log from {standing.follows or 'the leader'} and is not a voter yet."
+            return learning, rules.MEMBERS
     if not standing.follows:
-        return (
-            f"{name} has no leader in term {term}, and waits for a heartbeat or its election timeout.",
-            rules.ELECTION,
-        )
+        text = f"{name} has no leader in term {term}, and waits for a heartbeat or its election timeout."
+        return text, rules.ELECTION
     return f"{name} follows {standing.follows} in term {term}.", rules.HEARTBEAT
 
 

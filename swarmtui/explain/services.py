@@ -110,10 +110,8 @@ def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
         elif refused or best is None:
             why = f"{_describe_placed(placed, had)}; no more: {refused}" if placed else f"not eligible: {refused}"
         else:
-            why = (
-                f"{_describe_placed(placed, had) if placed else 'eligible'}; "
-                f"{_describe_rank(usage, best, sample, pages, facts.now)}"
-            )
+            rank_text = _describe_rank(usage, best, sample, pages, facts.now)
+            why = f"{_describe_placed(placed, had) if placed else 'eligible'}; {rank_text}"
         rows.append((usage.node.name, *counts, why))
     return rows
 

@@ -19,12 +19,10 @@ from swarmtui.placement.node_usage import has_failed
 
 def tasks_in_slot(task: Task, facts: Facts) -> list[Task]:
     """Return the tasks in this task's slot, oldest first, with those that should still run last."""
-    tasks = [
-        other
-        for other in facts.tasks.values()
-        if (other.service_id, other.slot) == (task.service_id, task.slot)
-        and (task.slot or other.node_id == task.node_id)
-    ]
+    in_slot = (
+        other for other in facts.tasks.values() if (other.service_id, other.slot) == (task.service_id, task.slot)
+    )
+    tasks = [other for other in in_slot if task.slot or other.node_id == task.node_id]
     return sorted(tasks, key=lambda task: task.desired_state <= TaskState.RUNNING)
 
 
@@ -96,12 +94,8 @@ def _why_waiting(task: Task, slot: Sequence[Task], facts: Facts) -> str:
 def explain_task(task: Task, facts: Facts) -> Explanation:
     slot, title = tasks_in_slot(task, facts), f"task {facts.task_name(task)}"
     standing, rule = _describe_status(task, slot, facts)
-    answer = [
-        standing,
-        _describe_origin(task, slot, facts),
-        _describe_placement(task, facts),
-        _describe_successor(task, slot, facts),
-    ]
+    successor = _describe_successor(task, slot, facts)
+    answer = [standing, _describe_origin(task, slot, facts), _describe_placement(task, facts), successor]
     service = facts.services.get(task.service_id)
     if service is not None and task.status.state is TaskState.PENDING and task.desired_state <= TaskState.RUNNING:
         return Explanation(title, answer, [rules.PLACEMENT], HEADINGS, node_rows(service, facts))

@@ -56,11 +56,8 @@ def process_ports(view: View, stack: str = "") -> set[int]:
 
     A target port is left out while one of its tasks is stopping, because the replacement may bind it on all addresses.
     """
-    ending = {
-        task.service_id
-        for task in view.tasks.values()
-        if task.desired_state > TaskState.RUNNING and task.status.state in (TaskState.STARTING, TaskState.RUNNING)
-    }
+    started = (task for task in view.tasks.values() if task.status.state in (TaskState.STARTING, TaskState.RUNNING))
+    ending = {task.service_id for task in started if task.desired_state > TaskState.RUNNING}
     found: set[int] = set()
     for service in _process_services(view, stack):
         for port in service.spec.endpoint_spec.ports:
@@ -70,12 +67,8 @@ def process_ports(view: View, stack: str = "") -> set[int]:
 
 def _listening_tasks(view: View, port: int) -> list[Task]:
     """Return the process tasks that may be listening on this fixed port, those that have started first."""
-    tasks = [
-        task
-        for task in view.tasks.values()
-        if not (task.spec.is_container or task.status.state.is_terminal)
-        and any(config.target_port == port for config in task.ports)
-    ]
+    processes = (task for task in view.tasks.values() if not (task.spec.is_container or task.status.state.is_terminal))
+    tasks = [task for task in processes if any(config.target_port == port for config in task.ports)]
     return sorted(tasks, key=lambda task: task.status.state, reverse=True)
 
 

@@ -46,12 +46,8 @@ async def stop_dependents(
                 for name in stopping - living.keys():
                     stopping.remove(name)
                     on_ended(name)
-                needed = {
-                    other
-                    for name in waiting | stopping
-                    for other in depends_on[name]
-                    if rank.get(other, 0) < rank[name]
-                }
+                unfinished = waiting | stopping
+                needed = {other for name in unfinished for other in depends_on[name] if rank.get(other, 0) < rank[name]}
                 ready = waiting - needed
                 waiting -= ready
                 stopping |= ready

@@ -178,10 +178,8 @@ class FaultTable:
     ) -> FaultTable:
         """Add a cut from `source` to `target`, and in the other direction too unless `one_way`."""
         self._check_pair(source, target)
-        wires = [
-            Wire(source, target, cut_out=True, cut_in=not one_way),
-            Wire(target, source, cut_out=not one_way, cut_in=True),
-        ]
+        outward = Wire(source, target, cut_out=True, cut_in=not one_way)
+        wires = [outward, Wire(target, source, cut_out=not one_way, cut_in=True)]
         text = f"cut {source} {target}" + (" --one-way" if one_way else "")
         return self._add_fault(FaultKind.CUT, text, now, for_s, self._in_node_order({source, target}), wires)
 
@@ -406,9 +404,8 @@ def _is_on_a_side(rule: TrafficRule, end: End) -> bool:
     named = [one for side in rule.sides for one in side]
     if any(end.includes(one) for one in named):
         return True
-    return not any(one.includes(end) for one in rule.healed) and (
-        rule.has_rest or any(one.includes(end) for one in named)
-    )
+    is_healed = any(one.includes(end) for one in rule.healed)
+    return not is_healed and (rule.has_rest or any(one.includes(end) for one in named))
 
 
 def _check_sides(rule: TrafficRule) -> None:

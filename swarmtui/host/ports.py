@@ -105,13 +105,8 @@ class PublishedPorts:
         return PublishedPort(one.port, one.service.name, len(targets), one.listening, trouble)
 
     def _targets(self, published: _Published) -> list[Target]:
-        tasks = (
-            task
-            for task in self._view().tasks.values()
-            if task.service_id == published.service.id
-            and self._usable(task.node_id)
-            and (task.node_id, task.id) not in self._drained
-        )
+        own = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
+        tasks = (task for task in own if self._usable(task.node_id) and (task.node_id, task.id) not in self._drained)
         return targets_of(tasks, published.config)
 
     # ------------------------------------------------------------------------------------------------------- changes
@@ -325,9 +320,8 @@ class PublishedPorts:
 
     def _is_draining(self, service: Service) -> bool:
         tasks = self._view().tasks
-        return any(
-            id in tasks and tasks[id].service_id == service.id for _, id in self._drained & self._forwarded.keys()
-        )
+        draining = self._drained & self._forwarded.keys()
+        return any(id in tasks and tasks[id].service_id == service.id for _, id in draining)
 
     def _report_not_listening(self, published: _Published) -> None:
         """Report that no running task accepted a connection in time, but only once until a task accepts again."""

@@ -128,11 +128,8 @@ class Shutdown:
             again = attrs.evolve(cluster, shutting_down=False)
             change = Transaction((Update(again, version=cluster.version),))
             directory, services = self._layout.directory, self._feed.best.services.values()
-            for step in (
-                *transactions_to_stop(directory, services),
-                *transactions_to_hold(directory, services),
-                change,
-            ):
+            stops = transactions_to_stop(directory, services)
+            for step in (*stops, *transactions_to_hold(directory, services), change):
                 if not await self._node_client.propose(self._powered_managers(), step, COMMIT_TIMEOUT_S):
                     break
             await trio.sleep(CLEAR_RETRY_S)

@@ -262,11 +262,8 @@ class NodeSupervisor:
             self._restarts = 0
         name = self.node.name
         if self._restarts == len(RESTART_DELAYS_S):
-            self._events.emit(
-                "host",
-                f"{name} stays down: its disk failed {self._restarts + 1} times; fix it, then: swarmtui start {name}",
-                about=self.node.id,
-            )
+            problem = f"{name} stays down: its disk failed {self._restarts + 1} times"
+            self._events.emit("host", f"{problem}; fix it, then: swarmtui start {name}", about=self.node.id)
             return
         pause_s = RESTART_DELAYS_S[self._restarts]
         self._restarts += 1

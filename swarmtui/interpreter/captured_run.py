@@ -148,11 +148,8 @@ async def _capture(
             code = reason.exit_code if isinstance(reason, ExpectedError) else 1
             terminal.fail(str(reason) if isinstance(reason, ExpectedError) else internal_error_text(reason))
     if limit.cancelled_caught:
-        return Answer(
-            3,
-            tuple(out.getvalue().splitlines()),
-            f"timed out after {COMMAND_TIMEOUT_S:g} s; the operation may still complete",
-        )
+        timeout_text = f"timed out after {COMMAND_TIMEOUT_S:g} s; the operation may still complete"
+        return Answer(3, tuple(out.getvalue().splitlines()), timeout_text)
     stderr = error_stream.getvalue().strip()
     return Answer(code, tuple(out.getvalue().splitlines()), stderr.replace("swarmtui: ", ""))
 

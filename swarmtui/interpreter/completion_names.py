@@ -103,10 +103,8 @@ async def fetch_names(cluster: Cluster, kind: str, typed: str) -> list[Completio
     if kind == "key":
         return [Completion(found.key) for found in await cluster.kv.list(typed, consistency=Consistency.STALE)]
     if kind in ("secret", "config"):
-        return [
-            Completion(found.name, kind)
-            for found in await (cluster.secrets if kind == "secret" else cluster.configs).list()
-        ]
+        values = cluster.secrets if kind == "secret" else cluster.configs
+        return [Completion(found.name, kind) for found in await (values).list()]
     if kind == "stack":
         from swarmtui.objects.stacks import stack_of
 

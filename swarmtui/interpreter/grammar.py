@@ -257,9 +257,8 @@ def _split_off_program(command: IndexedCommand, words: list[str]) -> tuple[list[
 
     The program starts after the last positional parameter or, if there is none, at the first unknown argument.
     """
-    options = {
-        name: parameter for parameter in (*command.parameters, *common_options(command)) for name in parameter.flags
-    }
+    parameters = (*command.parameters, *common_options(command))
+    options = {name: parameter for parameter in parameters for name in parameter.flags}
     places = sum(not parameter.flags and not parameter.rest for parameter in command.parameters)
     position = 0
     while not places and position < len(words) and words[position].partition("=")[0] in options:
@@ -295,10 +294,8 @@ def _no_such_option(command: IndexedCommand, error: click.NoSuchOption) -> str:
         if command.words == "kill" and (first.isdecimal() or first.isupper()):  # a signal, as for kill(1)
             text = f"{text.rstrip('.')}; kill always sends SIGKILL. To stop gracefully: {PROGRAM} stop TARGET"
         elif command.name[0] == "kv" and first.isdecimal():
-            text = (
-                f"{text.rstrip('.')}; put -- before a value that starts with a dash: {PROGRAM} {command.words} -- "
-                f"{' '.join(values)}"
-            )
+            example = f"{PROGRAM} {command.words} -- {' '.join(values)}"
+            text = f"{text.rstrip('.')}; put -- before a value that starts with a dash: {example}"
         return text
     return _unsupported(error.option_name, reason)
 

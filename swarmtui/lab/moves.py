@@ -57,11 +57,8 @@ def natural_move(cluster: Cluster) -> str:
 
 def _lags_behind(peer: Node, leader: Node) -> bool:
     log, core = leader.running.log, peer.running
-    return (
-        core.role.leader != leader.id
-        or core.log.commit < log.commit
-        or leader.running.progress[peer.id].match < log.last
-    )
+    is_behind = core.role.leader != leader.id or core.log.commit < log.commit
+    return is_behind or leader.running.progress[peer.id].match < log.last
 
 
 def _find_node(cluster: Cluster, id: str) -> Node:

@@ -18,14 +18,11 @@ def genesis(store: Store, manifest: Manifest) -> list[Transaction]:
     """
     if store.get(Cluster, manifest.id) is not None:
         return []
-    operations: list[Operation] = [
-        Create(node_record(entry)) for entry in manifest.nodes if store.get(Node, entry.id) is None
-    ]
+    new_entries = (entry for entry in manifest.nodes if store.get(Node, entry.id) is None)
+    operations: list[Operation] = [Create(node_record(entry)) for entry in new_entries]
     operations.append(Create(cluster_record(manifest)))
-    return [
-        Transaction(operations=tuple(operations[first : first + OPERATIONS_MAX]))
-        for first in range(0, len(operations), OPERATIONS_MAX)
-    ]
+    starts = range(0, len(operations), OPERATIONS_MAX)
+    return [Transaction(operations=tuple(operations[first : first + OPERATIONS_MAX])) for first in starts]
 
 
 def cluster_record(manifest: Manifest) -> Cluster:

@@ -58,11 +58,8 @@ class RemoveMember:
     membership: Membership
 
     def __str__(self) -> str:
-        return (
-            f"{self.membership.name} is removed as a voter"
-            if self.membership.votes
-            else f"{self.membership.name} is removed as a learner"
-        )
+        role = "voter" if self.membership.votes else "learner"
+        return f"{self.membership.name} is removed as a {role}"
 
 
 @attrs.frozen

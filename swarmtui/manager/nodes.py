@@ -72,11 +72,8 @@ class Orphaner(Reconciler):
             if moment.now < since + ORPHANED_AFTER_S:
                 self.requeue_at(key, since + ORPHANED_AFTER_S)
                 return None
-        lost = [
-            task
-            for task in self.store.tasks(node_id=key)
-            if TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING
-        ]
+        on_node = self.store.tasks(node_id=key)
+        lost = [task for task in on_node if TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING]
         if not lost:
             return None
         error = "its node was removed" if node is None else "its node has been down for a day"

@@ -113,12 +113,8 @@ class RoleManager(Reconciler):
         is_logged = refusal.reason == refused.reason or (refused.handovers and refusal.rule == "transfer")
         if not is_logged and refusal.rule not in ("in-flight", "own-term"):
             waits = "; retrying" if refusal.rule in TRANSIENT_RULES else "; retrying until it succeeds or is cancelled"
-            self._narrate(
-                f"postponed: {request}: {refusal.reason}{waits}",
-                request.membership,
-                rule=refusal.rule,
-                reason=refusal.reason,
-            )
+            postponed = f"postponed: {request}: {refusal.reason}{waits}"
+            self._narrate(postponed, request.membership, rule=refusal.rule, reason=refusal.reason)
             refused.reason = refusal.reason
         refused.times = 0 if refusal.rule in TRANSIENT_RULES else refused.times + 1
         self._retry_after(key, min(RETRY_FIRST_S * 2 ** min(refused.times, 10), RETRY_MAX_S), moment)

@@ -173,10 +173,8 @@ class Scheduler(ControlLoop):
             placed.append((task, usage))
 
         choose_nodes(len(group), sample, nodes, moment.now, put)
-        decisions = [
-            self._assign(placed[first : first + TASKS_PER_DECISION], moment, task_counts)
-            for first in range(0, len(placed), TASKS_PER_DECISION)
-        ]
+        starts = range(0, len(placed), TASKS_PER_DECISION)
+        decisions = [self._assign(placed[first : first + TASKS_PER_DECISION], moment, task_counts) for first in starts]
         left = group[len(placed) :]
         if left:
             reasons = [reason for usage in nodes if (reason := refusal(usage, sample)) is not None]

@@ -241,10 +241,8 @@ class Answers:
         status = self.manager.consensus.status()
         if status.role is Role.LEADER:
             return [id for id in status.heard if id == self.node.id or self.peers.connection(id) is not None]
-        heard = {
-            self.node.id,
-            *self.peers.heard_within(max(REACHABLE_WITHIN_S, 2 * self.election_timeout_s) * NODE_CLOCK.factor),
-        }
+        within_s = max(REACHABLE_WITHIN_S, 2 * self.election_timeout_s) * NODE_CLOCK.factor
+        heard = {self.node.id, *self.peers.heard_within(within_s)}
         return [id for id in status.configuration.voter_ids if id in heard]
 
     # ---- reads ----

@@ -62,9 +62,8 @@ class CannotListen(Exception):
     """The node cannot listen on its address, usually because another program uses the port."""
 
     def __init__(self, entry: NodeEntry, error: OSError) -> None:
-        reason = (
-            "another program is using the port" if error.errno == errno.EADDRINUSE else error.strerror or str(error)
-        )
+        is_in_use = error.errno == errno.EADDRINUSE
+        reason = "another program is using the port" if is_in_use else error.strerror or str(error)
         super().__init__(
             f"{entry.name} cannot listen on {entry.address}: {reason}; free the port or run "
             f"swarmtui node update --address auto {entry.name}, then swarmtui start {entry.name}"
@@ -87,15 +86,10 @@ class Node:
         NODE_CLOCK.stretch(handover.stretch, manifest.raft.election_timeout_s)
         self._refusals = Refusals(events)
         self._callers: dict[str, rpc.Caller] = {}
-        self._manager_addresses = ManagerAddresses(
-            handover.managers or {node.id: node.address for node in manifest.managers}
-        )
-        self.peers = Peers(
-            entry.id,
-            self._dial,
-            self._serve_peer,
-            PeerEvents(self._peer_connected, self._peer_disconnected, self._peer_refused),
-        )
+        addresses = handover.managers or {node.id: node.address for node in manifest.managers}
+        self._manager_addresses = ManagerAddresses(addresses)
+        peer_events = PeerEvents(self._peer_connected, self._peer_disconnected, self._peer_refused)
+        self.peers = Peers(entry.id, self._dial, self._serve_peer, peer_events)
         self.sessions = Sessions(
             entry.id, self.peers.send_agent, self._to_local_agent, self._probe, self._provide_value
         )
@@ -182,11 +176,8 @@ class Node:
                 self._on_gap(late_s)
 
     def _on_gap(self, seconds: float) -> None:
-        self.events.emit(
-            "gap",
-            f"gap {elapsed(round(seconds))}: this node was paused or its machine slept",
-            data={"seconds": round(seconds, 3)},
-        )
+        gap_text = f"gap {elapsed(round(seconds))}: this node was paused or its machine slept"
+        self.events.emit("gap", gap_text, data={"seconds": round(seconds, 3)})
         self.agent.gap()
         if self._side is not None:
             self._side.gap()

@@ -51,8 +51,6 @@ def _plaintext(record: Secret | Config | None, directory: Path) -> bytes:
     except OSError as error:
         raise _Unavailable(f"cannot be decrypted: {error}") from None
     if value is None:
-        raise _Unavailable(
-            "was encrypted with a key that this cluster does not have; "
-            f"set it again with: swarmtui secret update {record.name} FILE"
-        )
+        advice = f"set it again with: swarmtui secret update {record.name} FILE"
+        raise _Unavailable(f"was encrypted with a key that this cluster does not have; {advice}")
     return value

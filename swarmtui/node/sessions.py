@@ -111,9 +111,8 @@ class Sessions:
         if isinstance(message, _FROM_DISPATCHER):
             return  # only the dispatcher may send these
         if isinstance(message, Register) and message.node_id != node_id:
-            self._to_agent(
-                node_id, SessionEnded(message.session, f"a node can only register itself, not {message.node_id}")
-            )
+            refusal = SessionEnded(message.session, f"a node can only register itself, not {message.node_id}")
+            self._to_agent(node_id, refusal)
             return
         if self._port is not None:
             self._port.receive(SessionKey(node_id, message.session, self._node_id), message)

@@ -13,11 +13,8 @@ LOOPBACK = "127.0.0.1"
 
 def addresses_of(services: Iterable[ServiceSpec]) -> Mapping[str, str]:
     """Map each service that publishes a port to its address: "web" to "127.0.0.1:8080"."""
-    return {
-        service.name: f"{LOOPBACK}:{service.endpoint_spec.ports[0].published_port}"
-        for service in services
-        if service.endpoint_spec.ports
-    }
+    published = (service for service in services if service.endpoint_spec.ports)
+    return {one.name: f"{LOOPBACK}:{one.endpoint_spec.ports[0].published_port}" for one in published}
 
 
 def published_address(spec: ServiceSpec, number: int | None, protocol: str = "tcp") -> str:

@@ -82,11 +82,8 @@ def run_progress(service: Service, tasks: Iterable[Task]) -> Run:
     if not status.is_running:
         return Run(status.total, status.completed, status.failed, status.error, is_over=True)
     own = (task for task in tasks if task.service_id == service.id and task.job_iteration == status.iteration)
-    newest = {
-        task.slot or task.node_id: task
-        for task in sorted(own, key=lambda task: task.spec_version)
-        if task.desired_state < TaskState.REMOVE
-    }
+    by_age = sorted(own, key=lambda task: task.spec_version)
+    newest = {task.slot or task.node_id: task for task in by_age if task.desired_state < TaskState.REMOVE}
     unfinished = [task for task in newest.values() if task.status.state is not TaskState.COMPLETE]
     active = tuple(task for task in unfinished if task.desired_state <= TaskState.RUNNING)
     failed = [task for task in unfinished if task.desired_state > TaskState.RUNNING and not _lost_its_node(task)]

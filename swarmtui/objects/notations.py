@@ -16,19 +16,15 @@ _NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?")
 def check_name(text: str, what: str = "name") -> str:
     """Validate a name that must be usable as a DNS label."""
     if not _NAME.fullmatch(text) or len(text) > NAME_LENGTH_MAX:
-        raise ValueError(
-            f"invalid {what} {text!r}: expected at most {NAME_LENGTH_MAX} letters, digits, - and _, "
-            "starting and ending with a letter or digit"
-        )
+        expected = f"at most {NAME_LENGTH_MAX} letters, digits, - and _, starting and ending with a letter or digit"
+        raise ValueError(f"invalid {what} {text!r}: expected {expected}")
     return text
 
 
 def check_service_name(text: str) -> str:
     if len(text) > NAME_LENGTH_MAX or not SERVICE_NAME.fullmatch(text):
-        raise ValueError(
-            f"invalid service name {text!r}: expected at most {NAME_LENGTH_MAX} letters, digits, dots, _ and -, "
-            "not starting with -"
-        )
+        expected = f"at most {NAME_LENGTH_MAX} letters, digits, dots, _ and -, not starting with -"
+        raise ValueError(f"invalid service name {text!r}: expected {expected}")
     return text
 
 

@@ -36,10 +36,8 @@ NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?")
 def check_value_name(name: str) -> str:
     """Validate the name of a secret or config. Raises ValueError."""
     if len(name) > NAME_LENGTH_MAX or not NAME.fullmatch(name):
-        raise ValueError(
-            f"invalid name {name!r}: expected 1 to {NAME_LENGTH_MAX} letters, digits, dots, - and _, "
-            "starting and ending with a letter or digit"
-        )
+        expected = f"1 to {NAME_LENGTH_MAX} letters, digits, dots, - and _, starting and ending with a letter or digit"
+        raise ValueError(f"invalid name {name!r}: expected {expected}")
     return name
 
 

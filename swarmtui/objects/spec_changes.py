@@ -37,11 +37,8 @@ def entries_by_key(name: str, value: Any) -> dict[str, Any]:
 def find_conflicts(before: Any, ours: Any, theirs: Any) -> list[str]:
     """Return the settings that both sides changed to different values, such as `mode replicas` or `env COLOR`."""
     was, our, their = dict(_walk_settings(before)), dict(_walk_settings(ours)), dict(_walk_settings(theirs))
-    return [
-        " ".join(leaf[-2:])
-        for leaf in sorted(our.keys() | was.keys())
-        if our.get(leaf) != was.get(leaf) and their.get(leaf) not in (was.get(leaf), our.get(leaf))
-    ]
+    changed = (leaf for leaf in sorted(our.keys() | was.keys()) if our.get(leaf) != was.get(leaf))
+    return [" ".join(leaf[-2:]) for leaf in changed if their.get(leaf) not in (was.get(leaf), our.get(leaf))]
 
 
 def _walk_settings(value: Any, at: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:

@@ -57,10 +57,8 @@ def _read_count(array: Buffer) -> int:
     if code != _ARRAY_32:
         raise MalformedObject(f"expected an array with a 32-bit count, got type byte 0x{code:02x}")
     if count > min(TRANSACTIONS_MAX, len(array) - _ARRAY_HEAD.size):
-        raise MalformedObject(
-            f"{count} transactions in {len(array)} bytes: expected at most {TRANSACTIONS_MAX}, "
-            "each at least one byte long"
-        )
+        expected = f"at most {TRANSACTIONS_MAX}, each at least one byte long"
+        raise MalformedObject(f"{count} transactions in {len(array)} bytes: expected {expected}")
     return int(count)
 
 

@@ -139,9 +139,8 @@ def with_newer_image(service: Service, image_id: str, spec: ServiceSpec) -> Serv
     """Apply `update` and pin the newer `image_id`. A scheduled job gets that image at its next run."""
     if tasks_digest(spec) == tasks_digest(service.spec) and not service.schedule:
         spec = with_forced_update(spec)
-    return _with_update(
-        attrs.evolve(_with_rollback_target(service, spec), spec=spec, restarted=False, image_id=image_id)
-    )
+    with_target = _with_rollback_target(service, spec)
+    return _with_update(attrs.evolve(with_target, spec=spec, restarted=False, image_id=image_id))
 
 
 def resumed(service: Service, since: int = 0) -> Service:
@@ -152,11 +151,8 @@ def resumed(service: Service, since: int = 0) -> Service:
     status = service.update_status
     if status is None or not status.state.is_paused:
         return service
-    again = (
-        _with_rollback(service, MANUAL_ROLLBACK)
-        if phase_of(service) is Phase.ROLLBACK_PAUSED
-        else _with_update(service)
-    )
+    was_rolling_back = phase_of(service) is Phase.ROLLBACK_PAUSED
+    again = _with_rollback(service, MANUAL_ROLLBACK) if was_rolling_back else _with_update(service)
     assert again.update_status is not None
     return attrs.evolve(again, update_status=attrs.evolve(again.update_status, since=max(since, service.version)))
 

@@ -81,10 +81,8 @@ def read_env_file(text: str, shell: Mapping[str, str] | None = None, earlier: Ma
                 variables[key] = value
             if missing:
                 line, counted = line + text.count("\n", counted, position), position
-                notes.append(
-                    f"line {line}: {key} refers to a variable that is not set and defaults to an empty string; "
-                    "use $$ for a dollar sign"
-                )
+                problem = f"{key} refers to a variable that is not set and defaults to an empty string"
+                notes.append(f"line {line}: {problem}; use $$ for a dollar sign")
             position = end
         except _InvalidStatement as fault:
             line, counted = line + text.count("\n", counted, position), position

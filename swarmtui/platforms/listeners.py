@@ -38,11 +38,8 @@ def linux_listeners() -> Iterator[Listener]:
 def listener_of(port: int) -> psutil.Process | None:
     """Return the listening process with the lowest pid, or None if this user sees none. Raises one of UNREADABLE."""
     try:
-        pids = [
-            one.pid
-            for one in psutil.net_connections("tcp")
-            if one.status == psutil.CONN_LISTEN and one.laddr and one.laddr.port == port and one.pid
-        ]
+        listening = (one for one in psutil.net_connections("tcp") if one.status == psutil.CONN_LISTEN)
+        pids = [one.pid for one in listening if one.laddr and one.laddr.port == port and one.pid]
     except UNREADABLE:  # macOS lists all connections only for root
         pids = [pid for pid in psutil.pids() if _listens(pid, port)]
     return psutil.Process(min(pids)) if pids else None

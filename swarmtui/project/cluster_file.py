@@ -103,13 +103,9 @@ def parse_cluster_file(
     read_file: ReadFile | None = None,
 ) -> ClusterFile:
     """Parse the text of a single `cluster.toml`. See `parse_project`."""
+    files = [FileText("cluster.toml", text)]
     return parse_project(
-        [FileText("cluster.toml", text)],
-        environment=environment,
-        name=name,
-        managers=managers,
-        workers=workers,
-        read_file=read_file,
+        files, environment=environment, name=name, managers=managers, workers=workers, read_file=read_file
     )
 
 
@@ -187,16 +183,12 @@ def _managers_default(root: Located) -> int:
 def combine_errors(found: list[InvalidClusterFile], root: Located, several: bool) -> InvalidClusterFile:
     """Combine errors into one, sorted by file and line. File names are shown only if there are `several` files."""
     every = [one for error in found for one in (error, *error.others)]
-    placed = sorted(
-        (_with_location(error, root, several) for error in every), key=lambda error: (error.file, error.line)
-    )
+    located = (_with_location(error, root, several) for error in every)
+    placed = sorted(located, key=lambda error: (error.file, error.line))
     first, *others = placed[:ERRORS_MAX]
     if len(placed) > ERRORS_MAX:
-        others.append(
-            InvalidClusterFile(
-                "", f"and {len(placed) - ERRORS_MAX} more error{'s' if len(placed) > ERRORS_MAX + 1 else ''}"
-            )
-        )
+        omitted = len(placed) - ERRORS_MAX
+        others.append(InvalidClusterFile("", f"and {omitted} more error{'s' if omitted > 1 else ''}"))
     return InvalidClusterFile(
         first.key, first.message, first.valid, line=first.line, file=first.file, others=tuple(others)
     )
@@ -219,13 +211,8 @@ def _read_cluster(
     problems: Problems,
     managers_default: int,
 ) -> ClusterFile:
-    top = Table(
-        values,
-        "",
-        ("cluster", "raft", "nodes", "services", "networks", "secrets", "configs"),
-        problems,
-        skipped=_IGNORED_KEYS,
-    )
+    sections = ("cluster", "raft", "nodes", "services", "networks", "secrets", "configs")
+    top = Table(values, "", sections, problems, skipped=_IGNORED_KEYS)
     cluster = top.table("cluster", CLUSTER_KEYS)
     profile_name = cluster.read("profile", _parse_profile_name, "fast")
     profile = PROFILES[profile_name]

@@ -79,11 +79,8 @@ def _generate_nodes(
     generated = {f"n{number}": role for number, role in enumerate(roles, 1)}
     for name, table in tables.items():
         if name not in generated:
-            raise InvalidClusterFile(
-                table.path,
-                f"is not one of n1 to n{len(roles)} (managers = {managers}, workers = {workers})",
-                "omit managers and workers to name every node in [nodes]",
-            )
+            problem = f"is not one of n1 to n{len(roles)} (managers = {managers}, workers = {workers})"
+            raise InvalidClusterFile(table.path, problem, "omit managers and workers to name every node in [nodes]")
     nodes = []
     for position, (name, role) in enumerate(generated.items()):
         zone = {"zone": ZONES[position % len(ZONES)]}
@@ -99,9 +96,8 @@ def _count_with_override(option: str, given: int | None, of_file: int) -> int:
     if given is None:
         return of_file
     try:
-        return as_integer(
-            given, 1 if option == "--managers" else 0, MANAGERS_MAX if option == "--managers" else NODES_MAX
-        )
+        lowest, highest = (1, MANAGERS_MAX) if option == "--managers" else (0, NODES_MAX)
+        return as_integer(given, lowest, highest)
     except ValueError as error:
         raise InvalidClusterFile(option, str(error)) from None
 

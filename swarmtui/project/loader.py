@@ -227,11 +227,8 @@ class ProjectReader:
             raise error_at(reference, "include", "circular reference")
         if len(including) > INCLUDE_DEPTH_MAX:
             raise error_at(reference, "include", f"is nested more than {INCLUDE_DEPTH_MAX} deep")
-        directory = (
-            _project_path(source, str(fields["project_directory"]))
-            if fields.get("project_directory")
-            else posixpath.dirname(paths[0])
-        )
+        given = fields.get("project_directory")
+        directory = _project_path(source, str(given)) if given else posixpath.dirname(paths[0])
         variables = self._include_variables(reference, list(_strings(fields.get("env_file"))), directory)
         files = [self._load_file(path, reference, "include") for path in paths]
         return self._merge_files(files, directory, {**variables, **source.environment}, including)
@@ -285,11 +282,9 @@ def _with_replacing_profiles(root: Located) -> Located:
         for name, service in _section(root, "services").items()
         if (profiles := service.get("profiles"))
     }
-    return (
-        root.with_keys(services=root.table()["services"].with_value(_section(root, "services") | services))
-        if services
-        else root
-    )
+    if not services:
+        return root
+    return root.with_keys(services=root.table()["services"].with_value(_section(root, "services") | services))
 
 
 def _strings(value: Any) -> Iterator[str]:

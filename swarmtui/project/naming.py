@@ -58,10 +58,8 @@ def name_project(
         return Naming(wanted and existing.name, existing.compose_project)
     # swarmtui 0.5.0 ignored the variable, so its clusters must still start with it.
     if option or (asked and existing.compose_project):
-        raise ValueError(
-            f"{source} is {asked}, but this directory's cluster is named {existing.name}; "
-            "a second project needs its own directory"
-        )
+        problem = f"{source} is {asked}, but this directory's cluster is named {existing.name}"
+        raise ValueError(f"{problem}; a second project needs its own directory")
     note = f"the cluster keeps its name {existing.name}; the project name {wanted} applies only to a new cluster"
     return Naming(existing.name, existing.compose_project, (note,))
 

@@ -259,9 +259,8 @@ class SimulatedAgent:
 
     def _handle_failure(self, process: Process, program: Program) -> None:
         """Fail a task whose program crashed or turned unhealthy. An unhealthy one stays if nothing would replace it."""
-        is_replaced = (
-            self.session is not None and process.task.spec.restart_policy.condition is not RestartCondition.NONE
-        )
+        restarts = process.task.spec.restart_policy.condition is not RestartCondition.NONE
+        is_replaced = self.session is not None and restarts
         if program is Program.CRASHES or is_replaced:
             self._set_state(process, TaskState.FAILED, error=program.value)
         elif not process.status.error:

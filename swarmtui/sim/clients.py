@@ -132,9 +132,8 @@ class Client:
         if kind is Kind.GET and self.attested.should_use():
             self._read_attested(node, self.number, self.operation)
         else:
-            self._send(
-                node, self.number, self.operation, None if kind is Kind.GET else self._new_transaction(self.operation)
-            )
+            transaction = None if kind is Kind.GET else self._new_transaction(self.operation)
+            self._send(node, self.number, self.operation, transaction)
         patience_s = self.cluster.parameters.client_patience_s
         self.cluster.after(patience_s * self.rng.uniform(0.5, 1.5), self._on_timeout, self.number)
 

@@ -44,10 +44,8 @@ class Outcome:
 
     def __str__(self) -> str:
         counts = ", ".join(f"{count} {what}" for what, count in self.counts)
-        return (
-            f"seed {self.seed}: {self.simulated_s:.1f} s, {self.events} events, term {self.term}, "
-            f"{self.committed} committed, state {self.digest:08x}; {counts}"
-        )
+        totals = f"{self.simulated_s:.1f} s, {self.events} events, term {self.term}, {self.committed} committed"
+        return f"seed {self.seed}: {totals}, state {self.digest:08x}; {counts}"
 
 
 class SimulatedCluster(Testbed):

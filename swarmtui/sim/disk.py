@@ -128,11 +128,9 @@ class SimulatedDisk:
         newest = self.newest
         if newest is not None and (newest.index > self.last or not self._log_matches(newest)):
             self.base, self.entries = newest.index, []
+        configuration = self.newest.configuration if self.newest else self.genesis
         return Restored(
-            hard_state=self.hard_state,
-            snapshot=self.newest,
-            configuration=self.newest.configuration if self.newest else self.genesis,
-            entries=tuple(self.entries),
+            hard_state=self.hard_state, snapshot=self.newest, configuration=configuration, entries=tuple(self.entries)
         )
 
     def _log_matches(self, mark: SnapshotMark) -> bool:
@@ -163,12 +161,8 @@ class SimulatedDisk:
             require(write.truncate_after >= self.base, "the log on disk is truncated behind its base", write=write)
             del self.entries[write.truncate_after - self.base :]
         if write.entries:
-            require(
-                write.entries[0].index == self.last + 1,
-                "entries on disk follow one another",
-                last=self.last,
-                first=write.entries[0],
-            )
+            first = write.entries[0]
+            require(first.index == self.last + 1, "entries on disk follow one another", last=self.last, first=first)
             self.entries.extend(write.entries)
         if write.hard_state is not None:
             self.hard_state = write.hard_state

@@ -173,10 +173,7 @@ class NewEpoch:
         require(core is not None and cluster.leader is survivor, "a survivor leads at once", node=survivor.id)
         assert core is not None
         cluster.run_until(cluster.now + 1.0, lambda: core.log.commit == core.log.last)
-        joining = {
-            member.id: AddVoter(member)
-            for member in (
-                self.faults.members.newcomer(core.members.current) for _ in range(self.rng.randint(1, NEWCOMERS_MAX))
-            )
-        }
+        count = self.rng.randint(1, NEWCOMERS_MAX)
+        newcomers = (self.faults.members.newcomer(core.members.current) for _ in range(count))
+        joining = {member.id: AddVoter(member) for member in newcomers}
         survivor.requests.change(tuple(joining.values()))

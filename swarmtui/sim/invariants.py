@@ -209,13 +209,9 @@ class Observer:
 
     def _check_vote_is_durable(self, node: ObservedNode, term: int, candidate: str) -> None:
         state = node.disk.hard_state
+        is_durable = state.term == term and state.vote == candidate
         require(
-            state.term == term and state.vote == candidate,
-            "a vote is durable before it is sent",
-            node=node.id,
-            term=term,
-            candidate=candidate,
-            disk=state,
+            is_durable, "a vote is durable before it is sent", node=node.id, term=term, candidate=candidate, disk=state
         )
 
     # ---- the state machine ----
@@ -248,13 +244,8 @@ class Observer:
     def check_restored_snapshot(self, node: ObservedNode, index: int, digest: int) -> None:
         """Check that a restored snapshot equals the committed state at its index."""
         committed = self.committed.get(index)
-        require(
-            committed is not None and committed.digest == digest,
-            "a snapshot is the committed state",
-            node=node.id,
-            index=index,
-            digest=digest,
-        )
+        is_committed = committed is not None and committed.digest == digest
+        require(is_committed, "a snapshot is the committed state", node=node.id, index=index, digest=digest)
         self.check_state(node)
 
     def check_state(self, node: ObservedNode) -> None:
@@ -276,13 +267,8 @@ class Observer:
         term = self.truncating.get(node.id, node.core.term)
         for entry in dropped:
             committed = self.committed.get(entry.index)
-            require(
-                committed is None or committed.term != entry.term or committed.by_term > term,
-                "committed entries stay on disk",
-                node=node.id,
-                entry=entry,
-                by_term=term,
-            )
+            may_go = committed is None or committed.term != entry.term or committed.by_term > term
+            require(may_go, "committed entries stay on disk", node=node.id, entry=entry, by_term=term)
         if not any(isinstance(each, Write) and each.truncate_after is not None for each in node.disk.waiting):
             self.truncating.pop(node.id, None)
 
@@ -301,12 +287,8 @@ class Observer:
             without=sorted(without),
         )
         committed = self.committed.get(index)
-        require(
-            committed is not None and committed.term == term,
-            "an acknowledged write is committed",
-            index=index,
-            term=term,
-        )
+        is_committed = committed is not None and committed.term == term
+        require(is_committed, "an acknowledged write is committed", index=index, term=term)
         self.acknowledged = max(self.acknowledged, index)
 
     def check_quorum_read(self, floor: int, applied: int) -> None:

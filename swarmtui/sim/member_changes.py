@@ -46,11 +46,8 @@ class MemberChanges:
             return
         current = leader.core.members.current
         together = cluster.parameters.changes_together
-        changes = (
-            self._draw_joint_change(current)
-            if together and self.rng.random() < together
-            else self._draw_changes(current)
-        )
+        is_joint = together and self.rng.random() < together
+        changes = self._draw_joint_change(current) if is_joint else self._draw_changes(current)
         if not changes or not self._keeps_quorum(current, tuple(changes.values())):
             return
         asked = leader if self.rng.random() < 0.9 else self.rng.choice(list(cluster.nodes.values()))
@@ -106,11 +103,8 @@ class MemberChanges:
         """Return a node to add: a spare non-member, or else a new node, which may start late."""
         cluster = self.cluster
         gone = {*cluster.observer.removed, *current.removed}
-        spare = [
-            node.id
-            for node in cluster.nodes.values()
-            if node.joined_later and not node.is_out and node.id not in gone and current.member(node.id) is None
-        ]
+        joined = (node for node in cluster.nodes.values() if node.joined_later and not node.is_out)
+        spare = [node.id for node in joined if node.id not in gone and current.member(node.id) is None]
         if spare:
             id = self.rng.choice(spare)
         else:
@@ -145,11 +139,8 @@ class MemberChanges:
     def _has_intact_quorum(self, configuration: Configuration, without: set[str], spare: int) -> bool:
         nodes = self.cluster.nodes
         for half in (configuration.voters, configuration.outgoing):
-            well = [
-                member.id
-                for member in half
-                if member.id not in without and not nodes[member.id].lost and not nodes[member.id].suspect
-            ]
+            staying = (member.id for member in half if member.id not in without)
+            well = [id for id in staying if not nodes[id].lost and not nodes[id].suspect]
             if half and len(well) < majority(len(half)) + spare:
                 return False
         return True

@@ -62,16 +62,8 @@ class NodeFaults:
         cluster.counts["crashes" if kind is CrashKind.POWER else f"crashes ({kind})"] += 1
         for peer in cluster.nodes.values():
             if peer is not node:
-                cluster.after(
-                    self.rng.expovariate(500.0),
-                    self._report_crash,
-                    peer,
-                    peer.incarnation,
-                    node,
-                    node.incarnation,
-                    led,
-                    term,
-                )
+                delay_s = self.rng.expovariate(500.0)
+                cluster.after(delay_s, self._report_crash, peer, peer.incarnation, node, node.incarnation, led, term)
         cluster.after(self._fault_duration(), self._restart, node, node.incarnation)
 
     def _report_crash(

@@ -63,9 +63,8 @@ class Operator:
         if leader is None or not isinstance(leader.machine, StoreMachine) or not leader.runs or leader.core is None:
             return
         store = leader.machine.store
-        operations = (
-            self._random_operations(store) if self.scheduling.in_fault_phase else self._recovery_operations(store)
-        )
+        draw = self._random_operations if self.scheduling.in_fault_phase else self._recovery_operations
+        operations = draw(store)
         if operations:
             self.cluster.counts["orders"] += 1
             leader.requests.write(Transaction(operations), lambda outcome: None)
@@ -135,11 +134,8 @@ class Operator:
             # Every second service depends on the previous one.
             for health in [HealthConfig(("TCP",)) if number % 2 == 0 else None]
         ]
-        return (
-            Create(Cluster(id="sim", name="sim", restart_delay_s=0.5, node_timeout_s=1.5, agent_heartbeat_s=0.4)),
-            *nodes,
-            *(self.updates.services() if self.updates else services),
-        )
+        record = Cluster(id="sim", name="sim", restart_delay_s=0.5, node_timeout_s=1.5, agent_heartbeat_s=0.4)
+        return (Create(record), *nodes, *(self.updates.services() if self.updates else services))
 
     def _varied_operation(self, store: Store) -> Operation:
         """Return an operation that creates or removes a service of any mode, or pauses or relabels a node."""

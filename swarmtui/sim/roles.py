@@ -88,13 +88,8 @@ class Roles:
             recorded = (record.role, record.promotions)
             if self._recorded_roles.setdefault(record.id, recorded) != recorded:
                 self._recorded_roles[record.id] = recorded
-                known = Configuration(
-                    tuple(
-                        Member(other.member_id, other.name, other.status.address)
-                        for other in store.all(Node)
-                        if other.role is NodeRole.MANAGER and other.id != record.id
-                    )
-                )
+                others = (one for one in store.all(Node) if one.role is NodeRole.MANAGER and one.id != record.id)
+                known = Configuration(tuple(Member(one.member_id, one.name, one.status.address) for one in others))
                 late_s = self.rng.expovariate(1 / HOST_LATE_S)
                 self.cluster.after(late_s, self._apply_role, record, known)
 

@@ -146,11 +146,8 @@ class Scheduling:
             return
         cluster = self.cluster
         cluster.run_until(cluster.now + SETTLED_S, lambda: not self._why_not_converged())
-        require(
-            not self._why_not_converged(),
-            "every service of a healed cluster runs at its count",
-            missing=self._why_not_converged(),
-        )
+        missing = self._why_not_converged()
+        require(not missing, "every service of a healed cluster runs at its count", missing=missing)
         self.state.is_active = False
 
     def _why_not_converged(self) -> str:

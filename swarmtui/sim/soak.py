@@ -43,10 +43,8 @@ class Report:
 
     def __str__(self) -> str:
         failed = " ".join(str(one.seed) for one in self.failures)
-        return (
-            f"{self.ran} seeds from {self.first} in {self.real_s:.0f} s, {self.simulated_s / 60:.0f} cluster-minutes"
-            f"{', failed: ' + failed if failed else ', all passed'}"
-        )
+        duration = f"{self.real_s:.0f} s, {self.simulated_s / 60:.0f} cluster-minutes"
+        return f"{self.ran} seeds from {self.first} in {duration}{', failed: ' + failed if failed else ', all passed'}"
 
 
 def fresh_seed() -> int:

@@ -111,9 +111,8 @@ class UpdateOperator:
             return rolled_back(service, self.scheduling.wall)
         if chance < 0.3 and isinstance(service.mode, ReplicatedMode):
             return with_spec(service, attrs.evolve(service.spec, mode=self._replicas()))
-        return with_spec(
-            service, self._new_version(service.spec, self.rng.choice([Program.GOOD, Program.GOOD, *Program]))
-        )
+        program = self.rng.choice([Program.GOOD, Program.GOOD, *Program])
+        return with_spec(service, self._new_version(service.spec, program))
 
     def _replicas(self) -> ReplicatedMode:
         return ReplicatedMode(self.rng.randint(1, REPLICAS_MAX))

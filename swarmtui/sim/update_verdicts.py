@@ -117,9 +117,8 @@ def _deployment(store: Store, service: Service, *, has_completed: bool) -> Deplo
     newest = {slot_key(task): task for task in tasks}
     current = [*newest.values(), *(task for task in tasks if task.desired_state <= TaskState.RUNNING)]
     spec = service.spec.task_template
-    return Deployment(
-        spec, store.index, frozenset(slot_key(task) for task in current if task.spec == spec), has_completed
-    )
+    done = frozenset(slot_key(task) for task in current if task.spec == spec)
+    return Deployment(spec, store.index, done, has_completed)
 
 
 def _slots_with_a_node(store: Store, service: Service, since: int) -> set[SlotKey]:

@@ -61,10 +61,8 @@ def check_age(node_directory: Path, raft: Path, now: Seen, last: int, files: Fil
 
     `now` has the recovered term and commit index, and `last` is the last index of the recovered log.
     """
-    inner, outer = (
-        _read(raft / SEEN_FILE, now.member, files),
-        _read(outer_marker_path(node_directory), now.member, files),
-    )
+    inner = _read(raft / SEEN_FILE, now.member, files)
+    outer = _read(outer_marker_path(node_directory), now.member, files)
     noted = _read(progress_path(node_directory), now.member, files)
     outer = attrs.evolve(outer, term=max(outer.term, noted.term), commit=max(outer.commit, noted.commit))
     _refuse_older(node_directory, inner, outer, now, last)

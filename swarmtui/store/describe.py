@@ -156,11 +156,8 @@ def _advance(operation: Advance, store: Store | None) -> str:
     elif status is not None:
         lines.append(f"task {name} {status.state.name.lower()}{_colon(status.error)}")
     if desired is not None:
-        lines.append(
-            f"{_DESIRED_STATE_VERBS[desired]} task {name}"
-            if desired in _DESIRED_STATE_VERBS
-            else f"task {name} to be {desired.name.lower()}"
-        )
+        verb = _DESIRED_STATE_VERBS.get(desired)
+        lines.append(f"{verb} task {name}" if verb else f"task {name} to be {desired.name.lower()}")
     return ", ".join(lines) or f"task {name}"
 
 

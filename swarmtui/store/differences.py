@@ -81,8 +81,5 @@ def changed_since(stored: Record, expected: int, proposed: Record | None = None)
 
 
 def _without_spec(record: Record) -> dict[str, Any]:
-    return {
-        name: getattr(record, name)
-        for name in fields_of(type(record))
-        if name not in STAMPED and name not in ("spec", "previous_spec", "file_spec")
-    }
+    omitted = {*STAMPED, "spec", "previous_spec", "file_spec"}
+    return {name: getattr(record, name) for name in fields_of(type(record)) if name not in omitted}

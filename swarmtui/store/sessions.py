@@ -137,11 +137,10 @@ class Sessions:
     # ---- snapshots
 
     def freeze(self) -> FrozenSessions:
-        return FrozenSessions(
-            self.clock,
-            self.floor,
-            tuple((each.id, each.since, each.used, each.lowest, each.results.copy()) for each in self._by_id.values()),
+        rows = tuple(
+            (each.id, each.since, each.used, each.lowest, each.results.copy()) for each in self._by_id.values()
         )
+        return FrozenSessions(self.clock, self.floor, rows)
 
     def load(self, frozen: FrozenSessions) -> None:
         """Fill this empty table from a frozen copy."""

@@ -167,12 +167,9 @@ def _update(draft: Draft, operation: Update) -> None:
     if isinstance(stored, Task) and isinstance(record, Task):
         _check_states_increase(stored, record)
     spec_stays = spec_of(record) == spec_of(stored)
+    spec_version = stored.spec_version if spec_stays else draft.index
     updated = stamped(
-        record,
-        version=draft.index,
-        spec_version=stored.spec_version if spec_stays else draft.index,
-        created_at=stored.created_at,
-        updated_at=draft.time,
+        record, version=draft.index, spec_version=spec_version, created_at=stored.created_at, updated_at=draft.time
     )
     draft.write(table, record.id, stored, updated)
 

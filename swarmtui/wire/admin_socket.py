@@ -77,7 +77,6 @@ async def connect(address: str, credentials: Credentials, node_id: str) -> tuple
         await trio.lowlevel.wait_readable(sock)
         role, _, name = sock.recv(GREETING_BYTES).decode(errors="replace").rstrip().partition(" ")
         if role:
-            return SocketStream(socket.socket(fileno=sock.detach())), Identity(
-                own.cluster, PeerRole(role), node_id, name
-            )
+            identity = Identity(own.cluster, PeerRole(role), node_id, name)
+            return SocketStream(socket.socket(fileno=sock.detach())), identity
     return None

@@ -84,11 +84,8 @@ class Connection:
         self._on_refused = on_refused
         self._outgoing = Outgoing(self._faults, identity, clients)
         self._queues = self._outgoing.queues
-        self._incoming = Incoming(
-            Admission(local, identity),
-            partial(_report_forgery, on_refused, identity, address),
-            self._outgoing.record_loss,
-        )
+        report_forgery = partial(_report_forgery, on_refused, identity, address)
+        self._incoming = Incoming(Admission(local, identity), report_forgery, self._outgoing.record_loss)
         self._received_early: Received = []  # messages that arrived together with the Hello
         self._statistics = self._outgoing.counters
         self._writer_wakeup = trio.lowlevel.ParkingLot()

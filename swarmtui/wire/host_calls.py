@@ -65,10 +65,8 @@ class Bypass:
 
     @property
     def text(self) -> str:
-        return (
-            f"{self.caller} connects to {self.target} directly on port {self.port}, "
-            f"which this fault does not affect; {self.remedy}"
-        )
+        connection = f"{self.caller} connects to {self.target} directly on port {self.port}"
+        return f"{connection}, which this fault does not affect; {self.remedy}"
 
 
 @attrs.frozen

@@ -184,10 +184,8 @@ class _Acceptor:
         """Return the rule and reason for refusing an authenticated peer, or two empty strings."""
         own = self.credentials.identity
         if peer.cluster != own.cluster:
-            return (
-                "wrong-cluster",
-                f"this is cluster {own.cluster}, but the certificate belongs to cluster {peer.cluster}",
-            )
+            detail = f"this is cluster {own.cluster}, but the certificate belongs to cluster {peer.cluster}"
+            return "wrong-cluster", detail
         if peer.until <= self.wall():
             ended = time.strftime("%Y-%m-%d", time.gmtime(peer.until))
             return "ended", f"the certificate of {peer} expired on {ended}; the cluster's own directory has a newer one"

@@ -105,8 +105,6 @@ class Outgoing:
             queue.clear()
 
     def statistics(self) -> Statistics:
-        return attrs.evolve(
-            self.counters,
-            frames_waiting=sum(queue.frames_waiting for queue in self.queues),
-            bytes_waiting=sum(queue.bytes_waiting for queue in self.queues),
-        )
+        frames = sum(queue.frames_waiting for queue in self.queues)
+        size = sum(queue.bytes_waiting for queue in self.queues)
+        return attrs.evolve(self.counters, frames_waiting=frames, bytes_waiting=size)

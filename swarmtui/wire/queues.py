@@ -50,11 +50,8 @@ class Queue:
         if not self.frames_waiting:
             return True
         budget, bytes_waiting = self.budget, self.bytes_waiting + size
-        return (
-            self.frames_waiting < self.frames_max
-            and bytes_waiting <= self.bytes_max
-            and bytes_waiting <= budget.bytes_max - budget.bytes_waiting
-        )
+        fits_budget = bytes_waiting <= budget.bytes_max - budget.bytes_waiting
+        return self.frames_waiting < self.frames_max and bytes_waiting <= self.bytes_max and fits_budget
 
     def added(self, size: int) -> None:
         self.frames_waiting += 1

@@ -96,20 +96,16 @@ class ContainerExecutor:
             spec = attrs.evolve(spec, image=task.image_id)
         image = await ensure_images(engine, spec, self._env.shell_variables, on_progress)
         # The containerd store gives each platform variant its own ID, but cannot look up an image by that ID.
-        return (
-            spec.image,
-            await _find_image_id(engine, spec.image) if spec.platform else str(image.get("Id", "")),
-            image,
-        )
+        image_id = await _find_image_id(engine, spec.image) if spec.platform else str(image.get("Id", ""))
+        return spec.image, image_id, image
 
     def _expand_check(self, task: Task) -> HealthConfig | None:
         """Return the health check with its templates expanded. `Task.Port` expands to 0, meaning the first port."""
         check = task.spec.container_spec.healthcheck
         if check is None or check.test[:1] == (Kind.OUTPUT,):
             return check
-        return attrs.evolve(
-            check, test=tuple(expand_templates(word, task, self._env.node, 0, str) for word in check.test)
-        )
+        expanded = tuple(expand_templates(word, task, self._env.node, 0, str) for word in check.test)
+        return attrs.evolve(check, test=expanded)
 
     def _find_engine(self) -> Engine:
         if self._engine is None:
@@ -148,9 +144,8 @@ async def ensure_images(
     """Pull the missing images, mounted ones too, and inspect the container's. Raises TaskRejected and EngineAway."""
     for mount in spec.mounts:
         if mount.type is MountType.IMAGE:
-            await _ensure_image(
-                engine, ContainerSpec(mount.source, pull_policy=spec.pull_policy), environment, on_progress
-            )
+            mounted = ContainerSpec(mount.source, pull_policy=spec.pull_policy)
+            await _ensure_image(engine, mounted, environment, on_progress)
     return await _ensure_image(engine, spec, environment, on_progress)
 
 

@@ -48,11 +48,8 @@ async def with_state_hidden(engine: Engine, body: Json, mounts: Sequence[Json], 
     if not hidden:
         return body
     covers = dict.fromkeys(hidden, _tmpfs_options(is_podman=await engine.is_podman()))
-    return {
-        **body,
-        "Labels": {**body["Labels"], HIDDEN: json.dumps(sorted(set(hidden.values())))},
-        "HostConfig": {**body["HostConfig"], "Tmpfs": tmpfs | covers},
-    }
+    labels = {**body["Labels"], HIDDEN: json.dumps(sorted(set(hidden.values())))}
+    return {**body, "Labels": labels, "HostConfig": {**body["HostConfig"], "Tmpfs": tmpfs | covers}}
 
 
 def hidden_directories_exist(container: Json) -> bool:

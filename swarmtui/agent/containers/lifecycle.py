@@ -406,10 +406,8 @@ class ContainerWorkload:
                 await _run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
             except (EngineAway, EngineRefused) as error:
                 self._on_progress(f"stopping anyway: {error}")
-        for action, limit_s in (
-            (TaskAction.STOP, spec.stop_grace_period_ns / SECOND_NS),
-            (TaskAction.KILL, KILL_LIMIT_S),
-        ):
+        grace_s = spec.stop_grace_period_ns / SECOND_NS
+        for action, limit_s in ((TaskAction.STOP, grace_s), (TaskAction.KILL, KILL_LIMIT_S)):
             with trio.move_on_after(limit_s):
                 await self._try_action(action)
                 await self._ended.wait()

@@ -43,9 +43,8 @@ async def create_container(
     body = with_options(await _with_mounts(engine, config, mounts, spec.mounts), _reservation(task))
     body["Env"] = with_proxies(body["Env"], engine.address, env.shell_variables)
     for field, service in shared_namespaces(spec.engine_options).items():
-        body = with_options(
-            body, {field: f"container:{await _wait_for_container(engine, service, body['Labels'], _RUNNING)}"}
-        )
+        owner_id = await _wait_for_container(engine, service, body["Labels"], _RUNNING)
+        body = with_options(body, {field: f"container:{owner_id}"})
     if VOLUMES_FROM in spec.engine_options:
         body, inherited = await _with_volumes_from(engine, body, spec)
         mounts += inherited
@@ -136,13 +135,11 @@ async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) ->
     """Return `body` with `volumes_from` resolved, and the inherited mounts as entries of `HostConfig.Mounts`."""
     owners, inherited = [], dict[str, Json]()
     for is_service, name, access in volume_owners(spec.engine_options):
-        container = (
-            await _wait_for_container(engine, name, body["Labels"], (*_RUNNING, "exited")) if is_service else name
-        )
+        states = (*_RUNNING, "exited")
+        container = await _wait_for_container(engine, name, body["Labels"], states) if is_service else name
         owners.append(container + access)
-        inherited |= {
-            mount["Destination"]: _mount_entry(mount) for mount in (await engine.inspect(container))["Mounts"]
-        }
+        inspected = await engine.inspect(container)
+        inherited |= {mount["Destination"]: _mount_entry(mount) for mount in (inspected)["Mounts"]}
     for mount in spec.mounts:
         inherited.pop(posixpath.normpath(mount.target), None)
     # Drop the slot's own volume for a VOLUME of the image, because it would hide the inherited one.

@@ -108,14 +108,8 @@ class StoppedContainers:
         task = plan.task
         templated = [plan.config.get(key) for key in ("Env", "Entrypoint", "Cmd", "WorkingDir")]
         token = recreate_token(self._env.state_directory, task.service_name)
-        return (
-            without_values(task.spec.container_spec),
-            task.spec.resources,
-            task.ports,
-            plan.image_id,
-            templated,
-            token,
-        )
+        container = without_values(task.spec.container_spec)
+        return (container, task.spec.resources, task.ports, plan.image_id, templated, token)
 
 
 async def _inspect_for_reuse(engine: Engine, last: _StartedTask) -> ReusedContainer | None:
@@ -151,9 +145,6 @@ def _mount_through_link(plan: ContainerPlan, link: Path) -> ContainerPlan:
         else mount
         for mount in plan.config["HostConfig"]["Mounts"]
     ]
-    config = {
-        **plan.config,
-        "Labels": {**plan.config["Labels"], SLOT: slot_key(plan.task)},
-        "HostConfig": {**plan.config["HostConfig"], "Mounts": mounts},
-    }
+    labels = {**plan.config["Labels"], SLOT: slot_key(plan.task)}
+    config = {**plan.config, "Labels": labels, "HostConfig": {**plan.config["HostConfig"], "Mounts": mounts}}
     return attrs.evolve(plan, directory=link, config=config)

@@ -101,11 +101,8 @@ class Limiter:
             return f"too many processes and threads (limit {self._limits[PIDS]})"
         is_over = MEMORY in self.polled and usage.exceeds_memory(processes, self._limits[MEMORY])
         self._polls_over_limit = self._polls_over_limit + 1 if is_over else 0
-        return (
-            out_of_memory(self._limits[MEMORY])
-            if self._polls_over_limit >= POLLS_OVER_LIMIT_MAX
-            else self.oom_kill_reason()
-        )
+        is_over_limit = self._polls_over_limit >= POLLS_OVER_LIMIT_MAX
+        return out_of_memory(self._limits[MEMORY]) if is_over_limit else self.oom_kill_reason()
 
     def throttle(self, processes: list[Process], table: Table, now: float) -> None:
         if CPU in self.polled and self._budget.is_exceeded(usage.cpu_s(processes, table), now):

@@ -180,11 +180,8 @@ class Launcher:
                 case "spawn":
                     return {"n": number, "pid": self._spawn(frame)}
                 case "signal":
-                    self._tasks.stop(
-                        self._find_task(frame),
-                        _require_field(frame, "signal", int),
-                        _require_field(frame, "patience", float),
-                    )
+                    number, grace_s = _require_field(frame, "signal", int), _require_field(frame, "patience", float)
+                    self._tasks.stop(self._find_task(frame), number, grace_s)
                 case "kill":
                     self._tasks.kill(self._find_task(frame, ending=True))
                 case "freeze":
@@ -222,11 +219,7 @@ class Launcher:
 
     def _spawn(self, frame: Frame) -> int:
         """Validate a spawn request, start the task's process and begin recording its output. Return the PID."""
-        task, output, cwd = (
-            _require_field(frame, "task", str),
-            _require_field(frame, "output", str),
-            _require_field(frame, "cwd", str),
-        )
+        task, output, cwd = (_require_field(frame, key, str) for key in ("task", "output", "cwd"))
         argv, env = _require_field(frame, "argv", list), _require_field(frame, "env", dict)
         texts = [*argv, *env, *env.values()]
         mark = env.get(trees.MARK, "")

@@ -63,11 +63,9 @@ class Supervisor:
             if signal.getsignal(number) is not signal.SIG_IGN:  # Keep the effect of `nohup`.
                 signal.signal(number, self._on_signal)  # The program would inherit SIG_IGN.
         signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
+        preexec = _make_preexec(given_mask, os.getpid())
         self._program = subprocess.Popen(
-            argv,
-            executable=path,
-            process_group=0 if own_group else None,
-            preexec_fn=_make_preexec(given_mask, os.getpid()),
+            argv, executable=path, process_group=0 if own_group else None, preexec_fn=preexec
         )
 
     def run(self) -> int:

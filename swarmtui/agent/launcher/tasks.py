@@ -255,9 +255,8 @@ class Tasks:
         culprit = max(running, key=lambda one: new_threads[one.root.pid])
         count = new_threads[culprit.root.pid]
         if shortage.is_culprit(count, lasted_s):
-            culprit.reason = (
-                f"killed: it started {count} processes and threads in a minute and reached the system limit"
-            )
+            reason = f"killed: it started {count} processes and threads in a minute and reached the system limit"
+            culprit.reason = reason
             self.kill(culprit)
             self._shortage.reset()
 

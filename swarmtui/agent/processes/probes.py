@@ -72,10 +72,8 @@ def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: P
     """Return the function that runs the program's health check. `directory` holds the task's output."""
     match program.test:
         case (Kind.COMMAND, *argv):
-            return partial(
-                ports.run_unless_port_is_taken,
-                _CommandProbe(task_id, argv, program, directory / DIRECTORY, launcher).run,
-            )
+            probe = _CommandProbe(task_id, argv, program, directory / DIRECTORY, launcher)
+            return partial(ports.run_unless_port_is_taken, probe.run)
     return make_builtin_probe(program.test, ports.connect, directory)
 
 

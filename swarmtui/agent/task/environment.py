@@ -186,11 +186,8 @@ def expand_templates(text: str, task: Task, node: NodeEntry, port: int, volume: 
 
 def _inheritable_variables(environment: Mapping[str, str]) -> dict[str, str]:
     """Return the shell's variables, without the mark and service addresses of an enclosing swarmtui task."""
-    return {
-        key: value
-        for key, value in environment.items()
-        if not (key.startswith("SWARMTUI_") and (key.endswith("_ADDR") or key == MARK))
-    }
+    inherited = {key for key in environment if key.startswith("SWARMTUI_") and (key.endswith("_ADDR") or key == MARK)}
+    return {key: value for key, value in environment.items() if key not in inherited}
 
 
 def _read_default_env(path: Path, shell: Mapping[str, str]) -> EnvFile:

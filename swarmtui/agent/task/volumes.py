@@ -37,9 +37,8 @@ def _references(container: ContainerSpec) -> tuple[set[str], set[str]]:
 def writable_volumes(container: ContainerSpec) -> tuple[WritableVolume, ...]:
     """Return the volumes that a process can write to, keyed by variable, because the spec may mention only that."""
     names, mentioned = _references(container)
-    by_variable = {PREFIX + found: found.lower() for found in mentioned} | {
-        volume_variable(name): name for name in names
-    }
+    by_variable = {PREFIX + found: found.lower() for found in mentioned}
+    by_variable |= {volume_variable(name): name for name in names}
     writable = {mount.source for mount in container.mounts if not mount.read_only}
     read_only = {mount.source for mount in container.mounts} - writable
     return tuple(

@@ -216,10 +216,8 @@ def plan_changes(
         if service is None:
             new.append(Change(with_digest_label(file), file))
         elif (owner := stack_of(service.spec.labels)) != stack_of(file.labels):
-            refused.append(
-                f"{name}: a service with that name already exists and "
-                f"belongs to {f'the stack {owner}' if owner else 'no stack'}"
-            )
+            stack_text = f"the stack {owner}" if owner else "no stack"
+            refused.append(f"{name}: a service with that name already exists and belongs to {stack_text}")
         elif type(service.spec.mode) is not type(file.mode):
             refused.append(
                 f"{name}: cannot change the mode of a service; remove it first with: swarmtui service rm {name}"
@@ -252,11 +250,8 @@ def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
     Either an earlier `up` left such a service out, or its tasks have exited or failed and will not be restarted.
     """
     by_service = tables.tasks_by_service()
-    standings = (
-        (service, compute_convergence(service, by_service[service.id], tables.nodes))
-        for service in tables.services
-        if not service.schedule
-    )
+    unscheduled = (service for service in tables.services if not service.schedule)
+    standings = ((one, compute_convergence(one, by_service[one.id], tables.nodes)) for one in unscheduled)
     return {
         service.name: by_service[service.id]
         for service, one in standings
@@ -382,10 +377,8 @@ def differing_settings(file: ClusterFile, manifest: Manifest) -> list[str]:
     different = [key for key, wanted, actual in fixed if wanted != actual]
     if not different:
         return []
-    return [
-        f"the file's {', '.join(different)} differ{'s' if len(different) == 1 else ''} "
-        f"from the cluster's; {RECREATE_ADVICE}"
-    ]
+    verb = "differs" if len(different) == 1 else "differ"
+    return [f"the file's {', '.join(different)} {verb} from the cluster's; {RECREATE_ADVICE}"]
 
 
 def differing_nodes(file: ClusterFile, manifest: Manifest, nodes: Sequence[Node]) -> list[str]:
@@ -403,11 +396,8 @@ def _node_differences(
 ) -> list[str]:
     lines = []
     by_name = {entry.name: entry for entry in entries}
-    lines += [
-        f"node {definition.name} is in the file but not in the cluster; run: {_join_command(definition)}"
-        for definition in definitions
-        if definition.name not in by_name
-    ]
+    absent = (definition for definition in definitions if definition.name not in by_name)
+    lines += [f"node {one.name} is in the file but not in the cluster; run: {_join_command(one)}" for one in absent]
     defined_names = {definition.name for definition in definitions}
     lines += [
         f"node {name} is in the cluster but not in the file; run: swarmtui swarm leave {_force_flag(known)}{name}"
@@ -426,27 +416,20 @@ def _node_differences(
             )
         if definition.address not in (None, entry.address):
             move = f"swarmtui node update --address {definition.address} {definition.name}"
-            lines.append(
-                f"{definition.name} has a different address in the file; run: "
-                f"swarmtui stop {definition.name} && {move} && "
-                f"swarmtui start {definition.name}"
-            )
+            commands = f"swarmtui stop {definition.name} && {move} && swarmtui start {definition.name}"
+            lines.append(f"{definition.name} has a different address in the file; run: {commands}")
         spec = stored[entry.id].spec if entry.id in stored else None
         availability = {entry.availability, spec.availability if spec else entry.availability}
         if "availability" in definition.written and definition.availability not in availability:
-            lines.append(
-                f"{definition.name} has availability {definition.availability} in the file; run: "
-                f"swarmtui node update --availability {definition.availability} {definition.name}"
-            )
+            command = f"swarmtui node update --availability {definition.availability} {definition.name}"
+            lines.append(f"{definition.name} has availability {definition.availability} in the file; run: {command}")
         labels = {**entry.labels, **(spec.labels if spec else {})}
         own = {key: value for key, value in definition.labels.items() if f"labels.{key}" in definition.written}
         added = {key: value for key, value in own.items() if labels.get(key) != value}
         if added:
             options = " ".join(f"--label-add {key}={value}" for key, value in added.items())
-            lines.append(
-                f"{definition.name} has different labels in the file; run: "
-                f"swarmtui node update {options} {definition.name}"
-            )
+            update = f"swarmtui node update {options} {definition.name}"
+            lines.append(f"{definition.name} has different labels in the file; run: {update}")
     return lines
 
 

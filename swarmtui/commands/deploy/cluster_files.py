@@ -189,11 +189,8 @@ def _with_mounted_directories(file: ClusterFile, project: Path) -> ClusterFile:
 
     The sources' paths must be absolute.
     """
-    directories = {
-        (source.kind, source.name): relative_if_inside(source.file, project)
-        for source in file.sources
-        if os.path.isdir(source.file)
-    }
+    found = (source for source in file.sources if os.path.isdir(source.file))
+    directories = {(source.kind, source.name): relative_if_inside(source.file, project) for source in found}
     services = {
         name: _with_mounts(spec, directories) if spec.task_template.is_container else spec
         for name, spec in file.services.items()

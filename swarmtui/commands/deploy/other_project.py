@@ -51,10 +51,8 @@ def refuse_second_project(context: Context, options: UpOptions, plan: UpPlan) ->
         return
     if is_second_project(context, options, plan.selection):
         name = context.machine.manifest(plan.directory).name
-        raise CommandFailed(
-            f"{plan.paths[0].name} has another project name, but this directory's cluster is named {name}; "
-            "a second project needs its own directory"
-        )
+        problem = f"{plan.paths[0].name} has another project name, but this directory's cluster is named {name}"
+        raise CommandFailed(f"{problem}; a second project needs its own directory")
 
 
 def is_second_project(context: Context, options: UpOptions, selection: Selection) -> bool:

@@ -109,12 +109,8 @@ def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Pat
 def project_options(context: Context, options: UpOptions) -> ProjectOptions:
     """Return the project options, preferring those after the command name to those before it."""
     before = context.place.project
-    return ProjectOptions(
-        options.file or before.files,
-        options.project_name or before.name,
-        before.directory,
-        options.env_file or before.env_files,
-    )
+    files, name = options.file or before.files, options.project_name or before.name
+    return ProjectOptions(files, name, before.directory, options.env_file or before.env_files)
 
 
 def _require_utf8_path(base: Path) -> None:
@@ -156,10 +152,8 @@ def _plan_restore(context: Context, options: UpOptions, backup_path: str) -> UpP
         file = context.machine.file_of_backup(backup)
         plan = UpPlan(start, file, (), f"{NO_PROJECT}: using the backup's nodes and settings")
     if plan.cluster_exists:
-        raise CommandFailed(
-            f"a cluster already exists in {plan.base}; restore the backup in another directory, or delete "
-            "this cluster's data with: swarmtui down --volumes"
-        )
+        advice = "restore the backup in another directory, or delete this cluster's data with: swarmtui down --volumes"
+        raise CommandFailed(f"a cluster already exists in {plan.base}; {advice}")
     return attrs.evolve(plan, backup=backup)
 
 

@@ -56,7 +56,5 @@ def _refuse_own_output(path: Path) -> None:
         return
     if is_output:
         other = next((name for name in PROJECT_FILES if name != path.name and (path.parent / name).exists()), "FILE")
-        raise CommandFailed(
-            f"{path.name} is empty because the output is redirected to it; specify the input file: "
-            f"swarmtui config -f {shlex.quote(other)} > {shlex.quote(path.name)}"
-        )
+        advice = f"specify the input file: swarmtui config -f {shlex.quote(other)} > {shlex.quote(path.name)}"
+        raise CommandFailed(f"{path.name} is empty because the output is redirected to it; {advice}")

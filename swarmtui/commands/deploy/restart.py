@@ -88,11 +88,8 @@ def _restarted_dependents(written: Sequence[Service], services: Sequence[Service
     found = []
     for group in topological_groups(by_name, dependency_graph(service.spec for service in services)):
         for service in (by_name[name] for name in group if name not in names):
-            if (
-                not service.stopped
-                and not service.is_job
-                and any(one.restart and one.service in names for one in service.spec.depends_on)
-            ):
+            restarts_too = any(one.restart and one.service in names for one in service.spec.depends_on)
+            if not service.stopped and not service.is_job and restarts_too:
                 names.add(service.name)
                 found.append(service.id)
     return found

@@ -60,9 +60,8 @@ async def deploy(context: Context, arguments: Arguments) -> None:
 
 async def _wait(context: Context, file: ClusterFile, began: float, *, quiet: bool) -> None:
     services = {service.name: service for service in (await fetch(context, "service")).services}
-    names = [
-        name for group in topological_groups(file.services, dependency_graph(file.services.values())) for name in group
-    ]
+    groups = topological_groups(file.services, dependency_graph(file.services.values()))
+    names = [name for group in groups for name in group]
     ids = [services[name].id for name in names if name in services and not services[name].schedule]
     await wait_for_services(context, ids, quiet=quiet, until_updated=True)
     for service in (await fetch(context, "service")).services:  # it may have rolled back during another's wait
@@ -154,9 +153,8 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     asked = [*(arguments.texts("compose_file") or context.place.project.files), variables.get(COMPOSE_FILE, "")]
     notes = (*_implicit_override_notes(paths, asked), *texts.notes, *converted.notes)
     values = (Path(source.file) for source in converted.sources if source.file)
-    return Translated(
-        attrs.evolve(converted, notes=notes), tuple(dict.fromkeys([*paths, *texts.read, *values])), variables
-    )
+    read_paths = tuple(dict.fromkeys([*paths, *texts.read, *values]))
+    return Translated(attrs.evolve(converted, notes=notes), read_paths, variables)
 
 
 def _typed_directory(context: Context, arguments: Arguments) -> str:

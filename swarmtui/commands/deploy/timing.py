@@ -18,10 +18,8 @@ RECREATE_ADVICE = (
 def with_timing(file: ClusterFile | None, asked: str, existing: Manifest | None) -> ClusterFile | None:
     """Apply the timing profile to the file. Raises CommandFailed if the cluster exists with another profile."""
     if existing is not None and asked not in ("", existing.profile):
-        raise CommandFailed(
-            f"{existing.name} uses the timing profile {existing.profile}; {RECREATE_ADVICE} --timing {asked}; "
-            f"to slow down the running cluster: swarmtui pace 5"
-        )
+        advice = f"{RECREATE_ADVICE} --timing {asked}; to slow down the running cluster: swarmtui pace 5"
+        raise CommandFailed(f"{existing.name} uses the timing profile {existing.profile}; {advice}")
     name = asked if existing is None else existing.raft.timing
     if file is None or name not in PROFILES:
         return file

@@ -48,9 +48,8 @@ def format_size(size_bytes: float) -> str:
 def list_volumes(directory: Path) -> list[Volume]:
     """Return the volumes in the cluster directory, sorted by name."""
     try:
-        paths = sorted(
-            path for path in (directory / VOLUMES_DIRECTORY).iterdir() if path.is_dir() and not path.is_symlink()
-        )
+        entries = (directory / VOLUMES_DIRECTORY).iterdir()
+        paths = sorted(path for path in entries if path.is_dir() and not path.is_symlink())
     except OSError:
         return []
     return [_measure(path) for path in paths]

@@ -143,19 +143,11 @@ def _check_program(program: ContainerSpec, is_container: bool) -> None:
         raise ValueError(f"network {program.network_mode} cannot be combined with other networks")
     if program.stop_signal:
         (check_container_signal if is_container else check_signal)(program.stop_signal)
-    if (
-        (check := enabled_health_check(program))
-        and check.test != (Kind.TCP,)
-        and (check.test[0] not in tuple(Kind) or not check.test[1:])
-    ):
+    check = enabled_health_check(program)
+    if check and check.test != (Kind.TCP,) and (check.test[0] not in tuple(Kind) or not check.test[1:]):
         raise ValueError("invalid Healthcheck.Test: expected NONE, or CMD or CMD-SHELL and a command")
-    for text in (
-        *program.command,
-        *program.args,
-        *program.env,
-        program.dir,
-        program.engine_options.get("Hostname", ""),
-    ):
+    hostname = program.engine_options.get("Hostname", "")
+    for text in (*program.command, *program.args, *program.env, program.dir, hostname):
         check_template(text)
 
 

@@ -27,9 +27,8 @@ FILTERS: Mapping[str, Match[Secret | Config]] = {
 
 
 async def list_all(kind: str, context: Context, request: Request) -> Response:
-    return Response(
-        [versioned(value) for value in select(await _read_newest(kind, context), request.filters(), FILTERS)]
-    )
+    newest = await _read_newest(kind, context)
+    return Response([versioned(value) for value in select(newest, request.filters(), FILTERS)])
 
 
 async def inspect(kind: str, context: Context, request: Request) -> Response:

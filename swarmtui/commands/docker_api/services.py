@@ -64,10 +64,8 @@ async def update(context: Context, request: Request) -> Response:
     if (rollback := request.query.get("rollback", "none")) != "none":
         return await _roll_back(context, service, rollback)
     spec, warnings = await _updated_spec(context, body, service, tables)
-    if (
-        follows_compose(spec.task_template)
-        and spec.task_template.force_update != service.spec.task_template.force_update
-    ):
+    is_forced = spec.task_template.force_update != service.spec.task_template.force_update
+    if follows_compose(spec.task_template) and is_forced:
         request_recreate(context.cluster.directory, service.name)
     service = await change_service(context.cluster, service, lambda now: _with_spec(now, spec), require_same_spec=True)
     if reason := why_idle(service):

@@ -33,10 +33,8 @@ def check_networks(plan: Plan, created: Sequence[tuple[str, str]]) -> None:
         if external_name(key, declared) or stack_of(existing.get(name, {}).get("Labels") or {}) != plan.stack:
             continue
         if keys := ", ".join(_different_keys(declared, existing[name])):
-            plan.warnings.append(
-                f"network {name} differs from the file in {keys}, and Docker cannot change a network; "
-                "give it a new name, or remove the stack first"
-            )
+            problem = f"network {name} differs from the file in {keys}, and Docker cannot change a network"
+            plan.warnings.append(f"{problem}; give it a new name, or remove the stack first")
 
 
 def _different_keys(declared: Json, network: Json) -> list[str]:
@@ -58,10 +56,8 @@ def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
     fields = [one.field[len(MOUNTS) :] for one in diff.fields if one.field[: len(MOUNTS)] == MOUNTS]
     for mount in dict.fromkeys(field[0] for field in fields if field[1:3] == VOLUME_DRIVER):
         if (mount, "Source") not in fields:
-            yield (
-                f"{diff.name}: a node that already has the volume at {mount[1:-1]} keeps its old driver and options; "
-                "give the volume a new name, or remove it there"
-            )
+            problem = f"a node that already has the volume at {mount[1:-1]} keeps its old driver and options"
+            yield f"{diff.name}: {problem}; give the volume a new name, or remove it there"
 
 
 def check_restrictions(plan: Plan, file: SwarmFile) -> None:

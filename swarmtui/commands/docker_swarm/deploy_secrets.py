@@ -194,10 +194,8 @@ async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
             await swarm.post(path, version, spec | {"Labels": {**labels_of(change.stored), DIGEST_LABEL: OTHER_VALUE}})
             different.append(spec["Name"])
     if different:
-        raise CommandFailed(
-            f"the swarm has another value for secret {', '.join(different)}; no service was changed; "
-            "deploy again to store the new value and replace the tasks that use it"
-        )
+        problem = f"the swarm has another value for secret {', '.join(different)}; no service was changed"
+        raise CommandFailed(f"{problem}; deploy again to store the new value and replace the tasks that use it")
 
 
 def _read(source: ValueSource) -> bytes:

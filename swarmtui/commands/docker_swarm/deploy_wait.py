@@ -96,11 +96,8 @@ class StackWatch:
                 continue
             if "unknown" in nodes.values():  # a new leader has not heard from every node yet
                 health.restart_timers()
-            own = [
-                TaskReport.read(one, service, one["ID"] in current)
-                for one in tasks
-                if one["ServiceID"] == service["ID"]
-            ]
+            of_service = (one for one in tasks if one["ServiceID"] == service["ID"])
+            own = [TaskReport.read(one, service, one["ID"] in current) for one in of_service]
             states.append(health.observe(service, own, trio.current_time(), _last_healthy_at(services)))
         return states
 

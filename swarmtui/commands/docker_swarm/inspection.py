@@ -24,10 +24,8 @@ async def services(context: Context, arguments: Arguments) -> None:
     tables = await fetch(context, "service")
     found, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
     objects = [await context.swarm.get(f"/services/{one.id}", {"insertDefaults": "true"}) for one in found]
-    pretty = (
-        pretty_service(attrs.evolve(one, spec=_shown_spec(raw["Spec"], one)), on_docker=True)
-        for one, raw in zip(found, objects, strict=True)
-    )
+    shown = (attrs.evolve(one, spec=_shown_spec(raw["Spec"], one)) for one, raw in zip(found, objects, strict=True))
+    pretty = (pretty_service(one, on_docker=True) for one in shown)
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))
     report_missing(context, missing)
 

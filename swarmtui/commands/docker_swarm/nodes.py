@@ -129,14 +129,10 @@ def _effects(values: Values, names: Sequence[str], view: View) -> list[str]:
 def _drain_effects(view: View, names: Sequence[str]) -> list[str]:
     """Describe the effects of a drain. Services that never restart are not moved; `drain_warnings` reports those."""
     stranded = predict_drain(view, names)
-    restarted = {
-        one.name
-        for one in view.services
-        if one.spec.task_template.restart_policy.condition is not RestartCondition.NONE
-    }
-    moved = sorted(
-        restarted.intersection(predict_node_loss(view, names).last_replicas).difference(stranded.last_replicas)
-    )
+    conditions = {one.name: one.spec.task_template.restart_policy.condition for one in view.services}
+    restarted = {name for name, condition in conditions.items() if condition is not RestartCondition.NONE}
+    last_replicas = predict_node_loss(view, names).last_replicas
+    moved = sorted(restarted.intersection(last_replicas).difference(stranded.last_replicas))
     return [stranded.text, f"{', '.join(moved)} will be down until a task has started on another node" if moved else ""]
 
 

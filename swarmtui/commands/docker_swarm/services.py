@@ -129,11 +129,8 @@ async def update(context: Context, arguments: Arguments) -> None:
 
 
 def _docker_options(arguments: Arguments, names: Sequence[str], *, hide_values: bool = False) -> list[str]:
-    return [
-        f"{_flag(name)}={_redact_option(name, text) if hide_values else text}"
-        for name in names
-        for text in _option_values(arguments, name)
-    ]
+    given = ((name, text) for name in names for text in _option_values(arguments, name))
+    return [f"{_flag(name)}={_redact_option(name, text) if hide_values else text}" for name, text in given]
 
 
 def _option_values(arguments: Arguments, name: str) -> list[str]:

@@ -30,9 +30,7 @@ async def show(context: Context, arguments: Arguments) -> None:
         standings = compute_standings(sorted(view.services, key=lambda one: one.name), view.tasks, view.nodes)
         services = tuple(service_status(service, own, down) for service, own, _ in standings)
         status = attrs.evolve(view.status, services=services, tasks=task_counts(view.tasks, down))
-        troubles = [
-            attrs.evolve(one, see=with_context(one.see, status.name))
-            for one in diagnose_services(standings, None, context.wall())
-        ]
+        diagnosed = diagnose_services(standings, None, context.wall())
+        troubles = [attrs.evolve(one, see=with_context(one.see, status.name)) for one in diagnosed]
         values, text = status_json(status, troubles), format_status(status, troubles=troubles, is_local=False)
     context.out.show(Document({**values, "term": None}, text))

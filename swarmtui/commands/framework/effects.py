@@ -82,9 +82,8 @@ def predict_node_loss(
     up = _voters_up(view)
     lost = [name for name in names if name in up]
     before = _count_reachable(view)
-    after = max(
-        0, before - _largest_connected_group(up, view.cuts) + _largest_connected_group(up.difference(lost), view.cuts)
-    )
+    largest_before = _largest_connected_group(up, view.cuts)
+    after = max(0, before - largest_before + _largest_connected_group(up.difference(lost), view.cuts))
     on_nodes = _tasks_on(view, names)
     endings = _services_losing_all_tasks(view, on_nodes | set(task_ids))
     if pauses:  # the managers do not replace a paused task on a healthy node
@@ -137,9 +136,8 @@ def predict_node_removal(view: View, names: Collection[str]) -> Effect:
     """Predict the effect of removing these nodes from the swarm: managers are demoted, and all their tasks end."""
     effect = predict_demotion(view, names)
     endings = _services_losing_all_tasks(view, _tasks_on(view, names))
-    return attrs.evolve(
-        effect, text="; ".join(filter(None, [effect.text, _describe_endings(endings)])), endings=endings
-    )
+    joined = "; ".join(filter(None, [effect.text, _describe_endings(endings)]))
+    return attrs.evolve(effect, text=joined, endings=endings)
 
 
 def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:

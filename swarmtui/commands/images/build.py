@@ -52,12 +52,8 @@ async def with_built_images(
     """
     services = dict(file.services)
     used = {image_of(spec) for spec in services.values()}
-    used |= {
-        tagged(file.builds[base].image)
-        for name in services.keys() & file.builds.keys()
-        for base in file.builds[name].bases
-        if base in file.builds
-    }
+    bases = {base for name in services.keys() & file.builds.keys() for base in file.builds[name].bases}
+    used |= {tagged(file.builds[base].image) for base in bases if base in file.builds}
     own = {tagged(build.image) for name, build in file.builds.items() if name in services}
     after = {name: list(names) for name, names in dependency_graph(services.values()).items()}
     for name, one in file.builds.items():
@@ -102,10 +98,8 @@ def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> 
         if not os.path.exists(BuildContext.of(build, directory).dockerfile):
             missing.append(f"{name} (no {Path(build.context, build.dockerfile or DOCKERFILES[0])})")
     if missing:
-        raise CommandFailed(
-            f"cannot build {', '.join(missing)}; "
-            f"fix `build`, or run the service as a process with x-swarmtui: {{command: …}}"
-        )
+        advice = "fix `build`, or run the service as a process with x-swarmtui: {command: …}"
+        raise CommandFailed(f"cannot build {', '.join(missing)}; {advice}")
 
 
 async def build_image(context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()) -> None:

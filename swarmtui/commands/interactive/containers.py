@@ -157,7 +157,5 @@ async def _engine_for_volumes(address: str, directory: Path) -> AsyncIterator[En
         async with engine_at(address) as engine:
             yield engine
     except NotReached as error:
-        raise NotReached(
-            f"cannot delete the container volumes, so the cluster's data was kept: {error}. "
-            f"To leave them behind, delete {directory / VOLUME_ENGINES_NAME}"
-        ) from None
+        problem = f"cannot delete the container volumes, so the cluster's data was kept: {error}"
+        raise NotReached(f"{problem}. To leave them behind, delete {directory / VOLUME_ENGINES_NAME}") from None

@@ -104,12 +104,9 @@ def _make_task(service: ServiceSpec, command: Sequence[str]) -> Task:
     template = service.task_template
     args = ("/bin/sh",) if command else template.container_spec.args
     container = attrs.evolve(template.container_spec, args=args, healthcheck=None)
+    task_spec = attrs.evolve(template, container_spec=container)
     return Task(
-        id=new_id(),
-        service_id=new_id(),
-        service_name=service.name,
-        spec=attrs.evolve(template, container_spec=container),
-        ports=service.endpoint_spec.ports,
+        id=new_id(), service_id=new_id(), service_name=service.name, spec=task_spec, ports=service.endpoint_spec.ports
     )
 
 

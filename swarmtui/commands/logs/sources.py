@@ -74,13 +74,8 @@ def as_sources(
     tasks: Iterable[Task], names: Mapping[str, str], arguments: Arguments, since: float = 0.0
 ) -> list[Source]:
     """Return the tasks that have run at any time after `since`, oldest first. `names` maps node IDs to names."""
-    ran = {
-        task.id: task
-        for task in tasks
-        if task.node_id
-        and task.status.state >= TaskState.STARTING
-        and not (task.status.state.is_terminal and task.status.timestamp < since)
-    }
+    started = (task for task in tasks if task.node_id and task.status.state >= TaskState.STARTING)
+    ran = {task.id: task for task in started if not (task.status.state.is_terminal and task.status.timestamp < since)}
     return sorted((make_source(task, names, arguments, since) for task in ran.values()), key=_age_key)
 
 

@@ -136,10 +136,8 @@ class ThisMachine:
         try:
             register_cluster(directory)
         except OSError as error:
-            return (
-                f"cannot write to {state_directory()} ({error.strerror}); from other directories, select this "
-                f"cluster with --cluster {shlex.quote(str(directory.parent))}"
-            )
+            advice = f"from other directories, select this cluster with --cluster {shlex.quote(str(directory.parent))}"
+            return f"cannot write to {state_directory()} ({error.strerror}); {advice}"
         return ""
 
     async def wake_host(self, directory: Path) -> bool:

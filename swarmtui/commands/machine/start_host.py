@@ -79,10 +79,8 @@ def explain_lock(directory: Path) -> str:
     """Return the error message for a directory that is locked although no host can be found."""
     if read_info(Layout(directory)) is None:
         return f"a host has locked {directory} but is not listening yet; see {Layout(directory).host_log}"
-    return (
-        f"the cluster in {directory} is running in another container or on another "
-        "machine that shares this directory; use it there, or stop it there first"
-    )
+    where = "in another container or on another machine that shares this directory"
+    return f"the cluster in {directory} is running {where}; use it there, or stop it there first"
 
 
 def _last_log_line(layout: Layout) -> str:

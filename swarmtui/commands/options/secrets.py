@@ -41,10 +41,8 @@ UPDATE_FILES = tuple(one for kind in KINDS for one in (_add_option(kind, f"--{ki
 
 def with_files(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
     """Add and remove secrets and configs. `binding` fills in the IDs later. Raises WrongUsage or CommandFailed."""
-    secrets, configs = (
-        _edit_references(container.secrets, SECRET, arguments),
-        _edit_references(container.configs, CONFIG, arguments),
-    )
+    secrets = _edit_references(container.secrets, SECRET, arguments)
+    configs = _edit_references(container.configs, CONFIG, arguments)
     changed = attrs.evolve(container, secrets=secrets, configs=configs)
     if fault := next(reference_errors(changed), ""):
         raise WrongUsage(fault)

@@ -239,11 +239,8 @@ def build_spec(
         mode=created_mode(arguments),
     )
     spec = _with_common_options(spec, arguments)
-    placement = attrs.evolve(
-        spec.task_template.placement,
-        constraints=arguments.texts("constraint"),
-        preferences=arguments.texts("placement_pref"),
-    )
+    constraints, preferences = arguments.texts("constraint"), arguments.texts("placement_pref")
+    placement = attrs.evolve(spec.task_template.placement, constraints=constraints, preferences=preferences)
     spec = _with_ports(spec, arguments.repeated(PUBLISH))
     template = attrs.evolve(spec.task_template, placement=placement)
     return _check_fixed_port(attrs.evolve(spec, task_template=with_image_label(template)))
@@ -270,12 +267,8 @@ def updated_spec(spec: Spec, arguments: Arguments, surroundings: ServiceInputs =
         constraints=_add_and_remove(placement.constraints, arguments, "constraint"),
         preferences=_add_and_remove(placement.preferences, arguments, "placement_pref"),
     )
-    template = attrs.evolve(
-        spec.task_template,
-        container_spec=changed,
-        placement=placement,
-        force_update=spec.task_template.force_update + arguments.flag("force"),
-    )
+    force_update = spec.task_template.force_update + arguments.flag("force")
+    template = attrs.evolve(spec.task_template, container_spec=changed, placement=placement, force_update=force_update)
     spec_new = attrs.evolve(spec, labels=_edit_labels(spec.labels, arguments, "label"), task_template=template)
     spec_new = _with_common_options(spec_new, arguments)
     spec_new = _with_ports(spec_new, _edited_ports(spec.endpoint_spec.ports, arguments))
@@ -360,12 +353,8 @@ def _edited_ports(ports: Iterable[PortConfig], arguments: Arguments) -> tuple[Po
     added = arguments.repeated(PUBLISH_ADD)
     removed = set(arguments.repeated(PUBLISH_RM))
     replaced = {(port.published_port, port.protocol) for port in added}
-    kept = [
-        port
-        for port in ports
-        if not removed & {port.published_port, port.target_port}
-        and (port.published_port, port.protocol) not in replaced
-    ]
+    remaining = (port for port in ports if not removed & {port.published_port, port.target_port})
+    kept = [port for port in remaining if (port.published_port, port.protocol) not in replaced]
     return (*kept, *added)
 
 

@@ -72,9 +72,8 @@ class UpOptions:
 
     @classmethod
     def from_arguments(cls, arguments: Arguments) -> UpOptions:
-        options = cls(
-            **{name: value for name in attrs.fields_dict(cls) if (value := arguments.by_name(name)) is not None}
-        )
+        given = {name: value for name in attrs.fields_dict(cls) if (value := arguments.by_name(name)) is not None}
+        options = cls(**given)
         return attrs.evolve(options, force_recreate=options.force_recreate or options.renew_anon_volumes)
 
     @property

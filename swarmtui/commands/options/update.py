@@ -89,11 +89,9 @@ _FIELDS = {
 
 def with_policies(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
     """Apply the given update and rollback options to `spec`, keeping the other settings."""
-    return attrs.evolve(
-        spec,
-        update_config=_with_given_options(spec.update_config, arguments, "update"),
-        rollback_config=_with_given_options(spec.rollback_config, arguments, "rollback"),
-    )
+    update = _with_given_options(spec.update_config, arguments, "update")
+    rollback = _with_given_options(spec.rollback_config, arguments, "rollback")
+    return attrs.evolve(spec, update_config=update, rollback_config=rollback)
 
 
 def _with_given_options(config: UpdateConfig, arguments: Arguments, of: str) -> UpdateConfig:

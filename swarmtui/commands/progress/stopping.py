@@ -70,8 +70,6 @@ def _is_running(task: TaskDirectory) -> bool:
 
 
 def _line(name: str, is_stopped: bool) -> ProgressLine:
-    return (
-        ProgressLine(name, SlotMark.RUNNING, "stopped")
-        if is_stopped
-        else ProgressLine(name, SlotMark.MOVING, "stopping")
-    )
+    if is_stopped:
+        return ProgressLine(name, SlotMark.RUNNING, "stopped")
+    return ProgressLine(name, SlotMark.MOVING, "stopping")

@@ -67,11 +67,8 @@ def to_engine(record: Record) -> dict[str, Any]:
 def with_defaults(service: Service, cluster: Cluster) -> Service:
     """Fill in the cluster's defaults for unset fields, like Docker's insertDefaults=true."""
     before = service.previous_spec
-    return attrs.evolve(
-        service,
-        spec=_spec_with_defaults(service.spec, cluster),
-        previous_spec=None if before is None else _spec_with_defaults(before, cluster),
-    )
+    previous = None if before is None else _spec_with_defaults(before, cluster)
+    return attrs.evolve(service, spec=_spec_with_defaults(service.spec, cluster), previous_spec=previous)
 
 
 def _spec_with_defaults(spec: ServiceSpec, cluster: Cluster) -> ServiceSpec:

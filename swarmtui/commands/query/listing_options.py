@@ -37,10 +37,8 @@ def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) ->
         task.id: task_display_name(task, {} if arguments.flag("no_resolve") else tables.node_names) for task in tasks
     }
     down = down_nodes(tables.nodes)
-    matches = {
-        **task_filters(names, tables.node_names),
-        "status": lambda task, value: container_state(task, down) == value,
-    }
+    by_field = task_filters(names, tables.node_names)
+    matches = {**by_field, "status": lambda task, value: container_state(task, down) == value}
     return filtered(tasks, given_filters(arguments), matches)
 
 
@@ -49,11 +47,8 @@ def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: It
     resolve = not arguments.flag("no_resolve")
     wanted = filter_tasks(arguments, tables, list(tasks))
     now, by_service = context.wall(), tables.tasks_by_service()
-    crashing = {
-        service.id: loop.text(now)
-        for service in tables.services
-        if (loop := find_crash_loop(service, by_service[service.id], now)) is not None
-    }
+    loops = {service.id: find_crash_loop(service, by_service[service.id], now) for service in tables.services}
+    crashing = {id: loop.text(now) for id, loop in loops.items() if loop is not None}
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     reasons = {task.id: why_not_running(task, known) or crashing.get(task.service_id, "") for task in wanted}
     shown = tables.shown(context, arguments)

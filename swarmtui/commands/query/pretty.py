@@ -40,17 +40,12 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     if placement.constraints or placement.preferences or placement.max_replicas:
         lines.append(("Placement", ""))
         lines += [(" Constraints", ", ".join(placement.constraints))] if placement.constraints else []
-        lines += (
-            [(" Preferences", ", ".join(f"spread={key}" for key in placement.preferences))]
-            if placement.preferences
-            else []
-        )
+        if placement.preferences:
+            lines.append((" Preferences", ", ".join(f"spread={key}" for key in placement.preferences)))
         lines += [(" Max Replicas Per Node", str(placement.max_replicas))] if placement.max_replicas else []
     if not service.is_job:
-        lines += [
-            *_update_lines("UpdateConfig", spec.update_config),
-            *_update_lines("RollbackConfig", spec.rollback_config),
-        ]
+        lines += _update_lines("UpdateConfig", spec.update_config)
+        lines += _update_lines("RollbackConfig", spec.rollback_config)
     lines += [("ContainerSpec", ""), (" Image", container.image), (" Args", shlex.join(container.args))]
     lines += [(" Env", " ".join(container.env))] if container.env else []
     lines += [(" Dir", container.dir)] if container.dir else []
@@ -89,9 +84,8 @@ def _container_lines(spec: ContainerSpec) -> list[tuple[str, str]]:
 
 def pretty_value(value: Secret | Config) -> str:
     lines = [("ID", value.id), ("Name", value.name), *_label_lines(value.labels)]
-    text = _aligned(
-        [*lines, ("Created at", engine_time(value.created_at)), ("Updated at", engine_time(value.updated_at))]
-    )
+    times = [("Created at", engine_time(value.created_at)), ("Updated at", engine_time(value.updated_at))]
+    text = _aligned([*lines, *times])
     return text if isinstance(value, Secret) else f"{text}\nData:\n{value.data.decode(errors='replace').rstrip()}"
 
 

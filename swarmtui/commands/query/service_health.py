@@ -130,12 +130,8 @@ def port_trouble_text(port: PublishedPort) -> str:
 
 def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Trouble]:
     """Return a trouble for each published TCP port that cannot be bound. Other protocols are not forwarded."""
-    forwarded = {
-        (service.name, port.published_port)
-        for service in services
-        for port in service.spec.endpoint_spec.ports
-        if port.protocol == "tcp"
-    }
+    published = ((service.name, port) for service in services for port in service.spec.endpoint_spec.ports)
+    forwarded = {(name, port.published_port) for name, port in published if port.protocol == "tcp"}
     return [
         Trouble(one.service, Kind.UNREACHABLE, port_trouble_text(one), "free it, or publish another one")
         for one in report.published

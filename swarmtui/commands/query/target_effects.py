@@ -63,9 +63,8 @@ def switch_effect(view: View, arguments: Arguments, *, pauses: bool = False) -> 
     for target in targets:
         if isinstance(target, ServiceTarget):
             tasks.update(task.id for task in current_tasks(view, target.service))
-    return predict_node_loss(
-        view, [target.name for target in targets if isinstance(target, NodeTarget)], tasks, pauses=pauses
-    )
+    node_names = [target.name for target in targets if isinstance(target, NodeTarget)]
+    return predict_node_loss(view, node_names, tasks, pauses=pauses)
 
 
 def pause_effect(view: View, arguments: Arguments) -> Effect:
@@ -97,9 +96,8 @@ def removal_effect(view: View, arguments: Arguments) -> Effect:
 def scale_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `service scale`, which ends the services that are scaled to zero."""
     replicas_of = dict(arguments.repeated(SCALES))
-    return predict_service_stop(
-        view, [find_service(word, view.services) for word, count in replicas_of.items() if not count]
-    )
+    stopping = [find_service(word, view.services) for word, count in replicas_of.items() if not count]
+    return predict_service_stop(view, stopping)
 
 
 def update_effect(view: View, arguments: Arguments) -> Effect:

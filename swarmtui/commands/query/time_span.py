@@ -27,10 +27,8 @@ def parse_moment(text: str) -> Moment:
     try:
         moment = float(text) if text.replace(".", "", 1).isdecimal() else _timestamp(text)
     except ValueError:
-        raise ValueError(
-            f'invalid time {text!r}: expected a duration such as "42m" (ago) or a timestamp such as '
-            '"2026-01-31T13:23:37Z"'
-        ) from None
+        expected = 'a duration such as "42m" (ago) or a timestamp such as "2026-01-31T13:23:37Z"'
+        raise ValueError(f"invalid time {text!r}: expected {expected}") from None
     return lambda _: moment
 
 

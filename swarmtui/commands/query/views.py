@@ -96,10 +96,8 @@ def tables_from_records(records: Records) -> Tables:
 def stale_warning(status: ClusterStatus, records: Records) -> str:
     """Format the warning that the state was read without a quorum."""
     quorum = status.quorum
-    return (
-        f"stale: no quorum, {quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed; "
-        f"state as of index {records.index}"
-    )
+    managers = f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"
+    return f"stale: no quorum, {managers}; state as of index {records.index}"
 
 
 async def paused_nodes(cluster: client.Cluster) -> set[str]:

@@ -40,8 +40,6 @@ def is_part_of(file: Path, project: Sequence[Path], piped: Mapping[Path, str], e
             ProjectReader({**variables, **env_files.shell}, read_file, Problems()).read(texts)
     except (OSError, InvalidClusterFile) as error:
         if not is_read():
-            raise CommandFailed(
-                f"cannot tell whether the project in {base} includes {file}: {error}; "
-                "select a project with -f or --cluster"
-            ) from None
+            problem = f"cannot tell whether the project in {base} includes {file}: {error}"
+            raise CommandFailed(f"{problem}; select a project with -f or --cluster") from None
     return is_read()

@@ -153,10 +153,8 @@ class _Selector:
         else:
             directory = self._nearest_cluster(scope, stopped_default)
         if task and self._machine.manifest(directory).id == self._machine.manifest(Path(task)).id:
-            raise CommandFailed(
-                "a task may only use the keys and locks of its cluster; for anything else, "
-                f"add {_cluster_option(directory)}"
-            )
+            advice = f"for anything else, add {_cluster_option(directory)}"
+            raise CommandFailed(f"a task may only use the keys and locks of its cluster; {advice}")
         return directory
 
     def _selector_outside_task(self) -> str | None:
@@ -188,10 +186,8 @@ class _Selector:
         bases = set()
         for name in (*self._options.files[:1], self._options.directory):
             if name and name != STANDARD_INPUT:
-                path = files.locate_file(
-                    name,
-                    self._start if os.path.isabs(os.path.expanduser(name)) else self._surroundings.working_directory(),
-                )
+                is_absolute = os.path.isabs(os.path.expanduser(name))
+                path = files.locate_file(name, self._start if is_absolute else self._surroundings.working_directory())
                 bases.add(path if path.is_dir() else path.parent)
         if len(bases) > 1:
             raise WrongUsage(

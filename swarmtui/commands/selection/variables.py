@@ -75,7 +75,5 @@ def read_dot_env(directory: Path, shell: Mapping[str, str]) -> tuple[dict[str, s
         return {}, []
     except OSError as error:
         return {}, [f"cannot read {env}: {error.strerror}"]
-    return read.variables, [
-        *(f"{env}: {fault}; ignored" for fault in read.faults),
-        *(f"{env}: {note}" for note in read.notes),
-    ]
+    faults = [f"{env}: {fault}; ignored" for fault in read.faults]
+    return read.variables, faults + [f"{env}: {note}" for note in read.notes]

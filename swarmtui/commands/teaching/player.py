@@ -52,10 +52,8 @@ class Player:
         best = max(reports, key=lambda report: report.applied, default=None)
         found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None
         faults = (await cluster.host.report()).faults
-        self.figures = {
-            **collect_figures(reports, found.records if found is not None else (), faults),
-            **self._remembered,
-        }
+        records = found.records if found is not None else ()
+        self.figures = {**collect_figures(reports, records, faults), **self._remembered}
         if self.request_log.requests:
             self.figures = {**self.figures, OUTCOME: self.request_log.requests[-1].outcome}
         return self.figures

@@ -41,13 +41,10 @@ def with_container(spec: ServiceSpec, container: ContainerSpec) -> ServiceSpec:
 
 def _refuse_shared_volumes(file: ClusterFile, allowed: Collection[str]) -> None:
     """Raise CommandFailed if a container mounts a volume that other clusters share. Processes never share volumes."""
-    shared = {
-        mount.source
-        for spec in file.services.values()
-        if spec.task_template.is_container
-        for mount in spec.task_template.container_spec.mounts
-        if mount.external
-    }
+    containers = (
+        spec.task_template.container_spec for spec in file.services.values() if spec.task_template.is_container
+    )
+    shared = {mount.source for container in containers for mount in container.mounts if mount.external}
     if refused := sorted(shared.difference(allowed)):
         raise CommandFailed(
             f"a test could change the data in volumes that are `external` or have a `name`: {', '.join(refused)}; "

@@ -84,10 +84,8 @@ def _ensure_cluster(context: Context, plan: UpPlan) -> Manifest:
     try:
         plan.base.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        raise CommandFailed(
-            f"cannot create {plan.base}: {error.strerror}; "
-            f"create a cluster in this directory with: swarmtui up --managers 3"
-        ) from None
+        advice = "create a cluster in this directory with: swarmtui up --managers 3"
+        raise CommandFailed(f"cannot create {plan.base}: {error.strerror}; {advice}") from None
     backup = plan.backup.with_held_services(plan.services) if plan.backup is not None else None
     created = context.machine.create(file, plan.base, plan.paths, backup)
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"

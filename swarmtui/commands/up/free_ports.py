@@ -32,12 +32,8 @@ async def apply_with_free_port(context: Context, services: Mapping[str, ServiceS
         return await apply_services(context, services, reset=reset)
     config = spec.endpoint_spec.ports[0]
     usual, last = config.published_port, config.published_port + PORTS_TRIED_MAX
-    before = [
-        port.published_port
-        for service in (await fetch(context, "service")).services
-        if service.name == spec.name
-        for port in (service.file_spec or service.spec).endpoint_spec.ports
-    ]
+    same_name = (service for service in (await fetch(context, "service")).services if service.name == spec.name)
+    before = [port.published_port for one in same_name for port in (one.file_spec or one.spec).endpoint_spec.ports]
     port = before[0] if before else await _next_free(context, usual, last)
     async for _ in Poller():
         moved = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))

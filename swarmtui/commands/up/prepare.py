@@ -164,10 +164,8 @@ def hosts_hint(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
         return ""
     verb = "is" if len(missing) == 1 else "are"
     line = f"127.0.0.1 {' '.join(missing)}"
-    return (
-        f"{', '.join(missing)} {verb} addressed by name; "
-        f"to resolve to this machine, run: echo '{line}' | sudo tee -a {HOSTS}"
-    )
+    command = f"echo '{line}' | sudo tee -a {HOSTS}"
+    return f"{', '.join(missing)} {verb} addressed by name; to resolve to this machine, run: {command}"
 
 
 def _addressed_services(services: Mapping[str, ServiceSpec]) -> set[str]:

@@ -162,9 +162,8 @@ class _Dependencies:
         return set(select_services(self._services, [one.service for one in dependencies]))
 
     def _unmet(self, tables: Tables) -> tuple[Dependency, ...]:
-        return unmet_dependencies(
-            self._direct, make_lookup(tables.services, tables.tasks, tables.nodes, self._context.wall())
-        )
+        lookup = make_lookup(tables.services, tables.tasks, tables.nodes, self._context.wall())
+        return unmet_dependencies(self._direct, lookup)
 
     def _find_trouble(self, tables: Tables, dependencies: tuple[Dependency, ...]) -> str:
         """Return why one of the dependencies cannot become ready, or "" if all still can."""

@@ -59,12 +59,8 @@ async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, r
 
 
 async def _network_name_notes(engine: Engine, manifest: Manifest, services: Collection[ServiceSpec]) -> list[str]:
-    keys = {
-        name: one.network.key
-        for service in services
-        for one in service.task_template.container_spec.attachments
-        if (name := preferred_name(one.network, manifest, ""))
-    }
+    networks = (one.network for service in services for one in service.task_template.container_spec.attachments)
+    keys = {name: network.key for network in networks if (name := preferred_name(network, manifest, ""))}
     owners = {one["Name"]: owner_of(one.get("Labels"), manifest) for one in await engine.list_networks({})}
     return [
         f"network {name} was created by {owner.value}, so this cluster uses {own_name(key, manifest)}"

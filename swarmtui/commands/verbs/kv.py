@@ -43,9 +43,8 @@ def check_key(text: str) -> str:
 
 def parse_version(text: str) -> int:
     if not text.isdecimal() or len(text) > VERSION_DIGITS_MAX:
-        raise ValueError(
-            f"invalid version {text!r}: expected the version shown by kv get, or 0 if the key must not exist"
-        )
+        expected = "the version shown by kv get, or 0 if the key must not exist"
+        raise ValueError(f"invalid version {text!r}: expected {expected}")
     return int(text)
 
 

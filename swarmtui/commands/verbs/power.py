@@ -80,11 +80,8 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
     """Apply `action` to every target, continuing after failures."""
     words = arguments.texts("targets")
     known = {node.name: node.id for node in context.cluster.manifest.nodes}
-    view = (
-        await _try_fetch_view(context)
-        if words and all(word in known for word in words)
-        else await _fetch_full_view(context)
-    )
+    are_all_known = words and all(word in known for word in words)
+    view = await _try_fetch_view(context) if are_all_known else await _fetch_full_view(context)
     restarts = Restarts(context)
 
     order = secrets.token_hex(4) if len(words) > 1 else ""
@@ -186,10 +183,8 @@ def _refuse_during_update(view: View, task: Task) -> None:
     """Refuse to restart a task during an update, which would count the exit as a failure and pause or roll back."""
     for service in view.services:
         if service.id == task.service_id and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK):
-            raise CommandFailed(
-                f"{service.name} is being updated; wait for that, or restart all its tasks with: "
-                f"swarmtui restart {service.name}"
-            )
+            advice = f"wait for that, or restart all its tasks with: swarmtui restart {service.name}"
+            raise CommandFailed(f"{service.name} is being updated; {advice}")
 
 
 async def _try_service_action(context: Context, view: View, service: Service, action: str) -> bool:

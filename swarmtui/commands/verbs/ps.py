@@ -67,9 +67,8 @@ def _explain_hidden_services(context: Context, tables: Tables, service_ids: Coll
     for service in tables.services:
         if service.id in service_ids:
             own = by_service[service.id]
-            if trouble := diagnose_service(
-                service, own, compute_convergence(service, own, tables.nodes), context.wall()
-            ):
+            convergence = compute_convergence(service, own, tables.nodes)
+            if trouble := diagnose_service(service, own, convergence, context.wall()):
                 context.out.show(Note(str(trouble)))
 
 

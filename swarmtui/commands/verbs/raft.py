@@ -236,10 +236,8 @@ def _stale_warning(manager: str, index: int, last: int) -> str:
     The manager does not know whether the entries in between are committed, but a lost leader may have acknowledged
     them.
     """
-    line = (
-        f"stale: saved without a quorum; this is what {manager} had applied, up to index {index}, and writes "
-        "acknowledged later are missing"
-    )
+    content = f"this is what {manager} had applied, up to index {index}"
+    line = f"stale: saved without a quorum; {content}, and writes acknowledged later are missing"
     if last <= index:
         return line
     return (

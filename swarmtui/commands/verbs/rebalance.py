@@ -95,11 +95,8 @@ def _move_rows(service: Service, moves: Sequence[Move], tables: Tables) -> list[
 
 async def await_drain(context: Context, arguments: Arguments, before: Tables, node_ids: Collection[str]) -> None:
     """Wait until these nodes are empty and their former tasks run elsewhere, unless --detach is given."""
-    running = [
-        task
-        for task in before.tasks
-        if task.node_id in node_ids and task.status.state is task.desired_state is TaskState.RUNNING
-    ]
+    on_nodes = (task for task in before.tasks if task.node_id in node_ids)
+    running = [task for task in on_nodes if task.status.state is task.desired_state is TaskState.RUNNING]
     moving: list[Task] = []
     for service in before.services:
         own = sorted((task for task in running if task.service_id == service.id), key=lambda task: task.slot)

@@ -55,9 +55,8 @@ async def run_replay(context: Context, arguments: Arguments) -> None:
         raise WrongUsage("--share cannot be used with --events, --save or --size")
     if not arguments.flag("events"):
         is_frame = save or size or not context.place.has_screen
-        context.follow_up = OpenReplay(
-            file, at, (size or FRAME_SIZE) if is_frame else None, Path(save) if save else None
-        )
+        frame_size = (size or FRAME_SIZE) if is_frame else None
+        context.follow_up = OpenReplay(file, at, frame_size, Path(save) if save else None)
         return
     if at or save or size:
         raise WrongUsage("--events cannot be used with --at, --save or --size")

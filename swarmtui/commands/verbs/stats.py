@@ -89,13 +89,9 @@ def _running_tasks(view: View, words: Sequence[str]) -> list[Task]:
         else:
             wanted.add(target.id)
     names = {node.id: node.name for node in view.nodes}
-    running = [
-        task
-        for task in view.tasks
-        if task.status.state in (TaskState.STARTING, TaskState.RUNNING)
-        and (task.status.pid or task.spec.is_container)
-        and (task.id in wanted or not words)
-    ]
+    started = (task for task in view.tasks if task.status.state in (TaskState.STARTING, TaskState.RUNNING))
+    measurable = (task for task in started if task.status.pid or task.spec.is_container)
+    running = [task for task in measurable if task.id in wanted or not words]
     return sorted(running, key=lambda task: (natural(task_display_name(task, names)), task.id))
 
 

@@ -138,9 +138,8 @@ async def run_init(context: Context, arguments: Arguments) -> None:
         _refuse_if_quorum_exists(await cluster.status())
         plan = await _plan_and_confirm(context, arguments, directory)
         _refuse_if_quorum_exists(await cluster.status())  # a manager may have returned during the prompt
-        await _stop_nodes(
-            cluster, [one.name for one in (*plan.others, plan.survivor) if one.condition is Condition.RUNNING]
-        )
+        running = [one.name for one in (*plan.others, plan.survivor) if one.condition is Condition.RUNNING]
+        await _stop_nodes(cluster, running)
         epoch = await _write_new_epoch(context, directory, plan)
         await cluster.host.power(plan.survivor.name, "start")
         await _wait_until_leader(cluster, plan.survivor.name)
@@ -151,10 +150,8 @@ def _refuse_if_quorum_exists(status: ClusterStatus) -> None:
     quorum = status.quorum
     if quorum.held or quorum.reachable >= quorum.needed:
         leads = f"{status.leader} is the leader, " if status.leader else ""
-        raise CommandFailed(
-            f"there is a quorum: {leads}{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} "
-            "needed; there is nothing to recover"
-        )
+        managers = f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"
+        raise CommandFailed(f"there is a quorum: {leads}{managers}; there is nothing to recover")
 
 
 async def _plan_and_confirm(context: Context, arguments: Arguments, directory: Path) -> RecoveryPlan:
@@ -229,10 +226,8 @@ async def _wait_until_leader(cluster: Cluster, name: str) -> None:
             if status.leader == name and status.quorum.held:
                 return
             await trio.sleep(POLL_INTERVAL_S)
-    raise TryLater(
-        f"the new epoch was written, but {name} has not become leader after {ELECTION_TIMEOUT_S:g} s; see: "
-        "swarmtui status"
-    )
+    problem = f"the new epoch was written, but {name} has not become leader after {ELECTION_TIMEOUT_S:g} s"
+    raise TryLater(f"{problem}; see: swarmtui status")
 
 
 def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, then: str) -> None:

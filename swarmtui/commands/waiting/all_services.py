@@ -22,11 +22,8 @@ async def for_all_services(
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
     """Call `act` with each service's ID. Services that `up` left out stay stopped, and no scheduled job runs early."""
-    services = {
-        one.name: one
-        for one in (await fetch(context, "service")).services
-        if not one.left_out and (action == "stop" or one.stopped or not one.schedule)
-    }
+    included = (one for one in (await fetch(context, "service")).services if not one.left_out)
+    services = {one.name: one for one in included if action == "stop" or one.stopped or not one.schedule}
     exit_codes = []
 
     async def attempt(name: str) -> None:

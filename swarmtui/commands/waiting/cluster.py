@@ -176,11 +176,9 @@ class HealthWait:
         one_shots = unfinished_one_shots(filter(self._is_awaited, tables.services), known)
         every = [_service_state(one, by_service[one.id], tables, known, one_shots) for one in tables.services]
         states = [one for one in every if self._is_awaited(one.service)]
+        all_tasks = [task for one in states for task in one.tasks]
         self._poller.observe(
-            [task for one in states for task in one.tasks],
-            status.leader,
-            frozenset(unready),
-            one_shot_runs=is_any_running(one_shots, known),
+            all_tasks, status.leader, frozenset(unready), one_shot_runs=is_any_running(one_shots, known)
         )
         self._on_progress(self._poller.progress_at)
         away = {node.name: why_node_is_lost(node, report, now) for node in report.nodes if node.name in unready}
@@ -193,11 +191,8 @@ class HealthWait:
         waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not away.get(name)])
         recoverable = [one for one in troubles if one.kind in (Kind.CRASHING, Kind.NOT_STARTING)]
         crashed = [one for one in recoverable if one.kind is Kind.CRASHING]
-        waiting += [
-            f"{one.service} crashed recently and is being monitored"
-            for one in crashed
-            if not self._has_recovered(one.service)
-        ]
+        unproven = (one.service for one in crashed if not self._has_recovered(one.service))
+        waiting += [f"{name} crashed recently and is being monitored" for name in unproven]
         if waiting:
             self._healthy_since = None
         stable = not waiting and self._is_stable(states)
@@ -246,9 +241,8 @@ class HealthWait:
     def _is_fatal(self, trouble: Trouble) -> bool:
         """Whether the trouble ends the wait at once. Earlier failures do not, since `up` may have fixed them."""
         if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
-            return (
-                not self._exits[trouble.service].keys() <= (self._earlier_exits or {}).get(trouble.service, {}).keys()
-            )
+            earlier = (self._earlier_exits or {}).get(trouble.service, {})
+            return not self._exits[trouble.service].keys() <= earlier.keys()
         return trouble.kind in (Kind.PAUSED, Kind.UNREACHABLE, Kind.UNHEALTHY)
 
     def _has_recovered(self, name: str) -> bool:
@@ -267,11 +261,8 @@ class HealthWait:
     ) -> list[str]:
         """Return the reasons to keep waiting, starting with the unready `nodes`."""
         powers = {node.name: node for node in report.nodes}
-        waiting = [
-            f"{node.name} is {_why_not_ready(node, powers.get(node.name))}"
-            for node in status.nodes
-            if node.name in nodes
-        ]
+        unready = (node for node in status.nodes if node.name in nodes)
+        waiting = [f"{node.name} is {_why_not_ready(node, powers.get(node.name))}" for node in unready]
         # While nodes are missing, a task that fits no node may still be placed, so keep waiting for it.
         waiting += [str(one) for one in states if one.is_behind or (waiting and one.convergence.stuck)]
         if waiting:  # a full disk may be the cause: it blocks all writes
@@ -305,12 +296,8 @@ class HealthWait:
         now, wall = trio.current_time(), self._context.wall()
         if self._healthy_since is None:
             self._healthy_since = now
-        runs = [
-            task.status
-            for one in states
-            for task in one.tasks
-            if task.status.state is TaskState.RUNNING and enabled_health_check(task.spec.container_spec) is None
-        ]
+        running = (task for one in states for task in one.tasks if task.status.state is TaskState.RUNNING)
+        runs = [task.status for task in running if enabled_health_check(task.spec.container_spec) is None]
         ages = [wall - status.timestamp for status in runs]
         return now - self._healthy_since >= STEADY_S or all(age >= STEADY_S for age in ages)
 

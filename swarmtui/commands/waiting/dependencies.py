@@ -64,11 +64,8 @@ def unfinished_one_shots(dependents: Iterable[Service], known: RecordLookup) -> 
 
 def is_any_running(names: Iterable[str], known: RecordLookup) -> bool:
     services = filter(None, map(known.service, names))
-    return any(
-        task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING
-        for service in services
-        for task in known.tasks(service.id)
-    )
+    tasks = (task for service in services for task in known.tasks(service.id))
+    return any(task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING for task in tasks)
 
 
 def _unmet_dependencies(service: Service, known: RecordLookup) -> list[Service]:

@@ -47,10 +47,8 @@ def outdated_env_notes(
                 names |= _changed_variables(text, named, task.status.pid).difference(own, withheld)
         if names:
             shown = [*sorted(names)[:NAMES_SHOWN_MAX], *(["…"] if len(names) > NAMES_SHOWN_MAX else [])]
-            lines.append(
-                f"{service.name} is running with outdated values from {path.name} ({', '.join(shown)}); "
-                f"update it with: swarmtui service update --force {service.name}"
-            )
+            problem = f"{service.name} is running with outdated values from {path.name} ({', '.join(shown)})"
+            lines.append(f"{problem}; update it with: swarmtui service update --force {service.name}")
     return lines
 
 
@@ -64,8 +62,5 @@ def _changed_variables(text: str, named: Collection[str], pid: int) -> set[str]:
         return set()
     shell = {name: value for name, value in given.items() if name not in named}
     wanted = read_env_file(text, shell).variables
-    return {
-        name
-        for name, value in wanted.items()
-        if given.get(name) != value and not name.startswith("SWARMTUI_") and name not in _SET_BY_AGENT
-    }
+    changed = (name for name, value in wanted.items() if given.get(name) != value)
+    return {name for name in changed if not name.startswith("SWARMTUI_") and name not in _SET_BY_AGENT}

@@ -72,9 +72,8 @@ async def start_service(context: Context, service: Service, spec: ServiceSpec) -
     """
     if service.spec.depends_on:
         services = (await fetch(context, "service")).services
-        needed = select_services(
-            {one.name: one.spec for one in services}, [one.service for one in service.spec.depends_on]
-        )
+        dependencies = [one.service for one in service.spec.depends_on]
+        needed = select_services({one.name: one.spec for one in services}, dependencies)
         await start_in_order(context, [one.name for one in services if one.left_out and one.name in needed])
     written = await _change(context, service, lambda now: started(now, spec if now.spec == service.spec else None))
     if not (service.stopped and service.schedule):  # a stopped scheduled job only resumes its schedule
@@ -86,9 +85,8 @@ async def start_exited_replicas(context: Context, service: Service) -> bool:
     tables = await fetch(context, "task", "node", service_id=service.id)
     if service.is_job or not compute_convergence(service, tables.tasks, tables.nodes).ended:
         return False
-    await wait_for_written(
-        context, [await _change(context, service, lambda now: with_slots_revived(now, tables.tasks))]
-    )
+    revived = await _change(context, service, lambda now: with_slots_revived(now, tables.tasks))
+    await wait_for_written(context, [revived])
     return True
 
 

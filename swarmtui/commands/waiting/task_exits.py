@@ -47,9 +47,8 @@ class ExitWatcher:
         own = [task for task in ended if self._is_awaited(task)]
         if own:
             status = min(own, key=lambda task: task.status.timestamp).status
-            return (
-                (1 if status.exit_code is None else status.exit_code) if status.state is not TaskState.COMPLETE else 0
-            )
+            exit_code = 1 if status.exit_code is None else status.exit_code
+            return 0 if status.state is TaskState.COMPLETE else exit_code
         service = self._options.exit_code_from
         aborts = self._options.abort_on_container_exit or self._options.abort_on_container_failure
         if self.cannot_start and (not self._awaited_service_runs(tables) if service else aborts):
@@ -70,10 +69,8 @@ class ExitWatcher:
         return status.state in _EXITED_STATES and status.timestamp >= self._since and status.error != NODE_WAS_RESTARTED
 
     def _awaited_service_runs(self, tables: Tables) -> bool:
-        return any(
-            task.service_name == self._options.exit_code_from and task.status.state is TaskState.RUNNING
-            for task in tables.tasks
-        )
+        running = (task for task in tables.tasks if task.status.state is TaskState.RUNNING)
+        return any(task.service_name == self._options.exit_code_from for task in running)
 
 
 def _describe_exit(task: Task, tables: Tables) -> str:

@@ -106,10 +106,8 @@ async def _follow_rules(
 
 
 def _loop_warning(name: str, file: str) -> str:
-    return (
-        f"{name} was restarted {LOOP_MIN} times in a row for {file}; if the service writes this file, list it in "
-        "develop.watch.ignore or in .gitignore"
-    )
+    advice = "if the service writes this file, list it in develop.watch.ignore or in .gitignore"
+    return f"{name} was restarted {LOOP_MIN} times in a row for {file}; {advice}"
 
 
 @attrs.define

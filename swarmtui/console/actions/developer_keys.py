@@ -103,11 +103,8 @@ class DeveloperKeys:
             return
         word = argument_for(target, picture)
         tasks = (task for task in picture.tasks if task.id == target.id or task.service == target.name)
-        alive = [
-            task
-            for task in tasks
-            if task.state in (TaskState.STARTING, TaskState.RUNNING) and not task.past and not task.lost
-        ]
+        current = (task for task in tasks if not task.past and not task.lost)
+        alive = [task for task in current if task.state in (TaskState.STARTING, TaskState.RUNNING)]
         if not picture.can.is_local:
             hints = (f"on {task.node}, run: docker exec -it $(docker ps -qf name={task.id}) sh" for task in alive)
             self._app.notify(next(hints, f"{target.name} is not running"), timeout=HINT_SECONDS)

@@ -170,9 +170,8 @@ class CommandDispatcher:
     def _notify(self, invocation: Invocation, text: str, severity: SeverityLevel) -> None:
         """Show a result in a two-row notification. A long text also takes the row of the title."""
         title = invocation.line if len(text) + NOTIFICATION_PADDING <= self._app.size.width else ""
-        self._app.notify(
-            text, severity=severity, title=title, timeout=None if severity == "information" else ERROR_SECONDS
-        )
+        timeout = None if severity == "information" else ERROR_SECONDS
+        self._app.notify(text, severity=severity, title=title, timeout=timeout)
 
 
 def as_sentences(words: Sequence[str], lines: Sequence[str]) -> list[str]:

@@ -104,10 +104,5 @@ def command_view(model: Model, picture: Picture) -> View:
         tasks={},
         faults=(),
     )
-    return View(
-        status,
-        model.records.stored(Node),
-        model.records.stored(Service),
-        model.records.stored(Task),
-        stale=not quorum.held,
-    )
+    stored = model.records.stored
+    return View(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held)

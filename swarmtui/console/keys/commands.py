@@ -171,19 +171,14 @@ def question_for(
     lines: list[str] = []
     if held_at:
         lines.append(f"The view shows {held_at}; this returns to the live view and acts on the current cluster.")
-        lines.extend(
-            f"{node.name} is now {LOOKS[node.condition].word}."
-            for node in picture.nodes
-            if node.name in invocation.words[1:]
-        )
+        named = (node for node in picture.nodes if node.name in invocation.words[1:])
+        lines.extend(f"{node.name} is now {LOOKS[node.condition].word}." for node in named)
     if effect.loses_quorum and (voters := effect.voters) is not None:
         lead = picture.leadership.name
         if lead and lead in invocation.words:
             lines.append(f"{lead} leads term {picture.leadership.term}.")
-        lines.append(
-            f"Managers up: {voters.before} of {voters.voters} becomes {voters.after} of {voters.voters};"
-            f" {voters.needed} are needed."
-        )
+        change = f"{voters.before} of {voters.voters} becomes {voters.after} of {voters.voters}"
+        lines.append(f"Managers up: {change}; {voters.needed} are needed.")
         lines.append("Quorum will be lost: no writes until it is restored.")
         lines.append("Tasks keep running.")
     elif effect.loses_quorum:
@@ -206,11 +201,10 @@ def _ending_lines(effect: Effect) -> Iterator[str]:
     if (more := len(endings) - LAST_REPLICAS_LISTED_MAX) > 0:
         yield f"{more} more {'service loses its' if more == 1 else 'services lose their'} last replica too."
     if endings and not effect.loses_quorum and all(ending.comes_back for ending in endings):
-        yield (
-            "They restart as soon as they are rescheduled."
-            if len(endings) > 1
-            else "It restarts as soon as it is rescheduled."
-        )
+        if len(endings) > 1:
+            yield "They restart as soon as they are rescheduled."
+        else:
+            yield "It restarts as soon as it is rescheduled."
 
 
 UNDO = {

@@ -56,9 +56,8 @@ class OutputStreams:
         place = ReadPosition(0.0)
         with scope:
             while True:
-                call = TaskOutput(
-                    task_id, follow=True, tail=OUTPUT_TAIL_MAX if place.count else OUTPUT_TAIL, since=place.time
-                )
+                tail = OUTPUT_TAIL_MAX if place.count else OUTPUT_TAIL
+                call = TaskOutput(task_id, follow=True, tail=tail, since=place.time)
                 try:
                     async for lines in self._cluster.stream(node, call):
                         if isinstance(lines, OutputLines):

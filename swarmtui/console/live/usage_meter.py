@@ -28,12 +28,10 @@ async def measure_usage(machine: Machine, cluster: Cluster, records: RecordBook,
     before: Mapping[str, Usage] = {}
     while True:
         began = trio.current_time()
-        tasks = [
-            task
-            for task in records.stored(Task)
-            if (may_enter or not task.spec.is_container)
-            and task.status.state in (TaskState.STARTING, TaskState.RUNNING)
-        ]
+        started = (
+            task for task in records.stored(Task) if task.status.state in (TaskState.STARTING, TaskState.RUNNING)
+        )
+        tasks = [task for task in started if may_enter or not task.spec.is_container]
         now = await usage_of_tasks(machine, cluster, tasks, {node.id: node.name for node in records.stored(Node)})
         if now or before:
             used = (TaskUsage(id, one.cpu_percent(before.get(id, one)), one.memory_bytes) for id, one in now.items())

@@ -67,10 +67,8 @@ class Partition(Dialog[Invocation | None]):
 
     def _update_labels(self) -> None:
         def part(names: list[str]) -> str:
-            return (
-                "  ".join(f"[reverse] {name} [/]" if name == self.names[self.at] else f" {name} " for name in names)
-                or f" no {self.kind} "
-            )
+            labels = (f"[reverse] {name} [/]" if name == self.names[self.at] else f" {name} " for name in names)
+            return "  ".join(labels) or f" no {self.kind} "
 
         one = [name for name in self.names if name in self.left]
         two = [name for name in self.names if name not in self.left]

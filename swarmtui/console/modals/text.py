@@ -68,12 +68,8 @@ class TextPage(Dialog[None]):
     def _show_key_hints(self) -> None:
         """List the page's keys in its frame. The arrows appear only if the page can scroll."""
         page = self.query_one("#page", VerticalScroll)
-        keys = [
-            *(["↑ ↓ more"] if page.max_scroll_y else []),
-            *(["← → rest"] if page.max_scroll_x else []),
-            *self.more_keys,
-            "esc",
-        ]
+        scroll_keys = [*(["↑ ↓ more"] if page.max_scroll_y else []), *(["← → rest"] if page.max_scroll_x else [])]
+        keys = [*scroll_keys, *self.more_keys, "esc"]
         page.border_subtitle = self._text(["   ".join(keys)])
 
     def reload(self) -> None:

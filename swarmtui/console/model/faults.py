@@ -48,12 +48,8 @@ def pace_of(host: HostReport | None) -> float:
 
 def cut_pairs(links: Mapping[str, tuple[LinkFault, ...]], now: float) -> set[frozenset[str]]:
     """Return the pairs of node IDs whose link is cut in at least one direction."""
-    return {
-        frozenset((node, fault.peer_id))
-        for node, faults in links.items()
-        for fault in faults
-        if (fault.cut_out or fault.cut_in) and (fault.until is None or fault.until > now)
-    }
+    cuts = ((node, fault) for node, faults in links.items() for fault in faults if fault.cut_out or fault.cut_in)
+    return {frozenset((node, fault.peer_id)) for node, fault in cuts if fault.until is None or fault.until > now}
 
 
 def sides_of(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tuple[tuple[str, ...], ...]:

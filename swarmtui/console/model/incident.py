@@ -130,9 +130,8 @@ class Incident:
 
     def _writes_text(self, now: float, quorum: Quorum) -> str | None:
         if quorum.health.stops_writes:
-            return (
-                f"no writes for {measured(now - (self.began if self.writes_after_s is None else self.last_fault_at))}"
-            )
+            since = self.began if self.writes_after_s is None else self.last_fault_at
+            return f"no writes for {measured(now - (since))}"
         if self.writes_after_s is not None:
             return f"writes stopped for {measured(self.writes_after_s)}"
         if self.leader_after:
@@ -158,11 +157,8 @@ class Incident:
     def _is_unsettled(self, quorum: Quorum) -> bool:
         if self.closed:
             return False
-        return (
-            not quorum.held
-            or bool(self.leader_after and self.writes_after_s is None)
-            or len(self.moved) < len(self.slots)
-        )
+        awaits_writes = bool(self.leader_after and self.writes_after_s is None)
+        return not quorum.held or awaits_writes or len(self.moved) < len(self.slots)
 
 
 def _task_count_text(tasks: int) -> str:

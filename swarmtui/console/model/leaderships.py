@@ -67,6 +67,5 @@ class Leaderships:
 
     def since(self, moment: float) -> list[LeadershipSpan]:
         """Return the leaderships that began at or after `moment`, in term order."""
-        return [
-            self._leaderships[term] for term in sorted(self._leaderships) if self._leaderships[term].led_at >= moment
-        ]
+        by_term = (self._leaderships[term] for term in sorted(self._leaderships))
+        return [leadership for leadership in by_term if leadership.led_at >= moment]

@@ -128,13 +128,8 @@ class LogBook:
         A non-zero `truncated_from` is the first index that the node is known to have overwritten.
         """
         log = self.nodes.setdefault(node, NodeLog())
-        if truncated_from or (log.first, log.last, log.commit, log.term, log.follows) != (
-            first,
-            last,
-            commit,
-            term,
-            follows,
-        ):
+        has_changed = (log.first, log.last, log.commit, log.term, log.follows) != (first, last, commit, term, follows)
+        if truncated_from or has_changed:
             self.version += 1
         cut = min(last + 1, truncated_from or last + 1)
         if cut <= log.last or truncated_from:
@@ -306,11 +301,8 @@ class LogBook:
         for name in nodes:
             cell = self._cell(name, index, shown[0] if shown else None)
             cells.append(cell)
-            if (
-                name in voters
-                and not cell.differs
-                and (cell.committed or (shown is not None and cell.term == shown[0]))
-            ):
+            holds_entry = cell.committed or (shown is not None and cell.term == shown[0])
+            if name in voters and not cell.differs and (holds_entry):
                 holders += 1
         term, kind, text = shown if shown else (None, "", "")
         return LogRow(

@@ -57,9 +57,8 @@ class Reasons:
             return self._election_banner(win, facts) or banner
         reasons = _election_reasons(win, facts) if win is not None else []
         if isinstance(of, Recovery):
-            reasons.insert(
-                0, describe_truncations(event for event in self._events if event.time > of.began - HEARD_LATE_S)
-            )
+            recent = (event for event in self._events if event.time > of.began - HEARD_LATE_S)
+            reasons.insert(0, describe_truncations(recent))
         elif facts.leader and (isinstance(of, Incident) or not banner.settled):
             reasons.append(_why_waiting(of, facts))
         return attrs.evolve(banner, why=tuple(filter(None, reasons)))

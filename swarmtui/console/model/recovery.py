@@ -87,11 +87,8 @@ class Recovery:
 
     def _return_text(self) -> str:
         if not self.nodes:
-            return (
-                f"reconnected after {measured(self.whole_after_s)}"
-                if self.whole_after_s is not None
-                else "reconnecting"
-            )
+            after_s = self.whole_after_s
+            return "reconnecting" if after_s is None else f"reconnected after {measured(after_s)}"
         waiting = [node for node in self.nodes if node not in self.back]
         if waiting:
             return f"waiting for {' '.join(waiting)}"

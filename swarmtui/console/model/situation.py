@@ -164,22 +164,14 @@ class Situation:
     @cached_property
     def claimants(self) -> tuple[NodeKnowledge, ...]:
         """The responding nodes that claim to lead."""
-        return tuple(
-            node
-            for name, node in self.nodes.items()
-            if name in self.answering and node.mark is not None and node.mark.raft_role == "leader"
-        )
+        answering = (node for name, node in self.nodes.items() if name in self.answering)
+        return tuple(node for node in answering if node.mark is not None and node.mark.raft_role == "leader")
 
     @cached_property
     def leader(self) -> NodeKnowledge | None:
         """The claimant with the highest term among those that reach a quorum."""
-        leaders = [
-            node
-            for node in self.claimants
-            if node.mark is not None
-            and node.mark.holds_quorum
-            and len(self.reached_by(node)) >= majority(len(self.voters))
-        ]
+        with_quorum = (node for node in self.claimants if node.mark is not None and node.mark.holds_quorum)
+        leaders = [node for node in with_quorum if len(self.reached_by(node)) >= majority(len(self.voters))]
         return max(leaders, key=lambda node: node.term, default=None)
 
     @cached_property
@@ -226,9 +218,8 @@ class Situation:
         living = faults.largest_side([name for name in self.voters if name not in self.gone], self.cut_pairs)
         # A node that the console cannot reach may still serve the others, so "no quorum" and "no leader" need evidence.
         known = living < needed or (answering >= needed and not self.unseen_leader)
-        asks = any(
-            one in (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE) for one in self.own_conditions.values()
-        )
+        campaigning = (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
+        asks = any(one in campaigning for one in self.own_conditions.values())
         return Quorum(len(self.voters), answering, held=False, known=known and answering > 0, has_candidate=asks)
 
     @cached_property

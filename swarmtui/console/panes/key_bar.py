@@ -82,9 +82,8 @@ class KeyBar(LineWidget):
         """Simulate the key whose name or label was clicked."""
         shown = clicked_key(self.drawn_up_to(event.x, event.y))
         if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a double click would pause and resume
-            names = {key.shown: key.key for key in KEYS if key.bar} | {
-                custom.shown: custom.key for custom in self.custom_keys
-            }
+            names = {key.shown: key.key for key in KEYS if key.bar}
+            names |= {custom.shown: custom.key for custom in self.custom_keys}
             self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
 
     def _entries(self, view: View) -> Iterator[KeyHint]:
@@ -100,15 +99,12 @@ class KeyBar(LineWidget):
                 yield ARROWS, "select"
             elif not self.is_output:
                 yield "0", "nodes"
-            yield from (
-                self._entry(key, key.bar, view) for key in (OUTPUT_PANE_KEYS if self.is_output else LIST_PANE_KEYS)
-            )
+            pane_keys = OUTPUT_PANE_KEYS if self.is_output else LIST_PANE_KEYS
+            yield from (self._entry(key, key.bar, view) for key in (pane_keys))
             return
         is_named = False
-        for key in (
-            *(TARGET_KEYS if view.picture.can.injects_faults else SWARM_TARGET_KEYS)[target.kind],
-            *ANY_TARGET_KEYS,
-        ):
+        keys_by_kind = TARGET_KEYS if view.picture.can.injects_faults else SWARM_TARGET_KEYS
+        for key in (*(keys_by_kind)[target.kind], *ANY_TARGET_KEYS):
             shown, word = self._entry(key, key_label(key.id, key.bar, target, view) if key.changes else key.bar, view)
             if key.id == "service.browse":
                 word = key_label(key.id, word, target, view)

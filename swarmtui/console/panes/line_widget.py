@@ -99,9 +99,8 @@ class LineWidget(Widget):
         key = (self._lines[y], cursor and self.is_current_pane)
         strip = self._strips.get(key) if not cursor else None
         if strip is None:
-            strip = self._make_strip(self._lines[y], cursor, style).adjust_cell_length(
-                width, self._line_style(cursor, style)
-            )
+            line_style = self._line_style(cursor, style)
+            strip = self._make_strip(self._lines[y], cursor, style).adjust_cell_length(width, line_style)
             # Room for two screens, so that scrolled lines stay cached.
             if len(self._strips) > 2 * self._drawn_size.height:
                 self._strips.clear()

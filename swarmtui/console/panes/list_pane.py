@@ -146,9 +146,8 @@ class ListPane(FramedPane, can_focus=True):
         inner = width - FRAME_CELLS - MARGIN
         lines = [self.header(inner)] if self.has_header else []
         if not self.count:
-            lines += [
-                Pen(inner).skip().write(row, "quiet").line() for row in textwrap.wrap(self._empty_text(view), inner - 1)
-            ]
+            empty_rows = textwrap.wrap(self._empty_text(view), inner - 1)
+            lines += [Pen(inner).skip().write(row, "quiet").line() for row in empty_rows]
         selected = self.selection()
         for position in range(self.top, min(self.count, self.top + self.window)):
             line = self.row(position, inner)

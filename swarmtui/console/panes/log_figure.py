@@ -48,24 +48,19 @@ def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> Lo
     managers = picture.managers
     end = book.last
     if view.held_at is None:
-        end = min(
-            end, max(shown_before, book.displayed_end([node.name for node in managers if node.condition.answers]))
-        )
+        answering = [node.name for node in managers if node.condition.answers]
+        end = min(end, max(shown_before, book.displayed_end(answering)))
     words_width = width * 3 // 8 if width >= WORDS_FROM_WIDTH else 0
     boxes_width = width - words_width
     labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
     cell = box_width(max((node.term for node in managers), default=0))
-    indexes = shown_indexes(
-        book, managers, end, boxes_width - labels - NOTE_WIDTH - WORDS_GAP * bool(words_width), cell
-    )
+    room = boxes_width - labels - NOTE_WIDTH - WORDS_GAP * bool(words_width)
+    indexes = shown_indexes(book, managers, end, room, cell)
     columns = [_column(book, picture, index) for index in indexes]
     rows: list[BoxRow] = []
     for side in picture.sides:  # in the same order as the cards
-        own = [
-            _row(node, [column[at] for column in columns], picture, end)
-            for at, node in enumerate(managers)
-            if node.name in side
-        ]
+        on_side = ((at, node) for at, node in enumerate(managers) if node.name in side)
+        own = [_row(node, [column[at] for column in columns], picture, end) for at, node in on_side]
         rows += [attrs.evolve(row, is_behind_wall=bool(rows) and row is own[0]) for row in own]
     lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
     if not words_width:
@@ -169,9 +164,8 @@ def _describe_newest(book: LogBook, picture: Picture, end: int, width: int, coun
     """Describe the newest entries, newest first. Consecutive entries that differ only in numbers share a line."""
     runs: list[list[tuple[int, int, str]]] = []
     shape = None
-    for index, term, text in book.texts(
-        [node.name for node in picture.managers], picture.leadership.name, end, WORDS_DEPTH
-    ):
+    manager_names = [node.name for node in picture.managers]
+    for index, term, text in book.texts(manager_names, picture.leadership.name, end, WORDS_DEPTH):
         if shape != (shape := (term, _NUMBER.sub("", text))):
             if len(runs) == count:
                 break
@@ -182,9 +176,6 @@ def _describe_newest(book: LogBook, picture: Picture, end: int, width: int, coun
         (index, term, text), is_longer = run[0], run[-1][0] == end - WORDS_DEPTH + 1
         more = f" (+{'many' if is_longer else len(run) - 1} similar)" if len(run) > 1 else ""
         pen = Pen(width).write(f"{index:>{len(str(end))}} ", term_ink(term))
-        lines.append(
-            pen.write(shorten(one_line(without_condition(text)), max(1, pen.room - len(more))))
-            .write(more, "quiet")
-            .line()
-        )
+        shortened = shorten(one_line(without_condition(text)), max(1, pen.room - len(more)))
+        lines.append(pen.write(shortened).write(more, "quiet").line())
     return lines

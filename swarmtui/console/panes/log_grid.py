@@ -78,16 +78,8 @@ class LogGrid(StreamPane):
         picture, self._book = view.picture, view.log
         self._answering = tuple(node.name for node in picture.managers if node.condition.answers)
         nodes = [(node.name, node.condition, node.cut_off) for node in picture.managers]
-        inputs = (
-            view.log,
-            view.log.version,
-            nodes,
-            picture.sides,
-            picture.quorum,
-            picture.leadership.name,
-            width,
-            height,
-        )
+        leader = picture.leadership.name
+        inputs = (view.log, view.log.version, nodes, picture.sides, picture.quorum, leader, width, height)
         if self._figure is None or self._figure[0] != inputs:
             self._figure = inputs, log_figure(view, width - 4, height - 2, max(self._boxed, default=0))
         figure = self._figure[1]

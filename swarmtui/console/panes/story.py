@@ -144,10 +144,8 @@ def _fault_row(fault: FaultRow, view: View, width: int, unshown_warnings: int) -
 def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: bool = False) -> list[Line]:
     """Draw a banner's cause and first step, followed by as many of the other steps as fit."""
     ink, text_width = "quiet" if is_over else BANNER_INKS[banner.ink], width - TIME_WIDTH - 1
-    cause, steps = (
-        one_line(banner.cause),
-        [(one_line(step), ink if is_over or not at else "") for at, step in enumerate(banner.steps)],
-    )
+    cause = one_line(banner.cause)
+    steps = [(one_line(step), ink if is_over or not at else "") for at, step in enumerate(banner.steps)]
     steps += [(one_line(reason), "quiet") for reason in banner.why if not is_over]
     head = Pen(width).write(f" {clock_text(banner.since, utc=view.utc)}  ", "quiet")
     head.write(cause, "" if is_over else "strong")

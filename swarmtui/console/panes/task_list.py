@@ -103,14 +103,8 @@ class TaskList(ListPane):
         return "no tasks"
 
     def header(self, width: int) -> Line:
-        pen = (
-            Pen(width)
-            .skip()
-            .field("task", self._name_width(width), "quiet")
-            .skip()
-            .field("node", self._node_width(width), "quiet")
-            .skip()
-        )
+        pen = Pen(width).skip().field("task", self._name_width(width), "quiet").skip()
+        pen.field("node", self._node_width(width), "quiet").skip()
         pen.field("state", 12, "quiet").number("age", 6, "quiet").skip()
         longest = max(7, self._longest["version"])
         columns = [
@@ -156,9 +150,8 @@ class TaskList(ListPane):
         write_columns(pen, columns, values)
         if marks := picture.traffic_summary([task]):
             pen.write(f"{marks} ", "warn")
-        return pen.field(
-            self.shifted(self._why(task)), pen.room, "warn" if task.error and not task.past else "quiet"
-        ).line()
+        why_ink = "warn" if task.error and not task.past else "quiet"
+        return pen.field(self.shifted(self._why(task)), pen.room, why_ink).line()
 
     def _name_width(self, width: int) -> int:
         longest = max(8, self._longest["name"] + len("└ "))

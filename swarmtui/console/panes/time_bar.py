@@ -24,14 +24,10 @@ class TimeBar(LineWidget):
     """Two lines: the history keys and the timeline."""
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        return (
-            []
-            if view.time is None
-            else [
-                keys_line(view.time, width, is_swarm=not view.picture.can.shows_raft),
-                track_line(view.time, width, utc=view.utc),
-            ]
-        )
+        if view.time is None:
+            return []
+        keys = keys_line(view.time, width, is_swarm=not view.picture.can.shows_raft)
+        return [keys, track_line(view.time, width, utc=view.utc)]
 
 
 def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:

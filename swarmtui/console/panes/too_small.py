@@ -22,11 +22,8 @@ class TooSmall(LineWidget):
         text = f"make the window {WIDTH_MIN}x{HEIGHT_MIN} or larger (now {size.width}x{size.height})"
         lines = [first.line()]
         while text and len(lines) < height:
-            cut = (
-                len(text)
-                if len(text) <= width
-                else (text.rfind(" ", 0, width + 1) if " " in text[: width + 1] else width)
-            )
+            last_space = text.rfind(" ", 0, width + 1)
+            cut = len(text) if len(text) <= width else last_space if last_space >= 0 else width
             lines.append(((fit(text[:cut], width), "quiet"),))
             text = text[cut:].lstrip()
         return lines

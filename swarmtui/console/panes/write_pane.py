@@ -58,8 +58,5 @@ def _last_outage(picture: Picture) -> list[Span]:
     began, ended = max(picture.outages, key=lambda outage: outage[0], default=(0.0, 0.0))
     if ended is None:
         return [(" ╳ stopped ", "bad")]
-    return (
-        [(" ╳", "bad"), (f" last gap {measured(ended - began)} ", "quiet")]
-        if picture.now - ended < GRAPH_SECONDS
-        else []
-    )
+    is_recent = picture.now - ended < GRAPH_SECONDS
+    return [(" ╳", "bad"), (f" last gap {measured(ended - began)} ", "quiet")] if is_recent else []

@@ -131,10 +131,8 @@ class _ForkServer:
     def _step(self) -> bool:
         commands, is_large = self._commands, len(self._nodes) > 1
         unserved_listeners = commands.unserved_listeners if commands is not None else []
-        ready = _wait_readable(
-            [self._control.fileno(), self._signals, *unserved_listeners],
-            QUIET_MS if unserved_listeners and is_large else POLL_INTERVAL_MS,
-        )
+        timeout_ms = QUIET_MS if unserved_listeners and is_large else POLL_INTERVAL_MS
+        ready = _wait_readable([self._control.fileno(), self._signals, *unserved_listeners], timeout_ms)
         if self._signals in ready:
             os.read(self._signals, 4096)
         if commands is not None:

@@ -47,11 +47,8 @@ def blocked_addresses(
     """Return the addresses on these networks to which the task at `place` may not send."""
     sending = [rule for rule in rules if (side := rule.side_of(place)) is not None and not (rule.one_way and side)]
     own = set(networks)
-    return frozenset(
-        address.ip
-        for address, owner in owners.items()
-        if address.network in own and any(rule.separates(place, owner) for rule in sending)
-    )
+    on_own_networks = ((address.ip, owner) for address, owner in owners.items() if address.network in own)
+    return frozenset(ip for ip, owner in on_own_networks if any(rule.separates(place, owner) for rule in sending))
 
 
 class ContainerCuts:
@@ -208,7 +205,5 @@ class ContainerCuts:
         except EngineAway as error:
             raise _CutFailed(str(error)) from None
         except (TaskRejected, trio.TooSlowError):
-            raise _CutFailed(
-                f"the helper image {HELPER_IMAGE} is missing and could not be pulled; "
-                f"get it with: docker pull {HELPER_IMAGE}"
-            ) from None
+            problem = f"the helper image {HELPER_IMAGE} is missing and could not be pulled"
+            raise _CutFailed(f"{problem}; get it with: docker pull {HELPER_IMAGE}") from None

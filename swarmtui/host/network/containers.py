@@ -82,10 +82,8 @@ def _find_task(container: Mapping[str, Any], tasks: Collection[Task]) -> Task | 
 def _parse_container(listed: Mapping[str, Any], engine: str, task: Task | None) -> Container:
     by_name = (listed.get("NetworkSettings") or {}).get("Networks") or {}
     endpoints = {one.get("NetworkID") or name: one for name, one in by_name.items()}
-    ipv4, ipv6 = (
-        {network: one[key] for network, one in endpoints.items() if one.get(key)}
-        for key in ("IPAddress", "GlobalIPv6Address")
-    )
+    ipv4 = {network: one["IPAddress"] for network, one in endpoints.items() if one.get("IPAddress")}
+    ipv6 = {network: one["GlobalIPv6Address"] for network, one in endpoints.items() if one.get("GlobalIPv6Address")}
     addresses = tuple(Address(network, ip) for network, ip in (*ipv4.items(), *ipv6.items()))
     # Podman has no endpoint IDs, but a new MAC address at each start.
     interfaces = sorted(f"{one.get('EndpointID')}/{one.get('MacAddress')}" for one in endpoints.values())

@@ -70,10 +70,8 @@ class Coverage:
         for name, target in called.items():
             ports = target.spec.endpoint_spec.ports
             if (ports or name in listening) and not any(map(is_forwarded, ports)):
-                yield (
-                    f"{name} has no port that swarmtui forwards, so this fault does not affect connections to it; "
-                    f"{_forwarding_advice(target)}"
-                )
+                problem = f"{name} has no port that swarmtui forwards, so this fault does not affect connections to it"
+                yield f"{problem}; {_forwarding_advice(target)}"
 
     def _possible_places(self, rule: TrafficRule) -> list[Place]:
         slots = [Place("", end.name, end.slot) for side in rule.sides for end in side if end.slot]
@@ -81,11 +79,8 @@ class Coverage:
 
     def _pairs(self, rule: TrafficRule, places: Iterable[Place]) -> list[tuple[Service, Service]]:
         """Return the pairs of services that have tasks on different sides, in both orders."""
-        sides = {
-            (place.service, side)
-            for place in places
-            if (side := rule.side_of(place)) is not None and place.service in self.services
-        }
+        known = (place for place in places if place.service in self.services)
+        sides = {(place.service, side) for place in known if (side := rule.side_of(place)) is not None}
         names = {(one, other) for (one, side), (other, other_side) in permutations(sides, 2) if side != other_side}
         return [(self.services[one], self.services[other]) for one, other in sorted(names)]
 
@@ -123,10 +118,8 @@ class Coverage:
             if _is_container(caller) and not self._is_bridged(caller)
             if not _is_container(target) and target.spec.endpoint_spec.ports
         )
-        return names and (
-            f"faults do not affect connections from {names} to processes: "
-            "that needs a container on a network of the project, and rootful Docker on Linux"
-        )
+        requirement = "a container on a network of the project, and rootful Docker on Linux"
+        return names and f"faults do not affect connections from {names} to processes: that needs {requirement}"
 
 
 def _container_delay_warning(rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) -> str:

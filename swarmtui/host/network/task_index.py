@@ -40,11 +40,8 @@ class TaskIndex:
         self._cluster_id, self._node_pids = cluster_id, node_pids
         self.services = {service.name: service for service in view.services.values()}
         self.places = {id: place_of(task, view) for id, task in view.tasks.items()}
-        self.live = {
-            id: task
-            for id, task in view.tasks.items()
-            if task.status.state >= TaskState.ASSIGNED and not task.status.state.is_terminal
-        }
+        assigned = {id: task for id, task in view.tasks.items() if task.status.state >= TaskState.ASSIGNED}
+        self.live = {id: task for id, task in assigned.items() if not task.status.state.is_terminal}
         self._by_session = {
             task.status.pid: task for task in self.live.values() if task.status.pid and not task.spec.is_container
         }

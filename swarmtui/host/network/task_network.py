@@ -163,11 +163,8 @@ class TaskNetwork:
             direct = [one for one in (*fault.direct, *found.direct) if rule.separates(one.caller, one.target)]
             gaps = list(coverage.gaps(rule, places, listening))
             gaps += [LOSS_NOT_APPLIED] if fault.has_loss and id in separating else []
-            gaps += sorted(
-                f"{place} has a process that this user cannot inspect, so this fault may miss its connections"
-                for place in found.hidden
-                if rule.side_of(place) is not None
-            )
+            problem = "has a process that this user cannot inspect, so this fault may miss its connections"
+            gaps += sorted(f"{place} {problem}" for place in found.hidden if rule.side_of(place) is not None)
             self._faults[id] = attrs.evolve(
                 fault,
                 direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX],

@@ -193,12 +193,8 @@ def write_node(
     write_new(layout.certificate, authority.issue(certificate_role(node), node.id, node.name).pem)
     write_new(layout.task_certificate, authority.issue(PeerRole.TASK, node.id, node.name).pem)
     if node.role is NodeRole.MANAGER:
-        RaftStorage.create(
-            layout.raft_of(node),
-            node.member_id,
-            None if joins else genesis(manifest),
-            segment_bytes=FIRST_SEGMENT_BYTES,
-        )
+        first_entry = None if joins else genesis(manifest)
+        RaftStorage.create(layout.raft_of(node), node.member_id, first_entry, segment_bytes=FIRST_SEGMENT_BYTES)
 
 
 def genesis(manifest: Manifest) -> Configuration:
@@ -217,15 +213,10 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
     if own.birth.exists() and (node.role is NodeRole.WORKER or own.raft_of(node).is_dir()):
         return ""
     if node.role is NodeRole.MANAGER:
-        what = (
-            "is gone"
-            if not own.directory.exists()
-            else "has lost its " + ("log" if own.birth.exists() else "node.json")
-        )
-        return (
-            f"its directory {own.directory} {what}; a manager's directory is never recreated, "
-            f"because a lost vote could elect two leaders; replace the node: {replacement_commands(node)}"
-        )
+        lost = "log" if own.birth.exists() else "node.json"
+        what = f"has lost its {lost}" if own.directory.exists() else "is gone"
+        rule = "a manager's directory is never recreated, because a lost vote could elect two leaders"
+        return f"its directory {own.directory} {what}; {rule}; replace the node: {replacement_commands(node)}"
     new = NodeLayout(own.directory.with_name(f".{node.name}.new"))
     if new.directory.exists():
         shutil.rmtree(new.directory)

@@ -121,10 +121,8 @@ def read_copy(directory: Path) -> Backup:
             secrets_key=key.encode() if key is not None else b"",
         )
         return Backup(directory, head, state)
-    raise CreationFailed(
-        f"cannot read any manager's data in the copy {directory}; "
-        "to start from scratch: swarmtui down --volumes && swarmtui up"
-    )
+    advice = "to start from scratch: swarmtui down --volumes && swarmtui up"
+    raise CreationFailed(f"cannot read any manager's data in the copy {directory}; {advice}")
 
 
 def cluster_file_of(head: Head) -> ClusterFile:

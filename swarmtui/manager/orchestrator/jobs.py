@@ -62,9 +62,8 @@ class JobOrchestrator(Orchestrator):
         steps, is_busy = yield from self._plan_steps(service, moment)
         if status.is_running and not is_busy:
             run = run_progress(service, self.store.tasks(service_id=key))
-            return self._write_status(
-                service, self._final_status(service, moment), f"run {status.iteration} finished: {run}"
-            )
+            final = self._final_status(service, moment)
+            return self._write_status(service, final, f"run {status.iteration} finished: {run}")
         if is_busy and not status.is_running:
             return self._write_status(service, attrs.evolve(status, ended_at=0.0), f"run {status.iteration} resumed")
         return self._follow_schedule(service, mode, moment) or self.decision(service, steps, UpdatePlan())

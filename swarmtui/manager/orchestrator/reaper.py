@@ -106,11 +106,10 @@ class Reaper(Reconciler):
     def _deciding_task(self, service: Service, by_age: list[Task]) -> Task | None:
         since = service.update_status.since if service.update_status is not None else 0
         staying = [task for task in by_age if task.desired_state < TaskState.REMOVE]
-        return deciding_task(
-            monitored_tasks(
-                staying, since, lambda task: matches_spec(task, service, self.store.get(Node, task.node_id))
-            )
+        monitored = monitored_tasks(
+            staying, since, lambda task: matches_spec(task, service, self.store.get(Node, task.node_id))
         )
+        return deciding_task(monitored)
 
     def _history_limit(self, service: Service | None) -> int:
         limit = cluster_of(self.store).task_history_limit

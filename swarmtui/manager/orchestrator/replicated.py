@@ -101,9 +101,8 @@ class Orchestrator(Reconciler):
     def stop_all(self, service: Service) -> Decision | None:
         """Shut down all tasks of a stopped service. They are not removed, so its slots keep their history."""
         runnable = [task for task in self.store.tasks(service_id=service.id) if is_runnable(task)]
-        return self.decision(
-            service, [Step(set_desired(task, TaskState.SHUTDOWN)) for task in runnable], idle_plan(service)
-        )
+        steps = [Step(set_desired(task, TaskState.SHUTDOWN)) for task in runnable]
+        return self.decision(service, steps, idle_plan(service))
 
     def decision(self, service: Service, steps: Iterable[Step], plan: UpdatePlan) -> Decision | None:
         """Combine as many whole steps as fit into one transaction, guarded by the service's spec version."""
@@ -179,11 +178,8 @@ class ReplicatedOrchestrator(Orchestrator):
         steps = [slots.remove(slot) for slot in surplus[:OPERATIONS_MAX]]
         filled = _free_slots(grouped, service.mode.replicas - len(kept))
         steps += [Step((Create(slots.next_task(slot)),)) for slot in filled.values()]
-        steps += [
-            slots.remove(slot)
-            for slot in grouped.values()
-            if slot.tasks and not slot.occupied and slot.number not in filled
-        ]
+        vacant = (slot for slot in grouped.values() if slot.tasks and not slot.occupied)
+        steps += [slots.remove(slot) for slot in vacant if slot.number not in filled]
         moves = rebalance(slots, kept)
         present: list[Slot] = []
         restarting = list(filled.values())

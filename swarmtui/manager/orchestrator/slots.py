@@ -163,11 +163,8 @@ class Slots:
                 if not (self.service.is_job and task.status.state is TaskState.COMPLETE):
                     narrations.append(self._narrate_finished(task, cause, slot))
                 continue
-            delay = (
-                0.0
-                if self._was_throttled(task)
-                else delay_s(cause, task, self.node(task.node_id), self.service, self.cluster)
-            )
+            task_node = self.node(task.node_id)
+            delay = 0.0 if self._was_throttled(task) else delay_s(cause, task, task_node, self.service, self.cluster)
             operations.append(Create(self.next_task(slot, delay_s=delay, beside=keeps_one)))
             narrations.append(self._narrate_restart(task, cause, slot, delay))
             replaced = True
@@ -253,9 +250,8 @@ class Slots:
 
     @cached_property
     def _monitor_s(self) -> float:
-        least_s = (
-            MONITOR_MIN_S if enabled_health_check(self.service.spec.task_template.container_spec) else HEALTHY_AFTER_S
-        )
+        check = enabled_health_check(self.service.spec.task_template.container_spec)
+        least_s = MONITOR_MIN_S if check else HEALTHY_AFTER_S
         return max(least_s, active_update_config(self.service).monitor_ns / SECOND_NS)
 
     def vacate(self, slot: Slot) -> Step:

@@ -235,10 +235,8 @@ class _Rollout:
 
     def _proves_version(self, task: Task, finished_at: float) -> bool:
         slots = self._slots
-        is_healthy = (
-            enabled_health_check(task.spec.container_spec) is not None
-            or finished_at + HEALTHY_AFTER_S <= slots.moment.now
-        )
+        is_checked = enabled_health_check(task.spec.container_spec) is not None
+        is_healthy = is_checked or finished_at + HEALTHY_AFTER_S <= slots.moment.now
         return is_healthy and is_up(task) and not slots.is_lost(task) and slots.matches_spec(task)
 
     def _healthy_at(self, task: Task) -> float:

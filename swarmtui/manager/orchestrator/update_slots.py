@@ -111,10 +111,8 @@ def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
     old = _current_tasks(slot)
     # The slot may also hold a task of a version that never came up. Only the serving task stays.
     serving = _most_advanced(old) if start_first else None
-    operations: tuple[Operation, ...] = (
-        *set_all_desired([one for one in old if one is not serving], TaskState.SHUTDOWN),
-        Create(task),
-    )
+    shutdowns = set_all_desired([one for one in old if one is not serving], TaskState.SHUTDOWN)
+    operations: tuple[Operation, ...] = (*shutdowns, Create(task))
     node = slots.node(old[0].node_id)
     how = "the new task starts first" if start_first else "the old task stops first"
     what = "restarting" if slots.service.restarted else "updating to the new spec"

@@ -75,9 +75,8 @@ def complete_update(slots: Slots) -> Service | None:
     state, message = COMPLETED[UpdateState.ROLLBACK_STARTED if rolling_back else UpdateState.UPDATING]
     if status.state is UpdateState.ROLLBACK_STARTED and status.message != MANUAL_ROLLBACK:
         message += f": {status.message}"
-    over = attrs.evolve(
-        status, state=state, completed_at=slots.moment.wall, message=message, tasks=tasks_digest(service.spec)
-    )
+    digest = tasks_digest(service.spec)
+    over = attrs.evolve(status, state=state, completed_at=slots.moment.wall, message=message, tasks=digest)
     return attrs.evolve(service, update_status=over)
 
 

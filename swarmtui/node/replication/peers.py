@@ -113,11 +113,8 @@ class Peers:
     def heard_within(self, seconds: float) -> list[str]:
         """Return the IDs of the peers from which data arrived in the last `seconds`."""
         since = trio.current_time() - seconds
-        return [
-            peer.node_id
-            for peer in self._peers.values()
-            if peer.connection is not None and peer.connection.heard_at >= since
-        ]
+        connections = ((peer.node_id, peer.connection) for peer in self._peers.values() if peer.connection is not None)
+        return [node_id for node_id, connection in connections if connection.heard_at >= since]
 
     # ---- connections ----
 

@@ -88,9 +88,8 @@ class Writes:
         if call.forwarded or not leader:
             return "no leader is known"
         try:
-            answer = await self._forward(
-                leader, Propose(call.bundle, left_s, forwarded=True), left_s * NODE_CLOCK.factor
-            )
+            proposal = Propose(call.bundle, left_s, forwarded=True)
+            answer = await self._forward(leader, proposal, left_s * NODE_CLOCK.factor)
         except NotSent as error:
             return str(error)
         except Lost as error:

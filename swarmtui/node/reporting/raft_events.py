@@ -30,10 +30,8 @@ class RaftEvents:
             what = f"{effect.operands['kind']} from {self._node_name(effect.operands['source'])}"
             self._refusals.report(what, effect.why, effect.term)
         elif effect.entries:  # format now, so that the event buffer does not keep the entries' data alive
-            data = {
-                **event_data(effect),
-                "entries": [[one.index, one.term, entry_text(one, self._store)] for one in effect.entries],
-            }
+            entries = [[one.index, one.term, entry_text(one, self._store)] for one in effect.entries]
+            data = {**event_data(effect), "entries": entries}
             self._events.emit(effect.topic, str(effect), term=effect.term, index=effect.index, data=data)
         else:
             line = attrs.evolve(effect, why=in_real_time(effect.why)) if effect.why else effect

@@ -40,12 +40,8 @@ def _read_name(item: Any, table: Table) -> str:
 
 def _read_dependency(name: str, value: Any, table: Table) -> Dependency:
     one = Table(value, f"{table.at('depends_on')}.{name}", ("condition", "required", "restart"), table.problems)
-    return Dependency(
-        name,
-        one.read("condition", _parse_condition, DependencyCondition.STARTED),
-        one.flag("required", True),
-        one.flag("restart", False),
-    )
+    condition = one.read("condition", _parse_condition, DependencyCondition.STARTED)
+    return Dependency(name, condition, one.flag("required", True), one.flag("restart", False))
 
 
 def _parse_condition(value: Any) -> DependencyCondition:
@@ -76,12 +72,8 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
 
 def with_awaited_as_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
     """Stop restarting a service after it succeeds if another service waits for its completion."""
-    jobs = {
-        one.service
-        for spec in services.values()
-        for one in spec.depends_on
-        if one.condition is DependencyCondition.COMPLETED
-    }
+    dependencies = (one for spec in services.values() for one in spec.depends_on)
+    jobs = {one.service for one in dependencies if one.condition is DependencyCondition.COMPLETED}
     return {name: _as_job(spec) if name in jobs else spec for name, spec in services.items()}
 
 

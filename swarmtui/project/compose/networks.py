@@ -87,17 +87,10 @@ def _with_network_settings(
         # A replaced container gets a new network namespace, so the services that share it must restart too.
         depends_on[other] = attrs.evolve(dependency, restart=dependency.restart or other == peer)
 
-    container = attrs.evolve(
-        spec.task_template.container_spec,
-        network_mode=mode,
-        networks=attachments,
-        links=tuple(link for link in (*links, *external_links) if ":" in link),
-    )
-    connected = attrs.evolve(
-        spec,
-        task_template=attrs.evolve(spec.task_template, container_spec=container),
-        depends_on=tuple(depends_on.values()),
-    )
+    aliased = tuple(link for link in (*links, *external_links) if ":" in link)
+    container = attrs.evolve(spec.task_template.container_spec, network_mode=mode, networks=attachments, links=aliased)
+    template = attrs.evolve(spec.task_template, container_spec=container)
+    connected = attrs.evolve(spec, task_template=template, depends_on=tuple(depends_on.values()))
     if spec.endpoint_spec.ports and (why := _why_no_ports(container)):
         warnings.append(f"ports are not published because {why}")
         connected = attrs.evolve(connected, endpoint_spec=EndpointSpec())

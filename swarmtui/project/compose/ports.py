@@ -47,13 +47,11 @@ def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
         path = table.at("ports") + (f"[{position}]" if len(value) > 1 or isinstance(item, dict) else "")
         with table.problems.collecting():
             if isinstance(item, dict):
-                ports.append(
-                    (_read_long_container_port if is_container else _read_long_port)(item, path, table.problems)
-                )
+                read_long_port = _read_long_container_port if is_container else _read_long_port
+                ports.append((read_long_port)(item, path, table.problems))
             else:
-                ports.append(
-                    _read_short_port(item, path, parse_container_port if is_container else _parse_process_port)
-                )
+                parse_short_port = parse_container_port if is_container else _parse_process_port
+                ports.append(_read_short_port(item, path, parse_short_port))
     if is_container:
         ports = list(dict.fromkeys(ports))  # the same port may be given in two notations
     published = Counter(port.binding for port in ports if not port.published_range)

@@ -122,13 +122,10 @@ def _read_process(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     args += table.read("command", read_argv if args else read_program, none)
     if not args and "command" not in table and "entrypoint" not in table:
         table.refuse("command", "is missing", 'specify the program to run, such as ["python", "app.py"]')
-    env = merge_env(
-        _as_env_entries(without_own_variables(read_env_files(table, surroundings))),
-        _read_environment(table, surroundings),
-    )
-    spec = _with_common_keys(
-        table, ContainerSpec(image=table.text("image", ""), args=args, env=env), is_container=False
-    )
+    from_files = _as_env_entries(without_own_variables(read_env_files(table, surroundings)))
+    env = merge_env(from_files, _read_environment(table, surroundings))
+    process = ContainerSpec(image=table.text("image", ""), args=args, env=env)
+    spec = _with_common_keys(table, process, is_container=False)
     named = tuple(one for one in spec.mounts if one.type is MountType.VOLUME and one.source and not one.external)
     if named != spec.mounts:  # a process uses the machine's files directly, so other mounts are ignored
         table.problems.skipped.update(table.at(key) for key in ("volumes", "tmpfs") if key in table)
@@ -197,11 +194,8 @@ def _read_environment(table: Table, surroundings: ServiceInputs) -> tuple[str, .
     value = table.raw("environment", {})
     if isinstance(value, list):
         entries: list[str] = table.read("environment", as_entries, [])
-        filled = [
-            entry if "=" in entry else f"{entry}={surroundings.environment[entry]}"
-            for entry in entries
-            if "=" in entry or entry in surroundings.environment
-        ]
+        known = (entry for entry in entries if "=" in entry or entry in surroundings.environment)
+        filled = [entry if "=" in entry else f"{entry}={surroundings.environment[entry]}" for entry in known]
     else:
         filled = [f"{key}={text}" for key, text in table.pairs("environment").items()]
     for entry in filled:
@@ -265,8 +259,5 @@ def _load_env_file(
 
 def without_own_variables(variables: dict[str, str]) -> dict[str, str]:
     """Drop the variables that swarmtui sets for each task, which `environment` may override but an env file may not."""
-    return {
-        key: value
-        for key, value in variables.items()
-        if key not in OWN_VARIABLES and not key.startswith(OWN_VARIABLE_PREFIX)
-    }
+    own = {key for key in variables if key in OWN_VARIABLES or key.startswith(OWN_VARIABLE_PREFIX)}
+    return {key: value for key, value in variables.items() if key not in own}

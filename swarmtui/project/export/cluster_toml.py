@@ -41,11 +41,8 @@ def effective_tables(file: ClusterFile) -> dict[str, Any]:
                 one.service: {"condition": one.condition.value, "required": one.required, "restart": one.restart}
                 for one in spec.depends_on
             }
-    others = {
-        key: _keep_float_spelling(file.tables[key])
-        for key in ("raft", "nodes", "networks", "secrets", "configs")
-        if file.tables.get(key)
-    }
+    sections = ("raft", "nodes", "networks", "secrets", "configs")
+    others = {key: _keep_float_spelling(file.tables[key]) for key in sections if file.tables.get(key)}
     services, volumes = with_declared_volumes(services)
     tables = {"cluster": cluster, **others, "volumes": volumes, "services": services}
     return {key: table for key, table in tables.items() if table}
@@ -68,12 +65,8 @@ def as_toml(file: ClusterFile) -> str:
 def _build_comment(name: str, build: Build) -> str:
     """Return the build command as a comment, since a cluster.toml cannot build images."""
     file = "-" if build.dockerfile_inline else build.file_argument
-    words = [
-        *build.options,
-        *(flag.word("") for flag in build.flags),
-        *(("--file", file) if file else ()),
-        build.context,
-    ]
+    file_option = ("--file", file) if file else ()
+    words = [*build.options, *(flag.word("") for flag in build.flags), *(file_option), build.context]
     command = "".join(one if one.isprintable() else ascii(one)[1:-1] for one in shlex.join(words))
     return f"\n# {name}: docker build {command}\n"
 

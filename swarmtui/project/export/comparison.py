@@ -67,11 +67,8 @@ def with_dockers_merge(tables: dict[str, Any], root: Located, how: Translation) 
 
 def _docker_can_load(document: Located) -> bool:
     services = (document.get("services") or document.with_value({})).table().values()
-    return (
-        is_yaml(document.source.name)
-        and not document.get("include")
-        and not any(one.get("extends") for one in services)
-    )
+    extends = any(one.get("extends") for one in services)
+    return is_yaml(document.source.name) and not document.get("include") and not extends
 
 
 def _definitions(documents: Sequence[Located], kind: str, name: str) -> list[Located]:

@@ -107,11 +107,8 @@ def _has_port(spec: Spec, port: Any) -> bool:
     protocol = (port.get("protocol") if isinstance(port, dict) else port.partition("/")[2]) or "tcp"
     first = published_number(port).partition("-")[0]
     ports = spec.get("EndpointSpec", {}).get("Ports", ())
-    published = {
-        str(one.get("PublishedPort", ""))
-        for one in ports
-        if (str(one.get("TargetPort")), one.get("Protocol")) == (first, protocol.lower())
-    }
+    matching = (one for one in ports if (str(one.get("TargetPort")), one.get("Protocol")) == (first, protocol.lower()))
+    published = {str(one.get("PublishedPort", "")) for one in matching}
     return first in published and "" not in published
 
 

@@ -128,9 +128,8 @@ def _translate_tables(root: Located, project: str, profiles: Collection[str], ho
         else:
             _note_refused_name(name, how)
             with how.problems.collecting():
-                services[name] = keep_supported(
-                    translate_service(name, container, how), SERVICE, f"services.{name}", how
-                )
+                translated = translate_service(name, container, how)
+                services[name] = keep_supported(translated, SERVICE, f"services.{name}", how)
     if not services and not how.problems.found:
         raise InvalidClusterFile("", "none of its services is a container, and Docker needs an image for each")
     if any(_section(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes")):

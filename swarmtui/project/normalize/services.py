@@ -116,12 +116,8 @@ def _refuse_inactive_dependencies(
         required = options.get("required")
         if other in inactive and (required is None or not is_false(required.value)):
             profile = _service_profiles(services.get(other))[0]
-            reader.refuse(
-                depends_on,
-                f"services.{name}.depends_on",
-                f"{other} belongs to an inactive profile",
-                f"use --profile {profile}",
-            )
+            problem = f"{other} belongs to an inactive profile"
+            reader.refuse(depends_on, f"services.{name}.depends_on", problem, f"use --profile {profile}")
 
 
 def is_active(service: Located, profiles: Collection[str]) -> bool:
@@ -165,13 +161,11 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
     if environment := service.get("environment"):
         if (port := environment.get("PORT")) and is_procfile(port.source.name) and _has_auto_port(service):
             environment = environment.without("PORT")  # it would hide the task's own port
-        changed["environment"] = _fill_bare_names(
-            environment, reader.environment, has_file=bool(service.get("env_file"))
-        )
+        has_env_file = bool(service.get("env_file"))
+        changed["environment"] = _fill_bare_names(environment, reader.environment, has_file=has_env_file)
     if (develop := service.get("develop")) and (watch := develop.get("watch")) and isinstance(watch.value, list):
-        changed["develop"] = develop.with_keys(
-            watch=watch.with_value([_relative_to_project(rule) for rule in watch.value])
-        )
+        relative_rules = [_relative_to_project(rule) for rule in watch.value]
+        changed["develop"] = develop.with_keys(watch=watch.with_value(relative_rules))
     for ignored in () if is_container else ignored_by_process(service, root):
         reader.skip(f"{key}.volumes.{ignored}")
     if is_container:
