@@ -6,7 +6,7 @@ separate entries. `Require` only reads, so it never forces a new entry.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 
 from swarmtui.objects.operations import Advance, Create, Put, Remove, Transaction, Update
 from swarmtui.objects.records import KeyValue, Task
@@ -49,17 +49,3 @@ class Batcher:
         self._count += 1
         self._written.update(objects)
         return True
-
-
-def split(transactions: Sequence[tuple[bytes, Transaction]], bytes_max: int) -> list[list[tuple[bytes, Transaction]]]:
-    """Split transactions into entries, in order. An entry exceeds `bytes_max` only if it holds a single transaction."""
-    entries: list[list[tuple[bytes, Transaction]]] = []
-    batcher: Batcher | None = None
-    for encoded, transaction in transactions:
-        objects = written(transaction)
-        if batcher is None or not batcher.add(len(encoded), objects):
-            batcher = Batcher(bytes_max)
-            batcher.add(len(encoded), objects)
-            entries.append([])
-        entries[-1].append((encoded, transaction))
-    return entries

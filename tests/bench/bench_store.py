@@ -19,10 +19,10 @@ from swarmtui.objects import codec
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
-from swarmtui.store.batching import split
 from swarmtui.store.sessions import Sessions
 from swarmtui.store.snapshot import read_snapshot
 from swarmtui.store.validation import check
+from tests.store.splitting import split
 
 VALUE_BYTES = 256
 BATCH = 1000

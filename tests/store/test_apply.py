@@ -17,7 +17,7 @@ from swarmtui.objects.specs import EndpointSpec, NodeSpec, PortConfig, ServiceSp
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.transactions import decode_transactions, encode_transactions
 from swarmtui.store import OutOfOrder, Store
-from swarmtui.store.batching import split
+from tests.store.splitting import split
 
 if TYPE_CHECKING:
     from .conftest import Log
