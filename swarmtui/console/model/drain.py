@@ -47,11 +47,11 @@ class Drain:
             name for name in self.nodes if (one := situation.nodes.get(name)) and one.availability is Availability.DRAIN
         ]
         if not drained:
-            parts = (
+            texts = (
                 f"{names} no longer drained → running tasks stay where they are",
                 "`service rebalance` spreads them out",
             )
-            return Banner(parts, settled=True, ink="good", since=self.began)
+            return Banner(texts, settled=True, ink="good", since=self.began)
         parts = [f"{names} drained → {self._tasks_text()}"]
         if self.bound:
             parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")
