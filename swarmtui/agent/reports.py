@@ -71,7 +71,6 @@ class Reports:
 
     @property
     def can_send(self) -> bool:
-        """Whether a report can be sent now."""
         return bool(self._unsent) and len(self._in_flight) < REPORTS_IN_FLIGHT_MAX
 
     @property

@@ -302,7 +302,6 @@ class ClusterScreen(Screen[None]):
 
     @property
     def _has_rows(self) -> bool:
-        """Whether the current pane has rows to select."""
         current_pane = self.current_pane
         return isinstance(current_pane, NodeStrip) or (current_pane.HAS_CURSOR and current_pane.count > 0)
 

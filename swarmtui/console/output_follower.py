@@ -28,7 +28,6 @@ class OutputFollower:
         self._tasks: Sequence[TaskRow] = ()
 
     def follow(self, target: Target, picture: Picture, *more: Target) -> None:
-        """Clear the output and start following these targets."""
         self.target, self._more = target, more
         self._book.begin(" ".join(one.name for one in (target, *more)))
         self._follow_tasks(target, picture, restart=True)

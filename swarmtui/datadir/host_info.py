@@ -109,7 +109,6 @@ def served_directory(info: HostInfo) -> Path | None:
 
 
 def is_same(one: Path, other: Path) -> bool:
-    """Whether both paths lead to the same directory."""
     try:
         return one.samefile(other)
     except OSError:

@@ -83,7 +83,6 @@ class ProcessName:
 
 
 def _command_line_mentions(pid: int, directory: Path) -> bool:
-    """Whether the process's command line names this directory or a path inside it."""
     try:
         arguments = psutil.Process(pid).cmdline()
         return any(argument == str(directory) or argument.startswith(f"{directory}/") for argument in arguments)

@@ -73,7 +73,6 @@ async def find_volume(engine: Engine, mount: Mount, manifest: Manifest) -> Named
 
 
 def volume_labels(mount: Mount, name: str, manifest: Manifest) -> dict[str, str]:
-    """Return the labels with which the cluster creates the volume `name` for this mount."""
     labels = {CLUSTER: manifest.id}
     if name == compose_name(mount.source, manifest):
         labels |= {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_VOLUME: mount.source}

@@ -104,7 +104,6 @@ async def wait_ended(processes: Sequence[psutil.Process], limit_s: float) -> Non
 
 
 def is_alive(process: psutil.Process) -> bool:
-    """Whether the process exists and is not a zombie."""
     try:
         return process.is_running() and process.status() != psutil.STATUS_ZOMBIE
     except UNREADABLE:

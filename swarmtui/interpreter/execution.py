@@ -58,6 +58,5 @@ async def run_connected(command: Command, context: Context, arguments: Arguments
 
 
 def internal_error_text(error: BaseException) -> str:
-    """Describe an unexpected exception in one line."""
     message = str(error).strip().partition("\n")[0][:ERROR_LENGTH_MAX] or "no message"
     return f"internal error: {type(error).__name__}: {message}"

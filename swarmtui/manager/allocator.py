@@ -16,7 +16,6 @@ from swarmtui.store import Change
 
 
 def pending_status(wall: float) -> TaskStatus:
-    """Return the status of a task that is ready to be scheduled."""
     return TaskStatus(TaskState.PENDING, timestamp=wall, message="pending task scheduling")
 
 

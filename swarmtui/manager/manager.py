@@ -84,7 +84,6 @@ class Manager:
         self._schedule_rescan()
 
     def close(self) -> None:
-        """Stop watching the store."""
         self._watch.close()
 
     def reconcile(self, moment: Moment) -> list[Batch]:

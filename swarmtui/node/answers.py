@@ -164,7 +164,6 @@ class Answers:
     # ---- status ----
 
     def report(self) -> NodeReport:
-        """Return this node's status, from memory."""
         manager = self.manager
         base = NodeReport(
             node_id=self.node.id,

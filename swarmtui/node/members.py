@@ -54,7 +54,6 @@ def initial_configuration(manifest: Manifest, own: NodeEntry) -> Configuration |
 
 
 def memberships_of(core: RaftCore) -> Memberships:
-    """Return the members according to the core's log."""
     members = core.members
     current, votes = members.current, members.current.voter_ids
     return Memberships(

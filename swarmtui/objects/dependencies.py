@@ -152,7 +152,6 @@ def _is_complete(service: Service, own: Iterable[Task]) -> bool:
 
 
 def dependency_graph(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:
-    """Map each service's name to the names of its dependencies."""
     return {spec.name: tuple(one.service for one in spec.depends_on) for spec in specs}
 
 

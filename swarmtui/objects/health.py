@@ -56,7 +56,6 @@ def health_timing(health: HealthConfig) -> HealthTiming:
 
 
 def enabled_health_check(container: ContainerSpec) -> HealthConfig | None:
-    """Return the spec's health check, or None if it has none or it is disabled."""
     health = container.healthcheck
     return health if health is not None and health.test and health.test[0] != Kind.NONE else None
 

@@ -53,7 +53,6 @@ class Faults:
                 self._schedule(rate, action)
 
     def end(self) -> None:
-        """Stop generating load and faults."""
         self.is_active = False
 
     def _schedule(self, rate: float, action: Callable[[], None]) -> None:

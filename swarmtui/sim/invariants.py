@@ -242,7 +242,6 @@ class Observer:
         return False
 
     def check_restored_snapshot(self, node: ObservedNode, index: int, digest: int) -> None:
-        """Check that a restored snapshot equals the committed state at its index."""
         committed = self.committed.get(index)
         is_committed = committed is not None and committed.digest == digest
         require(is_committed, "a snapshot is the committed state", node=node.id, index=index, digest=digest)

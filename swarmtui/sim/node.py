@@ -179,7 +179,6 @@ class SimulatedNode:
         self.schedule_tick()
 
     def remove_clock_drift(self) -> None:
-        """Remove the clock's drift and reschedule the tick."""
         self.clock.remove_drift()
         self.tick_at = None
         if self.core is not None:

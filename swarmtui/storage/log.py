@@ -246,7 +246,6 @@ class RaftStorage:
 
     @property
     def size_bytes(self) -> int:
-        """The total size of the segments."""
         return sum(segment.size for segment in self._segments)
 
     def close(self) -> None:

@@ -70,7 +70,6 @@ class LogSummary:
 
 
 def summarize_log(restored: Restored) -> LogSummary:
-    """Summarise a recovered log, for display and for choosing a survivor."""
     snapshot = restored.snapshot
     known = {member.id for member in restored.configuration.members}
     configuration = restored.configuration

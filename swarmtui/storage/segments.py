@@ -43,7 +43,6 @@ def segment_number(name: str) -> int | None:
 
 
 def segment_seed(node_id: str, number: int, previous: int) -> int:
-    """Return the seed for the checksums of a segment's frames."""
     return crc32(struct.pack(">QI", number, previous), crc32(node_id.encode()))
 
 

@@ -88,7 +88,6 @@ class Watch:
         return waiting
 
     def close(self) -> None:
-        """Stop receiving changes."""
         self._close(self)
         self._waiting = []
 

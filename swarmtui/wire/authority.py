@@ -75,7 +75,6 @@ class Authority:
 
 
 def create_authority(cluster_id: str, *, now: float | None = None) -> Authority:
-    """Create a self-signed authority with a new key."""
     key = ec.generate_private_key(ec.SECP256R1())
     subject = _subject(cluster_id, "authority", f"swarmtui {cluster_id}", "")
     certificate = (

@@ -189,7 +189,6 @@ async def _ensure_image(
 
 
 def _image_health_check(image: dict[str, Any]) -> HealthConfig | None:
-    """Return the HEALTHCHECK of the image's Dockerfile, if any."""
     settings = (image.get("Config") or {}).get("Healthcheck") or {}
     test = tuple(map(str, settings.get("Test") or ()))
     if test[:1] not in ((Kind.COMMAND,), (Kind.SHELL,)):

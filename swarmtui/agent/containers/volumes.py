@@ -40,7 +40,6 @@ CREATE_ATTEMPTS_MAX = 4
 
 
 def is_own_volume(mount: Mount) -> bool:
-    """Whether the mount is a named volume that is deleted with the cluster."""
     return is_named_volume(mount) and not mount.external
 
 

@@ -155,7 +155,6 @@ def kill(processes: list[Process], launcher_group: int) -> None:
 
 
 def send(processes: list[Process], number: int) -> None:
-    """Send a signal to each process that still exists."""
     for process in processes:
         if _is_same_process(process):
             with contextlib.suppress(ProcessLookupError, PermissionError):

@@ -52,7 +52,6 @@ class TaskDirectory:
 
     @property
     def output(self) -> Path:
-        """The directory that holds the task's output."""
         return self.path if os.path.exists(self.path / OUTPUT_NAME) else self._shared_output() or self.path
 
     def _shared_output(self) -> Path | None:

@@ -35,9 +35,7 @@ class StackWatch:
         self._old_exits = {task["ID"] for task in tasks if has_ended(task)}
 
     async def wait(self, names: Collection[str], limit_s: float) -> None:
-        """Wait until the services are healthy. Raises CommandFailed if one is not, or TryLater if the swarm is
-        unreachable.
-        """
+        """Wait until the services are healthy, or raise CommandFailed. Raises TryLater if the swarm is unreachable."""
         with trio.move_on_after(limit_s) as timeout:
             await self._follow([ServiceHealth(name, self._old_exits) for name in names])
         see = f"see: swarmtui stack ps --no-trunc {self._stack}"

@@ -59,7 +59,6 @@ async def wait_until_converged(
     until_updated: bool = False,
     is_rollback: bool = False,
 ) -> None:
-    """Wait until the services converge, unless --detach is given."""
     if arguments.flag("detach"):
         return
     for id in ids:

@@ -78,7 +78,6 @@ class Effect:
 def predict_node_loss(
     view: View, names: Collection[str], task_ids: Collection[str] = (), *, pauses: bool = False
 ) -> Effect:
-    """Predict the effect of killing, stopping or pausing these nodes and tasks."""
     up = _voters_up(view)
     lost = [name for name in names if name in up]
     before = _count_reachable(view)
@@ -122,7 +121,6 @@ def predict_demotion(view: View, names: Collection[str]) -> Effect:
 
 
 def predict_promotion(view: View, names: Collection[str]) -> Effect:
-    """Predict the effect of promoting these running nodes."""
     voters = {node.name for node in view.status.nodes if node.role == "manager"}
     new = set(names) - voters
     if not new:

@@ -35,9 +35,7 @@ class Machine(Protocol):
         """Return the data directory of the built-in default cluster."""
         ...
 
-    def default_text(self) -> str:
-        """Return the cluster.toml of the built-in default cluster."""
-        ...
+    def default_text(self) -> str: ...
 
     def create(
         self, cluster_file: ClusterFile, base: Path, files: Sequence[Path], backup: Backup | None = None
@@ -114,9 +112,7 @@ class Machine(Protocol):
         """
         ...
 
-    async def process_ended(self, pid: int) -> None:
-        """Wait until the process has exited."""
-        ...
+    async def process_ended(self, pid: int) -> None: ...
 
     async def usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
         """Return the resource usage of the tasks with these main processes, omitting those that have exited."""

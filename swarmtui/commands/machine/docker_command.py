@@ -14,7 +14,6 @@ from swarmtui.engine.address import PODMAN_SOCKET, NoEngine, find_engine
 
 
 def docker_for_engine(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
-    """Return the command prefix that targets the engine at this address."""
     address, path = engine.replace("http://", "tcp://"), shell.get("PATH")
     if shutil.which("docker", path=path) is None and shutil.which("podman", path=path):
         return ("podman", "--url", address)

@@ -33,7 +33,6 @@ __all__ = ["CLUSTER_DIRECTORY", "CLUSTER_FILE", "ThisMachine"]
 
 
 def permission_advice(directory: Path) -> str:
-    """Return the advice for a cluster directory that is not writable."""
     return f"restore write permission with: chmod -R u+w {shlex.quote(str(directory))}"
 
 

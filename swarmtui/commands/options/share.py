@@ -35,7 +35,6 @@ SHARE_ADDRESS = option(
 
 
 def share_address(arguments: Arguments) -> ShareAddress | None:
-    """Return the address to share the screen on, or None if it is not shared."""
     return arguments.get(SHARE_ADDRESS) or (ShareAddress() if arguments.flag("share") else None)
 
 

@@ -178,7 +178,6 @@ def _job_convergence(service: Service, tasks: Iterable[Task]) -> Convergence:
 
 
 def _slot_name(task: Task, nodes: Mapping[str, Node]) -> str:
-    """Return the slot number or, for a task of a global service, the node name."""
     node = nodes.get(task.node_id)
     return str(task.slot or (node.name if node is not None else "") or task.node_id)
 

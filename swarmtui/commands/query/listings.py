@@ -109,7 +109,6 @@ def manager_status(node: Node, status: ClusterStatus) -> str:
 def service_listing(
     services: Iterable[Service], tasks: Sequence[Task], nodes: Iterable[Node], shown: RowFormat
 ) -> Listing:
-    """Build the table of `service ls`."""
     down = down_nodes(nodes)
     rows = []
     for service in sorted(services, key=lambda service: natural(service.name)):

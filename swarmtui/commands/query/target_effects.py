@@ -89,7 +89,6 @@ def stop_effect(view: View, arguments: Arguments) -> Effect:
 
 
 def removal_effect(view: View, arguments: Arguments) -> Effect:
-    """Predict the effect of `service rm`."""
     return predict_service_stop(view, [find_service(word, view.services) for word in arguments.texts("services")])
 
 

@@ -68,7 +68,6 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
 async def usage_of_tasks(
     machine: Machine, cluster: Cluster, tasks: Sequence[Task], nodes: Mapping[str, str]
 ) -> dict[str, Usage]:
-    """Return the resource usage of these tasks, keyed by task ID."""
     ids = {task.status.pid: task.id for task in tasks if task.status.pid}
     found = {ids[pid]: used for pid, used in (await machine.usage(list(ids))).items()} if ids else {}
     if containers := [task for task in tasks if task.spec.is_container]:

@@ -209,7 +209,6 @@ async def _count_objects(context: Context, survivor: Survey) -> str:
 
 
 async def _stop_nodes(cluster: Cluster, names: Sequence[str]) -> None:
-    """Stop these nodes gracefully and concurrently."""
     async with trio.open_nursery() as nursery:
         for name in names:
             nursery.start_soon(partial(cluster.host.power, name, "stop"))

@@ -61,7 +61,6 @@ class HistoryKeys:
             self._move(partial(self._state.travel.go_to, self._last_typed))
 
     def record(self, name: str = "") -> None:
-        """Start a recording, or stop the current one."""
         self._state.drain()
         try:
             if (path := self._state.recorder.path) is not None:

@@ -90,7 +90,6 @@ class Incident:
             self.moved.setdefault(task.name, max(0.001, task.since - self.began))
 
     def banner(self, situation: Situation) -> Banner:
-        """Return the banner with the consequences so far."""
         now, quorum = situation.now, situation.quorum
         parts = [f"{self._heading()} → {self._leader_text(now, quorum, situation.leadership)}"]
         ink = "good"

@@ -192,8 +192,7 @@ class Incidents:
 
     def _record_banner(self, current: Incident | Recovery | Drain, banner: Banner) -> None:
         previous = self._banners.get(current.began)
-        # Keep a settled banner: nodes react to the next fault before the host reports it, which would be blamed on this
-        # one.
+        # Keep a settled banner, or reactions to the next fault, which precede its report, would be blamed on this one.
         if previous is None or not previous.settled or banner.settled:
             self._banners[current.began] = banner
         if isinstance(current, Recovery) and current.outage_began is not None and current.outage_s is not None:

@@ -114,7 +114,6 @@ class LogBook:
         self.term_starts: dict[int, int] = {}  # the index of each term's first committed entry, if known
 
     def copy(self) -> LogBook:
-        """Return an independent copy, for a held view."""
         other = LogBook()
         other.nodes = {name: log.copy() for name, log in self.nodes.items()}
         other._deleted, other.term_starts = dict(self._deleted), dict(self.term_starts)
@@ -152,7 +151,6 @@ class LogBook:
             del self._deleted[key]
 
     def add_entries(self, node: str, answer: LogLines) -> None:
-        """Store entries that were fetched from a node."""
         log = self.nodes.setdefault(node, NodeLog())
         self.version += 1
         for line in answer.lines:

@@ -47,7 +47,6 @@ class OutputBook:
         self.target, self.label_width = target, 0
 
     def label(self, task_id: str, label: str, ink: int) -> None:
-        """Set the label and ink for a task's lines."""
         self._labels.pop(task_id, None)
         self._labels[task_id] = (label, ink)
         self.label_width = max(self.label_width, len(label))

@@ -57,7 +57,6 @@ class Recovery:
         """Do nothing: tasks do not move when a node comes back."""
 
     def banner(self, situation: Situation) -> Banner:
-        """Return the banner with the progress so far."""
         now, quorum = situation.now, situation.quorum
         whole = quorum.up == quorum.voters
         if whole and self.whole_after_s is None and not self.closed:

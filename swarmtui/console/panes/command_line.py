@@ -111,7 +111,6 @@ class CommandLine(Horizontal):
         self.close()
 
     def action_take(self) -> None:
-        """Accept the suggested completion."""
         line = self.query_one("#typed", Input)
         line.cursor_position = len(line.value)
         line.action_cursor_right()

@@ -58,7 +58,6 @@ class EventStream(StreamPane):
 
     @property
     def chosen(self) -> Event | None:
-        """The event under the cursor."""
         return None if self.chosen_row is None else self.events[self.chosen_row]
 
     def empty(self) -> str:

@@ -130,7 +130,6 @@ def _headed_rows(heading: Span, names: Sequence[Span], width: int) -> list[list[
 
 
 def _one_row(heading: Span, names: Sequence[Span], width: int) -> list[Span]:
-    """Fit a heading and its names into one row, truncating the names."""
     words = [heading, *_with_commas(names)]
     if heading == RUNS and _width(words) > width:
         words = words[1:]

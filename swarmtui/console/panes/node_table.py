@@ -19,7 +19,6 @@ LANE_GLYPHS = {NodeCondition.LEADER: "━", NodeCondition.DOUBTED: "╍"}
 
 
 def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected: str) -> list[Line]:
-    """Draw a header and one line per node."""
     names = min(width // 4, max([len("node"), *(len(node.name) for node in picture.nodes)]))
     columns = {"role": 11, **({"term": 5} if picture.can.shows_raft else {}), "status": 7, "availability": 12}
     if width >= ROOMY_WIDTH and not picture.can.is_local:

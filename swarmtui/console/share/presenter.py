@@ -27,7 +27,6 @@ class Share:
         return self._server.viewers
 
     def publish(self, frame: Frame) -> None:
-        """Pass a frame to the server without waiting."""
         self._token.run_sync_soon(self._server.publish, frame)
 
 

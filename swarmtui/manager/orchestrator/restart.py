@@ -71,7 +71,6 @@ def _cause_of_external_stop(task: Task, node: Node | None) -> Cause:
 
 
 def may_restart(task: Task, cause: Cause, slot_tasks: Iterable[Task], service: Service, cluster: Cluster) -> bool:
-    """Whether the restart policy allows a replacement for this task."""
     policy = service.spec.task_template.restart_policy
     if cause is Cause.STOPPED and is_runnable(task):
         return True

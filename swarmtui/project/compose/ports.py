@@ -141,7 +141,6 @@ def _parse_port_range(published: str, text: object, hint: str) -> tuple[int, tup
 
 
 def _read_long_container_port(value: object, path: str, problems: Problems) -> PortConfig:
-    """Parse a container's port in the long syntax."""
     table = Table(
         value, path, ("published", "target", "protocol", "host_ip"), problems, skipped=("mode", "name", "app_protocol")
     )
