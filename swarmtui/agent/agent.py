@@ -123,7 +123,7 @@ class Agent:
         return {id: runner.status.pid for id, runner in self._runners.items() if runner.status.pid}
 
     def gap(self) -> None:
-        """Restart the leader's timeout after the machine was suspended."""
+        """Restart the timeout for hearing from the leader, because the machine was suspended."""
         self._leader_session.gap()
 
     async def signal_task(self, task_id: str, action: str) -> str:
@@ -160,7 +160,7 @@ class Agent:
 
     @property
     def is_behind(self) -> bool:
-        """Whether the leader may lack the latest status of a task on this node."""
+        """Whether this node has task statuses that the leader may not have received."""
         return not (self._leader_session.is_open and self._reports.is_settled)
 
     def output(
@@ -203,7 +203,7 @@ class Agent:
             await self._write_fence()
 
     async def _remove_containers(self) -> None:
-        """Remove this node's containers now, which is faster than the cleanup program that the launcher would start."""
+        """Remove this node's containers now. Leaving that to the launcher's cleanup program would be slower."""
         with trio.move_on_after(LAST_REMOVAL_S), contextlib.suppress(LauncherLost, LauncherRefused):
             is_done = keeps_stopped_containers(self._directory.parent.parent) or await remove_left_containers(
                 self._directory, self._cluster_id, self._node.id, lambda text: None
@@ -259,7 +259,7 @@ class Agent:
     async def _write_fence(self) -> None:
         try:
             await self._fence.write()
-        except DamagedState as error:  # Only the index can be out of date on disk. The next assignment retries.
+        except DamagedState as error:  # The term is already saved, and the next assignment retries the index.
             self._narrate("node", f"{self._node.name}: {error}", object=self._node.id)
 
     # ---- assignments ----
@@ -367,7 +367,7 @@ class Agent:
             self._narrate("task", text, object=task.id, data=data)
 
     def _display_name(self, task: Task) -> str:
-        """Return the task's display name, which for a global service includes the node's name instead of its ID."""
+        """Return the task's display name: `web.2`, or `agent.n3` for a global service."""
         return task.name_on(self._node.name)
 
     def _warn_once(self, task: Task, note: str) -> None:

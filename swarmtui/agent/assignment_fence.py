@@ -32,7 +32,7 @@ class AssignmentFence:
         self._written = (self.term, self.index)
         self._lock = trio.Lock()
         self.changed = trio.Event()
-        """Set when the term or index may need to be written."""
+        """An event that is set when the term or index may need to be saved."""
         if not path.exists():
             _store(path, self.term, self.index)
 

@@ -1,4 +1,4 @@
-"""Forwards to `engine.removal`: a running cluster of version 0.5.0 starts this module from disk when a node dies."""
+"""An alias of `engine.removal`, kept because running 0.5.0 clusters start this module when a node dies."""
 
 import sys
 

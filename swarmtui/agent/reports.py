@@ -75,7 +75,7 @@ class Reports:
 
     @property
     def is_urgent(self) -> bool:
-        """Whether an unsent status is RUNNING or terminal. Earlier states are worth delaying."""
+        """Whether a RUNNING or terminal status is waiting to be sent. Earlier states may be delayed."""
         return any(self.statuses[task_id].state >= TaskState.RUNNING for task_id in self._unsent)
 
     @property

@@ -245,7 +245,7 @@ class TaskRunner:
                 healthy_steps = 0
             elif was_healthy and self._is_healthy():
                 healthy_steps += 1
-        # The store accepts only a later timestamp, but the timestamp must still show when the task started.
+        # Advance the timestamp minimally: the store requires a later one, but it must still show the start time.
         timestamp = math.nextafter(self.status.timestamp, math.inf)
         self.status = attrs.evolve(self.status, timestamp=timestamp, passed_monitor=True)
         self._report(self.task, self.status)

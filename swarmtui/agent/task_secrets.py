@@ -58,7 +58,7 @@ class TaskSecrets:
             await run_in_thread(partial(shutil.rmtree, self._tasks / task.id / SECRETS_NAME, ignore_errors=True))
 
     def mask(self, task: Task, text: str) -> str:
-        """Mask the task's secrets in a status text, which may quote its output and goes into the replicated log."""
+        """Mask the task's secrets in a status text, because statuses may quote output and are replicated."""
         for line in self._lines.get(task.id, ()) if text else ():
             text = _mask_truncated(text.replace(line, MASK), line)
         return text
@@ -83,6 +83,6 @@ class TaskSecrets:
 
 
 def _mask_truncated(text: str, line: str) -> str:
-    """Mask the start of a secret `line` at the end of `text`, where truncation has cut the secret short."""
+    """Mask a secret `line` that was cut short at the end of a truncated `text`."""
     start = text.find(line[: 2 * MASKED_LENGTH_MIN])
     return text[:start] + MASK if start >= 0 and line.startswith(text[start:].rstrip("….")) else text

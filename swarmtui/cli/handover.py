@@ -32,8 +32,8 @@ from swarmtui.util.local_sockets import (
     socket_paths,
 )
 
-START_TIMEOUT_S = 1.0  # the timeout while a warm process starts; it imports a quarter as much as we would
-RESPONSE_TIMEOUT_S = 0.05  # the timeout for a warm process that is suspended or busy
+START_TIMEOUT_S = 1.0  # allows for a warm process that is still starting
+RESPONSE_TIMEOUT_S = 0.05  # a running warm process that takes longer is suspended or busy
 ANSWER_BYTES_MAX = 64
 HOST_INFO = ".swarmtui/host.json"
 HOST_INFO_BYTES_MAX = 4096
@@ -41,7 +41,7 @@ UNKNOWN = 3  # the exit code for an unknown outcome
 INTERRUPTED = 130
 FORWARDED_SIGNALS = (signal.SIGINT, signal.SIGTSTP)
 GO = b"!"
-NOT_BEGUN = b"?"  # our files did not arrive, because of a descriptor limit or a security module
+NOT_BEGUN = b"?"  # the fork did not get our descriptors, because of a limit or a security module
 
 
 def hand_over(argv: list[str]) -> int | None:
@@ -55,14 +55,14 @@ def hand_over(argv: list[str]) -> int | None:
             if (ready := _request_fork(path, argv, deadline)) is not None:
                 return _run_in_fork(*ready)
     except (EOFError, OSError):
-        pass  # the command was declined, as any warm process would, or we are out of descriptors
+        pass  # The command was declined, or we are out of descriptors. Another warm process would not help.
     except KeyboardInterrupt:
         return INTERRUPTED
     return None
 
 
 def _warm_sockets() -> list[str]:
-    """Return the sockets of all compatible warm processes, this directory's first: it has its certificate loaded."""
+    """Return the sockets of all compatible warm processes. This cluster's comes first, as its certificate is loaded."""
     ours = f"-{interpreter_hash()}-"
     paths = [path for path in socket_paths() if ours in path]
     if len(paths) > 1 and os.path.isfile(HOST_INFO):
@@ -73,7 +73,7 @@ def _warm_sockets() -> list[str]:
 
 
 def _is_being_debugged() -> bool:
-    """Whether a debugger, a profiler, `python -i` or `-X` is in use, which needs the command to run in this process."""
+    """Whether a debugger, a profiler, `python -i` or `-X` is in use. If so, the command must run in this process."""
     monitoring = getattr(sys, "monitoring", None)  # from Python 3.12 on, cProfile and debuggers use this instead
     if monitoring and (monitoring.get_tool(monitoring.PROFILER_ID) or monitoring.get_tool(monitoring.DEBUGGER_ID)):
         return True
@@ -81,7 +81,7 @@ def _is_being_debugged() -> bool:
 
 
 def _request_fork(path: str, argv: list[str], deadline: float) -> tuple[socket, int] | None:
-    """Send the request, and return the connection to the ready fork and its pid. Raises EOFError if it declines."""
+    """Ask a warm process for a fork. Return the connection and the fork's pid. Raises EOFError if it declines."""
     connection = socket(AF_UNIX, SOCK_STREAM)
     try:
         connection.settimeout(max(0.001, deadline - time.monotonic()))
@@ -117,7 +117,7 @@ def _send_request(connection: socket, argv: list[str]) -> None:
 
 
 def _run_in_fork(connection: socket, pid: int) -> int | None:
-    """Start the command in the fork and return its exit code. If a signal kills the fork, kill this process with it.
+    """Start the command in the fork and return its exit code. If a signal kills the fork, die of the same signal.
 
     If the command never began, return None or raise OSError.
     """
@@ -146,7 +146,7 @@ def _run_in_fork(connection: socket, pid: int) -> int | None:
         return None
     status = int(answer)
     if status < 0:
-        if -status != signal.SIGKILL:  # setting its handler raises OSError, which would rerun the command
+        if -status != signal.SIGKILL:  # Resetting SIGKILL raises OSError, which would rerun the command.
             signal.signal(-status, signal.SIG_DFL)
         os.kill(os.getpid(), -status)
     return status
@@ -157,7 +157,7 @@ def _forward_signals(fork: int) -> None:
 
     def forward(number: int) -> None:
         try:
-            os.kill(fork, number)  # pids are assigned in order, so an exited fork's is not reused soon
+            os.kill(fork, number)  # Safe even if the fork has exited: pids are not reused that soon.
         except OSError:
             pass
 

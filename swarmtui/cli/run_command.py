@@ -36,7 +36,7 @@ from swarmtui.util.exception_groups import leading_error
 if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
 
-# Stopped when their output is closed.
+# The streaming commands, which are stopped when their output is closed.
 FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})
 
 
@@ -80,13 +80,13 @@ def run(
 
         machine = ThisMachine()
     context = Context(out=terminal, place=place, machine=machine, read_input=cache(_read_standard_input))
-    # A change to a real swarm is confirmed even if its output goes to a pipe.
+    # With --docker, ask for confirmation even if standard output is a pipe.
     can_ask = sys.stdin.isatty() and sys.stderr.isatty() if parsed.docker else place.is_terminal
     context.confirm = _confirm if can_ask else None
     try:
         code = _run_in_trio(command, context, arguments, when_done)
         if code == DONE and context.follow_up is not None:
-            from swarmtui.cli.follow_ups import run_follow_up  # most commands have none
+            from swarmtui.cli.follow_ups import run_follow_up  # imported late: few commands need it
 
             code = run_follow_up(command, context, arguments, terminal, _run_in_trio)
     except BrokenPipeError:

@@ -14,7 +14,7 @@ import sys
 from swarmtui.platforms import IS_LINUX, IS_WINDOWS, USE_WSL
 
 COMPLETE = "__complete"  # the hidden command that shells run on Tab (`commands.verbs.completion`)
-# A warm process would decline these, so none is contacted.
+# A warm process would decline these commands, so they skip the handover.
 LONG_RUNNING = ("up", "down", "console", "run", "exec", "attach", "watch", "docker")
 DOCKER_OPTIONS = ("--docker", "--write")
 

@@ -1,7 +1,7 @@
 """A cluster's warm process, which preloads the commands and forks to run each one.
 
-It is a fork of the host's fork server, whose memory it shares (`host.forking.command_socket`). `handover` is the client
-and describes the protocol, and `warm_fork` is what each fork runs. One spare fork is made in advance.
+It is forked from the host's fork server (`host.forking.command_socket`). `handover` is the client and describes the
+protocol, and `warm_fork` is what each fork runs. One spare fork is made in advance.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ def prepare(directory: Path) -> None:
     for _ in REGISTRY.values():
         pass  # iterating imports every command's module
     converter.get_structure_hook(Manifest)
-    codec.prepare()  # again, because these imports registered more classes
+    codec.prepare()  # Repeat this, because the imports above registered more classes.
     parse(["status"])
     layout = Layout(directory)
     with contextlib.suppress(OSError, NotCertified):  # each command will report the error itself
@@ -60,7 +60,7 @@ class Fork(NamedTuple):
 
 
 class Server:
-    """The warm process's main loop. The pipe `parent` closes with the cluster; `imported` fingerprints our code."""
+    """The warm process's main loop. It ends when the pipe `parent` closes. `imported` is its code's fingerprint."""
 
     def __init__(self, listener: socket.socket, parent: int, imported: str) -> None:
         self._listener = listener
@@ -92,7 +92,7 @@ class Server:
             self._wait()
 
     def _wait(self, *more: int, limit_s: float | None = None) -> set[int]:
-        """Wait for these descriptors and return the ready ones. Also reap forks, and kill any without a client."""
+        """Return the descriptors that become readable. Also reap exited forks, and kill those whose client has gone."""
         waiting = select.poll()
         for descriptor in (self._signals, *more):
             waiting.register(descriptor, select.POLLIN)

@@ -35,7 +35,7 @@ from swarmtui.platforms.linux_calls import limit_of, peer_of
 REQUEST_TIMEOUT_S = 1.0
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}
 LIMITS = [getattr(resource, name) for name in dir(resource) if name.startswith("RLIMIT_")]
-# A fork declines the command if it cannot copy one of these limits, since the command could hit them.
+# A command could hit these limits, so a fork that cannot copy them from the caller declines it.
 RELEVANT_LIMITS = {resource.RLIMIT_AS, resource.RLIMIT_CPU, resource.RLIMIT_DATA, resource.RLIMIT_FSIZE}
 
 
@@ -131,12 +131,12 @@ def _prepare_command(argv: list[str], when_done: Callable[[], None], *, reads_te
     except UsageProblem:
         raise Declined from None
     if parsed.help is not None:
-        return lambda: run_parsed(parse(argv))  # parsed again, to wrap the help to the caller's terminal
+        return lambda: run_parsed(parse(argv))  # Parse again, so that the help fits the caller's terminal.
     if not parsed.name or not REGISTRY[parsed.name].brief or parsed.values.get("follow"):
         raise Declined
     if parsed.docker:  # ssh may need the caller's controlling terminal
         raise Declined
-    if reads_terminal:  # a background process that reads the terminal is suspended
+    if reads_terminal:  # The fork is in the background, so reading the terminal would suspend it.
         raise Declined
     return lambda: run_parsed(parsed, when_done)
 

@@ -97,7 +97,7 @@ def _is_directory(directory: Path) -> bool:
 
 
 class Renewals:
-    """The host's periodic renewal. Errors are logged, not raised: half a certificate's lifetime remains for retries."""
+    """Renews certificates periodically for the host. Errors are only logged, as there is ample time to retry."""
 
     def __init__(self, layout: Layout, log: Log) -> None:
         self._layout = layout
@@ -106,7 +106,7 @@ class Renewals:
         self._errors: set[str] = set()
 
     def renew_if_due(self, manifest: Manifest, now: float) -> None:
-        """Renew certificates if the interval has passed or the clock was set back. Otherwise this costs nothing."""
+        """Renew certificates if the check interval has passed or the clock was set back."""
         if not self._checked_at <= now < self._checked_at + CHECK_INTERVAL_S:
             self.renew(manifest, now)
 

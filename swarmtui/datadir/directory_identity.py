@@ -26,7 +26,7 @@ from swarmtui.objects.manifest import Manifest
 
 
 def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) -> Path | None:
-    """Return the `.swarmtui/` that this one was copied from, if any. `noted` is the path that `up` last noted."""
+    """Return the `.swarmtui/` that this one was copied from, if any. `noted` is the path that `up` last recorded."""
     if not Layout(directory).nodes.is_dir():
         return None  # a task's connection directory has no nodes
     is_at_home = bool(manifest.home) and is_same(Path(manifest.home), directory)
@@ -41,7 +41,7 @@ def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) 
 
 
 def only_we_can_write(directory: Path) -> bool:
-    """Whether this user owns the directory and no other user can write to it, and so act as this user."""
+    """Whether this user owns the directory and no other user can write to it."""
     found = directory.stat()
     return found.st_uid == os.getuid() and not found.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
 

@@ -62,7 +62,7 @@ def read_info(layout: Layout) -> HostInfo | None:
         info = HostInfo.at(
             str(fields["address"]), process, int(fields.get("lock", 0)), str(fields.get("command_socket", ""))
         )
-        # The two releases that did not write their version differ in their keys.
+        # Two early releases wrote no version. They can be told apart by their keys.
         version = fields.get("version", "0.5.0" if "command_socket" in fields else FIRST_RELEASE)
         return attrs.evolve(info, version=str(version))
     except (OSError, ValueError, KeyError, TypeError, AttributeError):

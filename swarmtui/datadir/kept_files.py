@@ -1,7 +1,6 @@
-"""Records the project files that a cluster keeps: those that `up` reads when it is given no -f.
+"""Records which project files `up` reads when it is given no -f.
 
-At first they are those in the manifest. The host rewrites that file while it runs, so a command that changes them
-writes `project-files.json` instead.
+At first the manifest lists them. Changes go to `project-files.json`, because a running host rewrites the manifest.
 """
 
 from __future__ import annotations

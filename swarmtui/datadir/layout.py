@@ -46,12 +46,12 @@ class Layout:
 
     @property
     def processes(self) -> Path:
-        """The list of the host's processes, from which the next host finds leftovers."""
+        """The file that lists the running node processes, so that the next host can kill any that survive."""
         return self.directory / "processes.json"
 
     @property
     def for_run(self) -> Path:
-        """A marker that exists if `run` started the cluster and `up` has not been used since."""
+        """A marker file that exists if `swarmtui run` started the cluster and `up` has not been used since."""
         return self.directory / "for-run"
 
     @property

@@ -1,9 +1,9 @@
-"""Records the services that must not start after `down`: those that `up` was not asked for, and those that have left
-the project's files. The host stops them before the managers start any task.
+"""Records which services must not start when a stopped cluster comes back up.
 
-`up` cannot read the state of a stopped cluster. So it lists the services that the files have, and the host works out
-which of the project's services are missing from that list. A service that the files have changed is held until `up` has
-applied them, so that its old version does not start.
+These are the services that `up` was not asked for, and those removed from the project's files. The host stops them
+before the managers start any task. `up` cannot read a stopped cluster's state, so it lists the services in the files,
+and the host works out which are missing. A changed service is held until `up` has applied the files, so that its old
+version does not start.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def transactions_to_stop(directory: Path, services: Collection[Service]) -> list
 
 
 def expect_digests(directory: Path, digests: Collection[str] | None) -> None:
-    """Record the file labels that `up` is about to apply, or None if no service has to wait for it."""
+    """Record the digests of the services that `up` will apply. Others are held back, unless `digests` is None."""
     _write(directory / DIGESTS_NAME, digests)
 
 

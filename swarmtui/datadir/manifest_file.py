@@ -47,7 +47,7 @@ def read_manifest(directory: Path) -> Manifest:
 
 
 def encode_manifest(manifest: Manifest) -> bytes:
-    """Encode the manifest with its format, which the codec omits as a default but older versions must see."""
+    """Encode the manifest. Its format number is always included, because older versions must see it."""
     return (json.dumps({**plain(manifest), "format": MANIFEST_FORMAT}, indent=2, ensure_ascii=False) + "\n").encode()
 
 

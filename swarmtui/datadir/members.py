@@ -20,7 +20,7 @@ REJOIN_ADVICE = "to use it again: swarmtui node demote {name} && swarmtui start 
 
 
 def why_removed(layout: Layout, manifest: Manifest, node: NodeEntry) -> str:
-    """Return why this manager must not start, or "" if no readable snapshot of another manager lists it as removed."""
+    """Return an error message if another manager's snapshot lists this manager as removed, or else ""."""
     for other in manifest.managers:
         newest = _newest_snapshot(layout.node(other.name).raft_of(other)) if other.id != node.id else None
         if newest is not None and node.member_id in newest.configuration.removed:

@@ -32,7 +32,7 @@ from swarmtui.storage.journal import NEWER, OLDER
 
 OWNER_NAME = ".owner"  # no node's name starts with a dot
 ORPHANS_MAX = 20
-ORPHAN_BYTES_MAX = 256 * 1024 * 1024  # of all orphans together
+ORPHAN_BYTES_MAX = 256 * 1024 * 1024  # the total output kept for clusters that are gone
 ORPHAN_AGE_MAX_S = 30 * 24 * 3600.0
 
 
@@ -107,7 +107,7 @@ def _root() -> Path:
 
 
 def _is_claimed(output: Path) -> bool:
-    """Whether the output directory's owner still exists and still refers to it."""
+    """Whether the cluster that owns this output directory still exists and still uses it."""
     owner = _read_path(output / OWNER_NAME)
     named = None if owner is None else _read_path(Layout(owner).output_path)
     return named is not None and is_same(named, output)

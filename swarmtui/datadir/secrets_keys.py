@@ -1,4 +1,4 @@
-"""Distributes the secrets' encryption key: each manager has a copy, and the authority keeps one for future managers.
+"""Distributes the secrets' encryption key. Each manager has a copy, and so does the certificate authority.
 
 Any copy can repair the others. A new key is generated if there is none: in a new cluster, one from an earlier release,
 or one restored from a backup without the key.

@@ -1,4 +1,4 @@
-"""Locates the user's state directory, which holds what belongs to no project directory."""
+"""Locates the per-user state directory, which holds data that belongs to no project."""
 
 from __future__ import annotations
 

@@ -35,7 +35,7 @@ async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, st
             if volumes and hold:
                 await engine.create(f"swarmtui-volumes-{container['Id'][:12]}", _holder_config(container, volumes))
         except EngineRefused as error:
-            if error.status not in (404, 409):  # the container is gone, or an earlier attempt already holds its volumes
+            if error.status not in (404, 409):  # the container is gone, or its volumes are already held
                 raise
 
 
@@ -74,7 +74,7 @@ def _record(directory: Path, address: str, key: str, name: str) -> None:
 
 
 def claim_volume(directory: Path, key: str, name: str) -> str:
-    """Return the adopted volume that stands in for the slot volume `name`, or "". Raises OSError.
+    """Return the 0.5.0 volume to use instead of the slot volume `name`, or "". Raises OSError.
 
     The first use renames the record, so that a later service of the same name does not inherit the volume.
     """

@@ -42,9 +42,9 @@ IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for
 _TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # Docker 29 requires at least 1.44
 RESPONSE_TIMEOUT_S = 60.0  # for ordinary requests; generous, because a removal from a slow disk takes long
 CONNECT_LIMIT_S = 5.0
-REMOVAL_TIMEOUT_S = 10.0  # for a removal that is already in progress
-EVENTS_TIMEOUT_S = 3.0  # for past events, which arrive at once unless the engine has discarded them
-NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # an unlikely sequence; the default makes the engine delay every Ctrl-P
+REMOVAL_TIMEOUT_S = 10.0  # how long to wait for a removal that is already in progress
+EVENTS_TIMEOUT_S = 3.0  # how long to wait for past events, which the engine may have discarded
+NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # With the default keys, the engine delays every Ctrl-P.
 PIECE_BYTES = 64 * 1024
 CONNECTIONS_MAX = 4096  # each running container uses two
 
@@ -129,7 +129,7 @@ class Engine:
                 raise
 
     async def unpack(self, id: str, archive: IO[bytes]) -> None:
-        """Extract a tar archive at a running or stopped container's root. No file replaces a directory."""
+        """Extract a tar archive at the container's root. Replacing a directory with a file is refused."""
         query = {"path": "/", "noOverwriteDirNonDir": "true"}
         response = await self._send("PUT", f"/containers/{id}/archive", query, archive)
         await response.aclose()
@@ -144,7 +144,7 @@ class Engine:
 
     @asynccontextmanager
     async def begin_wait(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
-        """Begin waiting for a container. Yield a function that returns its exit code even after its removal."""
+        """Start waiting for a container. Yield a function that returns the exit code, even if it was removed."""
         async with self._open_response("POST", f"/containers/{id}/wait", may_block=True) as response:
 
             async def exit_code() -> int:

@@ -96,7 +96,7 @@ class HostsFile:
         self._written: list[bytes] = []
 
     def make(self, extra_hosts: Sequence[str] = ()) -> None:
-        """Create the file with `extra_hosts` ("NAME:ADDRESS"), which the engine omits from a mount. Raises OSError."""
+        """Create the file, with `extra_hosts` ("NAME:ADDRESS") since the engine will not add them. Raises OSError."""
         extra = "".join(
             f"{self._gateway if address == 'host-gateway' else address}\t{name}\n"
             for name, _, address in (entry.partition(":") for entry in extra_hosts)

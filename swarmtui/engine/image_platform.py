@@ -1,4 +1,4 @@
-"""Reads a `platform` such as `linux/arm64/v8`, and compares it with an image's."""
+"""Parses a `platform` such as `linux/arm64/v8`, and checks whether an image matches it."""
 
 from __future__ import annotations
 

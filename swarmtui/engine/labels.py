@@ -20,9 +20,9 @@ SLOT = "swarmtui.slot"  # on a container that the next task of its slot may reus
 SERVICE = "swarmtui.service"  # the service's name
 
 COMPOSE_PROJECT = "com.docker.compose.project"
-# Their value is the key in the Compose file.
+# These labels hold the volume's or network's key in the Compose file.
 COMPOSE_VOLUME, COMPOSE_NETWORK = "com.docker.compose.volume", "com.docker.compose.network"
-# One of these is on a container that Docker Compose or podman-compose itself created.
+# A container has one of these labels if Docker Compose or podman-compose created it.
 COMPOSE_HASHES = frozenset({"com.docker.compose.config-hash", "io.podman.compose.config-hash"})
 
 
@@ -31,7 +31,7 @@ class Owner(enum.Enum):
 
     THIS_CLUSTER = "this cluster"
     OTHER_CLUSTER = "another cluster"
-    COMPOSE = "Docker Compose"  # running this same project
+    COMPOSE = "Docker Compose"  # Compose, when it ran this same project
     UNKNOWN = "something else"
 
 
@@ -58,7 +58,7 @@ def compose_container_name(service: str, slot: int, manifest: Manifest) -> str:
 
 
 def network_labels(cluster_id: str, stack: str) -> dict[str, str]:
-    """Return the labels of a stack's networks, or with "" those of the project's own networks."""
+    """Return the labels of a stack's networks. An empty `stack` means the project's own networks."""
     return {CLUSTER: cluster_id, STACK: stack or "-"}
 
 

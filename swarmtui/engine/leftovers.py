@@ -9,7 +9,7 @@ from pathlib import Path
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 
 ENGINE_NAME = "engine"  # a file in the node's directory that holds the engine's address
-# A marker file in the cluster's directory, from the end of a foreground `up` to the next `down` or start.
+# This marker file exists from the end of a foreground `up` until the next `down` or start.
 EXITED_NAME = "exited"
 
 
@@ -19,7 +19,7 @@ def keeps_stopped_containers(directory: Path) -> bool:
 
 
 def forget_last_run(directory: Path) -> bool:
-    """Let the next removal delete the stopped containers that were kept. Return False if none were kept."""
+    """Delete the marker that protects stopped containers from removal. Return False if there was none."""
     with suppress(OSError):
         (directory / EXITED_NAME).unlink()
         return True
@@ -34,7 +34,7 @@ def node_engines(directory: Path) -> list[str]:
 async def remove_left_containers(
     directory: Path, cluster_id: str, node_id: str, report: Callable[[str], object]
 ) -> bool:
-    """Remove the containers of a node that runs no tasks. Return True if it has used an engine and none remain."""
+    """Remove a stopped node's containers. Return True if the node has used an engine and no container remains."""
     address, labels = read_text_or_empty(directory / ENGINE_NAME), {CLUSTER: cluster_id, NODE: node_id}
     return bool(address) and await _remove(directory.parents[1], address, labels, report, with_networks=False)
 

@@ -18,7 +18,7 @@ from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.stacks import prefix_of
 
 DEFINITION = "swarmtui.definition"  # a label with the digest of the network's settings, unless all are defaults
-ENABLE_IPV4_MINOR = 48  # the engine drops the field from requests to an API version before 1.48
+ENABLE_IPV4_MINOR = 48  # API versions before 1.48 ignore EnableIPv4
 
 
 async def find_network(
@@ -69,7 +69,7 @@ async def ensure_network(engine: Engine, spec: NetworkSpec, manifest: Manifest, 
 
 
 async def _create_if_free(engine: Engine, name: str, settings: Mapping[str, Any]) -> dict[str, Any] | None:
-    """Create a network, or return None if the name is taken. Before Docker 25, a race can create two of one name."""
+    """Create a network, or return None if the name is taken. Before Docker 25, a race can create duplicates."""
     try:
         created = await engine.create_network(name, settings)
     except EngineRefused:

@@ -10,7 +10,7 @@ _KINDS = ("http", "https", "ftp", "no", "all")
 
 
 def with_proxies(env: Sequence[str], address: str, environment: Mapping[str, str]) -> list[str]:
-    """Return `env` plus the proxy variables configured for this engine, or the defaults. Variables in `env` win."""
+    """Return `env` plus the proxy variables that config.json sets for this engine. Variables in `env` win."""
     proxies = read_docker_config(environment).get("proxies")
     host = address.replace("http://", "tcp://", 1)
     settings = proxies.get(host, proxies.get("default")) if isinstance(proxies, dict) else None

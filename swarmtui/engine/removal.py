@@ -18,7 +18,7 @@ from swarmtui.engine.labels import CLUSTER, TASK
 async def remove_containers(
     address: str, labels: Mapping[str, str], *, with_networks: bool = False, keep_stopped: bool = False
 ) -> int:
-    """Remove the matching containers and return their number. An error is raised only after all were tried."""
+    """Remove the matching containers and return their number. A failure is raised only after trying them all."""
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
     engine, errors = Engine(address), list[Exception]()
@@ -30,7 +30,7 @@ async def remove_containers(
             errors.append(error)
 
     try:
-        # Only `swarmtui run` selects a container by task. Its anonymous volumes belong to no slot, so they go too.
+        # A task label means a container of `swarmtui run`, whose anonymous volumes are removed with it.
         remove_container = partial(engine.remove, with_volumes=TASK in labels)
         listed = await engine.list_containers(labels)
         found = [one["Id"] for one in listed if not (keep_stopped and one["State"] == "exited")]

@@ -36,7 +36,7 @@ POLL_INTERVAL_S = 1.0
 
 
 def listening_ports() -> dict[int, str]:
-    """Map each listening port to its loopback address, or to "". Unlike a probe, this leaves no trace in any log."""
+    """Map each listening port to its loopback address, or to "" if it has none. This opens no connection."""
     found: dict[int, str] = {}
     for one in linux_listeners():
         found[one.port] = found.get(one.port) or (one.address if one.address in loopback.ADDRESSES else "")
@@ -66,7 +66,7 @@ def process_ports(view: View, stack: str = "") -> set[int]:
 
 
 def _listening_tasks(view: View, port: int) -> list[Task]:
-    """Return the process tasks that may be listening on this fixed port, those that have started first."""
+    """Return the process tasks that may be listening on this fixed port, with started tasks first."""
     processes = (task for task in view.tasks.values() if not (task.spec.is_container or task.status.state.is_terminal))
     tasks = [task for task in processes if any(config.target_port == port for config in task.ports)]
     return sorted(tasks, key=lambda task: task.status.state, reverse=True)
@@ -94,7 +94,7 @@ class BridgePorts:
         self._names: dict[str, str] = {}  # the last written content of each stack's names file
 
     def clear_files(self) -> None:
-        """Delete the recorded bridge addresses before the nodes start, since another network may have them by now."""
+        """Delete the recorded bridge addresses before the nodes start: other networks may be using them by now."""
         for name in (BRIDGE_NAME, NAMES_NAME):
             with contextlib.suppress(OSError):
                 for file in self._directory.glob(f"{name}*"):
@@ -152,7 +152,7 @@ class BridgePorts:
         connections: trio.Nursery,
         key: tuple[ipaddress.IPv4Interface, int, str],
     ) -> None:
-        """Accept connections on one bridge port. They outlive the listener, so a stopping program can finish them."""
+        """Accept connections on one bridge port. Open connections outlive the listener, so that requests can finish."""
         with scope, listener.socket:
             while True:
                 try:

@@ -20,7 +20,7 @@ from swarmtui.objects.states import TaskState
 STOP_TIMEOUT_S = 30.0
 
 StopTasks = Callable[[str, Iterable[str]], Awaitable[None]]
-"""Asks the node with this ID to stop these tasks. An unreachable node is skipped."""
+"""A callback that asks a node, given by ID, to stop some tasks. It skips an unreachable node."""
 
 
 async def stop_dependents(

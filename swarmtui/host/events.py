@@ -1,4 +1,4 @@
-"""Keeps the host's events in a bounded ring buffer, in the same format as a node's."""
+"""Keeps the host's events in a bounded ring buffer. They have the same format as node events."""
 
 from __future__ import annotations
 

@@ -24,7 +24,7 @@ from swarmtui.objects.traffic import NODE_ROLES, Delay, End, EndKind, TrafficRul
 from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import DELAY_MS_MAX, LinkFault
 
-FAULTS_MAX = 1000  # active at once
+FAULTS_MAX = 1000  # the limit on active faults
 
 
 class InvalidFault(Exception):
@@ -47,7 +47,7 @@ class FaultKind(enum.StrEnum):
 
 @attrs.frozen
 class Wire:
-    """What the node `source` must do to its frames to and from the node `target`. Both are node names."""
+    """The cut, delay and loss that node `source` applies to its link with node `target`. Both are node names."""
 
     source: str
     target: str
@@ -110,7 +110,7 @@ class Fault:
         return attrs.evolve(self, wires=wires, nodes=nodes, groups=groups, text=text)
 
     def without_services(self, healed: Sequence[End], services: Collection[str]) -> Fault | None:
-        """Return what remains after healing these services and slots, or None if it separates none of `services`."""
+        """Return this fault without the `healed` services and slots, or None if it then separates no `services`."""
         rule = self.between_services
         if rule is None:
             return self
@@ -149,7 +149,7 @@ class FaultTable:
     # --------------------------------------------------------------------------------------------------------- commands
 
     def power(self, kind: FaultKind, node: str, now: float, for_s: float | None = None, order: str = "") -> FaultTable:
-        """Add a kill, pause or stop, replacing the node's previous power fault. Repeating one only resets its limit."""
+        """Add a kill, pause or stop, replacing the node's previous one. A repeated fault only gets a new time limit."""
         self._check_node(node)
         _check_limit(for_s)
         same = next((fault for fault in self.faults if fault.kind is kind and node in fault.nodes), None)
@@ -259,11 +259,11 @@ class FaultTable:
         return attrs.evolve(self, faults=tuple(f for f in self.faults if f.kind is not FaultKind.PACE))
 
     def powered_on(self) -> FaultTable:
-        """Remove the power and pace faults, as `up` does when it starts every node. Link faults remain."""
+        """Remove kills, pauses, stops and slow motion, as `up` does. Link faults remain."""
         return attrs.evolve(self, faults=tuple(f for f in self.at_full_speed().faults if not f.kind.is_power))
 
     def clamp_start_times(self, now: float) -> FaultTable:
-        """Cap all start times at `now`, so that a clock set back while the host was down does not prolong a fault."""
+        """Cap all start times at `now`, so that setting the clock back does not prolong a fault."""
         return attrs.evolve(self, faults=tuple(attrs.evolve(f, since=min(f.since, now)) for f in self.faults))
 
     def shift_times(self, seconds: float) -> FaultTable:

@@ -30,7 +30,7 @@ class WatchCalls(Protocol):
     async def watch(
         self, node: NodeEntry, tables: tuple[str, ...], on_change: Callable[[RecordsChanged], None]
     ) -> None:
-        """Pass `on_change` all records (with `reset` set), then each change. Raises NotReached on disconnection."""
+        """Call `on_change` with all records first, then with each change. Raises NotReached on disconnection."""
 
 
 @attrs.define
@@ -93,7 +93,7 @@ class Feed:
         self._changed = changed
         self._managers = tuple(managers)
         self._views: dict[str, View] = {}
-        self._last = View()  # the best view at the time when a manager was last removed
+        self._last = View()  # a fallback: the best view, saved whenever a manager is removed
         self._watches: dict[tuple[str, str], trio.CancelScope] = {}  # keyed by node ID and address
         self._managers_changed = trio.Event()
 

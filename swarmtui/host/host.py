@@ -139,7 +139,7 @@ class Host:
             for supervisor in self.power.supervisors.values():
                 await self._start_supervisor(supervisor)
             self._is_started = True
-            # These outlive `working`: a shutdown after a rename watches tasks exit, and they still use the ports.
+            # These jobs outlive `working`, because the shutdown after a rename still needs the records and ports.
             nursery.start_soon(retry_with_backoff, "following the managers", self._feed.run, self.events)
             nursery.start_soon(retry_with_backoff, "forwarding published ports", self.ports.run, self.events)
             nursery.start_soon(retry_with_backoff, "applying network faults to tasks", self._network.run, self.events)
@@ -157,7 +157,7 @@ class Host:
         self._directory.close()
 
     def _background_jobs(self) -> dict[str, Callable[[], Awaitable[object]]]:
-        """Return the background jobs that run while the directory exists, keyed by their names in error messages."""
+        """Return the jobs that run while the cluster directory exists, keyed by the name used in error messages."""
         return {
             "starting the nodes": self._start_all,
             "listening": self._listen,
@@ -330,7 +330,7 @@ class Host:
     # ------------------------------------------------------------------------------------------------------ saved state
 
     def _read_faults(self) -> FaultTable:
-        """Load the saved link faults. Power and pace faults are dropped, because every node is about to start."""
+        """Load the saved link faults. Kills, pauses, stops and slow motion are dropped, since all nodes will start."""
         names = tuple(node.name for node in self.manifest.nodes)
         try:
             table = decode_json(self.layout.faults.read_bytes(), FaultTable)
@@ -347,7 +347,7 @@ class Host:
         self._save(lambda: replace_file(self.layout.faults, encode_json(table).encode(), durable=False))
 
     def _save(self, write: Callable[[], None]) -> None:
-        """Run a file write. A failure is only an event, so that a full disk does not keep the user from healing."""
+        """Run a file write, and report a failure as an event, so that `heal` still works on a full disk."""
         if not self._directory.is_in_place():
             return
         try:

@@ -29,7 +29,7 @@ def write_processes(layout: Layout, running: Mapping[str, ProcessName]) -> None:
 
 
 def read_processes(layout: Layout) -> dict[str, ProcessName]:
-    """Return the nodes that were last recorded as running, or nothing if the file is unreadable."""
+    """Return the nodes that were last recorded as running, or {} if the file is unreadable."""
     try:
         named = json.loads(layout.processes.read_bytes())
         return {str(id): ProcessName.read(name, layout.directory) for id, name in named.items()}
@@ -38,7 +38,7 @@ def read_processes(layout: Layout) -> dict[str, ProcessName]:
 
 
 async def end_leftovers(ran: Iterable[ProcessName], cluster_id: str, report: Callable[[str], object]) -> None:
-    """Kill the nodes in `ran`, their descendants and all marked tasks, and report each through `report`."""
+    """Kill the node processes in `ran`, their descendants and all of the cluster's tasks. Report each kill."""
     nodes = [process for name in ran if (process := name.find()) is not None]
     trees = [process for node in nodes for process in processes.descendants(node)]
     for process in [*reversed(trees), *nodes]:

@@ -73,7 +73,7 @@ class NodeControl:
         self._table = table
         self._make_supervisor = make_supervisor
         self._nursery: trio.Nursery | None = None
-        self._scopes: dict[str, trio.CancelScope] = {}  # the tasks that send link faults, keyed by node name
+        self._scopes: dict[str, trio.CancelScope] = {}  # cancel each node's `_push_links`; keyed by node name
         self._calls = calls
         self._tasks = tasks
         tasks.set_faults(table.faults)
@@ -236,7 +236,9 @@ class NodeControl:
         self._set_table(self._table.at_full_speed(), why)
 
     async def heal(self, call: Heal) -> str:
-        """End all faults, or those of the named nodes, services and slots. Also start nodes that exited unprompted."""
+        """End all faults, or those of the named nodes, services and slots. Also start nodes that exited by
+        themselves.
+        """
         is_all = not (call.nodes or call.services)
         names = list(self.supervisors) if is_all else [self._supervisor(name).node.name for name in call.nodes]
         down = [name for name in names if self.supervisors[name].power in DOWN_WITHOUT_FAULT]

@@ -39,7 +39,7 @@ class NodeRegistry:
         calls: RoleCalls,
         start_supervisor: Callable[[NodeSupervisor], Awaitable[None]],
     ) -> None:
-        """Finish construction with the parts that need the registry. `start_supervisor` runs a new supervisor."""
+        """Store the host's parts that are built after the registry. `start_supervisor` runs a new supervisor."""
         self._power, self._feed, self._start_supervisor = power, feed, start_supervisor
         self.roles = RoleKeeper(self, calls, self._events, lambda: self._lock)
 

@@ -1,4 +1,4 @@
-"""Moves the nodes gradually to the requested pace, and ends slow motion when the command that requested it exits."""
+"""Moves the nodes step by step to a slow-motion pace, and ends slow motion when the requesting command exits."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ STEP_TIMEOUT_S = 0.4  # the timeout per step, so that one unresponsive node does
 
 
 class Pacing:
-    """Steps `stretch`, the pace that all nodes should apply now, towards the requested pace.
+    """Moves `stretch`, the nodes' current slow-motion factors, step by step towards the requested pace.
 
-    `push` sends the current step to the nodes and waits for them. `on_expired` ends the pace fault.
+    `push` sends the current step to the nodes and waits for them. `on_expired` ends slow motion.
     """
 
     def __init__(self, push: Callable[[], Awaitable[None]], on_expired: Callable[[], None]) -> None:

@@ -28,12 +28,12 @@ class Target:
 
 
 def is_forwarded(config: PortConfig) -> bool:
-    """Whether the host listens on this published port, rather than the program or its engine."""
+    """Whether the host process listens on this published port. Otherwise the program or its engine does."""
     return bool(config.published_port) and config.protocol == "tcp" and not is_bound_directly(config)
 
 
 def targets_of(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
-    """Return the healthy tasks in a stable order, or if there are none, the running containers of a Compose service.
+    """Return the healthy tasks in a stable order. A Compose service with none falls back to its running containers.
 
     The fallback matches Compose: the health check may be broken, or pass only after a setup through this port.
     """

@@ -42,7 +42,7 @@ WAIT_REPORT_INTERVAL_S = 60.0
 CONNECT_TIMEOUT_S = 1.0  # a task that neither accepts nor refuses is skipped after this
 TARGET_TIMEOUT_S = 5.0  # how long a connection waits for a task that accepts it
 TARGET_RETRY_S = 0.05
-LISTENING_AFTER_S = 1.5  # while a container's network comes up, the engine retries its own connection after 1 s
+LISTENING_AFTER_S = 1.5  # exceeds the 1 s after which an engine retries connecting to a new container
 LISTEN_RETRY_S = 1.0  # when the port is in use
 ACCEPT_RETRY_S = 0.1  # when the system is out of file descriptors
 
@@ -171,7 +171,7 @@ class PublishedPorts:
     # ----------------------------------------------------------------------------------------------------- listening
 
     async def _serve(self, published: _Published, connections: trio.Nursery) -> None:
-        """Accept connections on one port. They outlive the listener, so a removed service can finish its requests."""
+        """Accept connections on one port. Open connections outlive the listener, so that requests can finish."""
         with published.scope:
             listener = await self._listen(published)
             async with listener:
@@ -235,7 +235,7 @@ class PublishedPorts:
     # ---------------------------------------------------------------------------------------------------- forwarding
 
     async def forward_from_bridge(self, connection: Connection, port: int) -> bool:
-        """Forward a connection from a bridge directly, so its caller stays known. Return False if `port` is foreign."""
+        """Forward a container's connection to a published port's tasks. Return False if the port is not served here."""
         published = self._published.get(port)
         if published is None or not published.listening:
             return False
@@ -272,7 +272,7 @@ class PublishedPorts:
             first = next(published.turn)
             for offset in range(len(targets)):
                 if await self._forward_to(targets[(first + offset) % len(targets)], connection, published):
-                    # During a cut, the client must not even see that the node has died.
+                    # During a network cut, the client must not even see that the node has died.
                     await connection.relay.wait_open()
                     return
                 if trio.current_time() >= deadline:
@@ -324,7 +324,7 @@ class PublishedPorts:
         return any(id in tasks and tasks[id].service_id == service.id for _, id in draining)
 
     def _report_not_listening(self, published: _Published) -> None:
-        """Report that no running task accepted a connection in time, but only once until a task accepts again."""
+        """Emit an event that no task accepts connections. It is not repeated until a task has accepted one."""
         targets = [target for target in self._targets(published) if not target.is_starting]
         if not targets or published.unresponsive_task in [target.task.id for target in targets]:
             return

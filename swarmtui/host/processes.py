@@ -20,7 +20,7 @@ POLL_INTERVAL_S = 0.01
 FREEZE_ROUNDS_MAX = 10  # the tree is rescanned, because it may grow while it is being stopped
 
 Marked = Callable[[], Sequence[psutil.Process]]
-"""Finds the processes that carry one node's mark. It reads every process's environment, so run it in a thread."""
+"""A function that finds a node's processes by their SWARMTUI_TASK variable. It is slow, so run it in a thread."""
 
 
 def descendants(process: psutil.Process) -> list[psutil.Process]:

@@ -24,7 +24,7 @@ from swarmtui.objects.records import Node
 from swarmtui.wire.host_calls import Power
 
 RETRY_S = 0.25
-RETRY_DISK_S = 5.0  # after a failed write
+RETRY_DISK_S = 5.0  # the delay before a failed write is retried
 
 
 class RoleCalls(Protocol):
@@ -105,6 +105,6 @@ class RoleKeeper:
 
 
 def has_new_role(entry: NodeEntry, record: Node) -> bool:
-    """Whether the record has a different role than the manifest's entry, and is newer than the last one applied."""
+    """Whether the node's record has a different and newer role than its manifest entry."""
     changed = (entry.role, entry.promotions) != (record.role, record.promotions)
     return changed and record.version > entry.role_version

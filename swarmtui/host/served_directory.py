@@ -81,7 +81,7 @@ class PresenceFiles:
             return
         before, self._files = self._files, _count_files(layout.directory)
         if not before or self._files < before:
-            return  # the whole directory may be in the middle of being deleted
+            return  # The whole directory is probably being deleted.
         try:
             self._relock()
             if not layout.manifest.exists():

@@ -57,7 +57,7 @@ class Shutdown:
         self._feed = feed
         self._node_client = node_client
         self._events = events
-        self._usable = usable  # whether the node with an ID is running
+        self._usable = usable  # tells whether a node is running, given its ID
         self._next_change = next_change  # returns an event that is set when the records change
         self.requested = trio.Event()
         self.done = trio.Event()
@@ -75,7 +75,7 @@ class Shutdown:
         if is_recorded := await self._commit_shutdown_flag():
             await self._clear_stopped_flags()
         async with trio.open_nursery() as removals:
-            # Removing a container takes as long as stopping it, so it overlaps with stopping the others.
+            # Removing containers is slow, so do it while the other services are still stopping.
             def remove(service: str) -> None:
                 removals.start_soon(
                     remove_exited_containers, self._layout.directory, self._registry.manifest.id, service

@@ -44,7 +44,7 @@ STOP_GRACE_S = 10.0  # Docker's default stop_grace_period
 START_TIMEOUT_S = 5.0  # the timeout for sending the first line on the power pipe
 STOP_REQUEST_TIMEOUT_S = 3.0  # an unreachable node is killed after this, however long its grace period
 STOP_REQUEST_RETRY_S = 0.1
-SWEEP_DELAY_S = 1.0  # after a node exits, leaves time for its launcher to clean up and for an election
+SWEEP_DELAY_S = 1.0  # lets a dead node's launcher clean up, and an election finish, before the scan
 RESTART_DELAYS_S = (1.0, 2.0, 4.0, 8.0, 16.0)  # the delays before restarting a node whose disk failed
 RESTART_RESET_S = 600.0  # the restart count is reset after a run of this length
 UP = (Power.RUNNING, Power.PAUSED)
@@ -64,7 +64,7 @@ class NodeCalls(Protocol):
 
 
 FindMarked = Callable[[str], Sequence[psutil.Process]]
-"""Returns the processes that carry the mark of the node with this ID."""
+"""A function that finds the processes of a node's tasks, given the node's ID."""
 
 
 class NodeSupervisor:
@@ -321,7 +321,7 @@ class NodeSupervisor:
     def _sweep(self) -> None:
         """Kill the processes left by a dead node and its launcher, sparing any that belong to a newer run."""
         found = self._find_marked(self.node.id)
-        run = self._run  # read after the search, so that it is at least as new as any process found
+        run = self._run  # Read this after the search, so that a run started meanwhile is spared.
         for process in found:
             name = ProcessName.of(process.pid)
             if name is not None and (run is None or name.began < run.name.began):

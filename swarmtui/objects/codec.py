@@ -98,7 +98,7 @@ def _is_optional(cls: Any) -> bool:
 
 
 def _make_optional_hook(cls: Any) -> Callable[[Any, Any], Any]:
-    """Build the hook for `X | None`. The one in cattrs would hide the hook of X from `prepare`."""
+    """Build the hook for `X | None`. With cattrs's own, `prepare` could not prebuild the hook for X."""
     member = get_args(cls)[0]
     hook = _deferred_hook(member)
     return lambda value, _: None if value is None else hook()(value, member)
@@ -162,7 +162,7 @@ converter.register_unstructure_hook_factory(attrs.has, converter.gen_unstructure
 
 _unions: list[Any] = []
 _encoders: dict[type, Callable[[Any], Any]] = {}
-_hook_builders: list[Callable[[], Any]] = []  # builders of the hooks that are created at first use, or by `prepare`
+_hook_builders: list[Callable[[], Any]] = []  # builds each deferred hook; see `prepare`
 _decoders: dict[Any, Callable[[Any, Any], Any]] = {}
 _pack = msgspec.msgpack.Encoder().encode
 _unpack = msgspec.msgpack.Decoder().decode
@@ -267,7 +267,7 @@ for _union in (AnyRecord, Operation, ServiceMode, DispatchMessage):
 
 def prepare() -> None:
     """Build all deferred hooks now. Otherwise each delays the first object of its class by milliseconds."""
-    for make in _hook_builders:  # the list grows as hooks defer those of their fields
+    for make in _hook_builders:  # Building a hook can append more builders to the list.
         make()
 
 

@@ -47,7 +47,7 @@ def listed_counts(service: Service, own: Iterable[Task], down: Collection[str] =
 
 
 def without_removed_slots(service: Service, own: Iterable[Task]) -> list[Task]:
-    """Return the tasks without the finished ones of slots that a scale-down removed, which Docker keeps unmarked.
+    """Return the tasks, minus finished ones in slots that a scale-down removed. Docker does not flag those.
 
     Slots without a live task are kept only up to the number of replicas.
     """
@@ -63,7 +63,7 @@ def without_removed_slots(service: Service, own: Iterable[Task]) -> list[Task]:
 
 
 def may_be_final(task: Task, service: Service) -> bool:
-    """Whether the restart policy may leave this finished task as the last one of its slot."""
+    """Whether the restart policy may leave this finished task without a replacement."""
     policy = service.spec.task_template.restart_policy
     if policy.condition is RestartCondition.NONE or policy.max_attempts:
         return True

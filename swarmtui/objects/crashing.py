@@ -95,10 +95,9 @@ def failure_hint(service: Service, tasks: Iterable[Task]) -> str:
 
 
 def list_exits(service: Service, tasks: Iterable[Task]) -> list[TaskExit]:
-    """Return the exits of the tasks of the service's current spec.
+    """Return the unrequested exits of the tasks that run the service's current spec.
 
-    For a job, only slots that are still being retried after repeated failures count, because among many slots some fail
-    once.
+    For a job, count only slots that failed repeatedly and are still being retried.
     """
     if service.is_job:
         tasks = list(tasks)
@@ -112,7 +111,7 @@ def list_exits(service: Service, tasks: Iterable[Task]) -> list[TaskExit]:
 
 
 def _predates_update(task: Task, service: Service) -> bool:
-    """Whether the task predates the current update. Specs cannot be compared where variables are redacted."""
+    """Whether the task predates the current update. This avoids comparing specs, which may be redacted."""
     update = service.update_status
     return update is not None and task.service_spec_version != service.spec_version and task.version < update.since
 

@@ -113,7 +113,7 @@ def why_not_running(task: Task, known: RecordLookup) -> str:
 
 
 def waits_for_volume(task: Task) -> bool:
-    """Whether the task's node holds it back because an old task still uses its data. Its error has the details."""
+    """Whether the task is waiting for an older task to release a volume. The task's error has the details."""
     return task.status.state is TaskState.READY and task.desired_state is TaskState.RUNNING and bool(task.status.error)
 
 

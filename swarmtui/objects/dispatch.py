@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.objects.records import NodeDescription, Task, TaskStatus
 
-NEW_LEADER_PATIENCE = 2  # times node_timeout: how long a node has to find a new leader
+NEW_LEADER_PATIENCE = 2  # A node has this many node timeouts to find a new leader.
 
 
 @attrs.frozen
@@ -78,7 +78,7 @@ class Assignment:
     complete: bool
     tasks: tuple[Task, ...]
     removed: tuple[str, ...] = ()
-    addresses: Mapping[str, str] = {}  # of services with a published port: "web" -> "127.0.0.1:8080"
+    addresses: Mapping[str, str] = {}  # the published address of each service: "web" -> "127.0.0.1:8080"
     managers: Mapping[str, str] = {}  # manager addresses keyed by node ID; empty means unchanged
     draining: tuple[str, ...] = ()  # unused since 0.7.0
 
@@ -125,7 +125,7 @@ DispatchMessage = (
 
 @attrs.frozen
 class Relay:
-    """Between managers: a message of the session of `node_id`, on its way to or from the leader.
+    """Between managers: a forwarded message between the agent on `node_id` and the leader.
 
     The leader trusts the relaying manager, which relays only messages that a node sent under its own ID.
     """

@@ -23,7 +23,7 @@ SWARM_NAMES = {
     "HostConfig.Ulimits": "Ulimits",
     "Hostname": "Hostname",
 }
-"""The options that a Docker service can have too, with their paths in its ContainerSpec."""
+"""The engine options that Docker Swarm services also support, each with its path in Docker's ContainerSpec."""
 
 
 def with_options(body: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from typing import Any, Protocol
 
 import attrs
 
-KEPT_S = 600.0  # how long a journal keeps events at least, unless it is full
+KEPT_S = 600.0  # a journal keeps events for at least this long, unless it is full
 
 EVENT_KINDS = (
     "election",  # timeouts, campaigns, votes, wins, losses and step-downs, each with its cause

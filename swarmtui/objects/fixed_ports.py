@@ -47,7 +47,7 @@ def fixed_address(spec: ServiceSpec) -> str:
 
 
 def why_stop_first(spec: ServiceSpec) -> str:
-    """Return what two tasks cannot do at once, such as "listen on port 80", or "" if they can overlap."""
+    """Return why an old and a new task cannot overlap, such as "listen on port 80", or "" if they can."""
     if port := fixed_port(spec):
         return f"listen on port {port}"
     return f"have the address {address}" if (address := fixed_address(spec)) else ""

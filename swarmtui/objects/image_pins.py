@@ -25,5 +25,5 @@ def names_same_image(one: ServiceSpec, other: ServiceSpec) -> bool:
 
 
 def with_current_image(service: Service) -> Service:
-    """Drop the pin so that new tasks resolve the image's name again, unless the pin is the image that `up` built."""
+    """Unpin the service's image, so that new tasks look it up by name again. An image that `up` built stays pinned."""
     return service if service.image_id == built_image(service.spec) else attrs.evolve(service, image_id="")

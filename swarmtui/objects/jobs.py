@@ -47,7 +47,7 @@ def is_of_current_run(task: Task, service: Service) -> bool:
 class Run:
     """The progress of a job's current or last run, counted in slots.
 
-    `error` is that of the first failed task, and `active` are the tasks that are running or about to.
+    `error` is the first failed task's error, and `active` are the tasks that are running or about to run.
     """
 
     total: int
@@ -63,7 +63,7 @@ class Run:
 
     @property
     def stuck(self) -> tuple[str, ...]:
-        """The scheduling errors of the pending tasks. Empty while another task has a node, which it will free."""
+        """The scheduling errors of the pending tasks. Empty if another task is active and will make room."""
         if any(task.slot and task.status.state > TaskState.PENDING for task in self.active):
             return ()
         waiting = (task.status for task in self.active if task.status.state <= TaskState.PENDING)

@@ -26,11 +26,11 @@ class RaftSettings:
     heartbeat_s: float = 0.1
     election_timeout_s: float = 0.5
     snapshot_every: int = 10_000
-    snapshot_every_set: bool = False  # If the user set it, no minimum log size applies.
+    snapshot_every_set: bool = False  # whether the user set `snapshot_every`; if so, no minimum log size applies
     keep_entries: int = 500
     disk_reserve_bytes: int = 64 * 1024 * 1024
     hurry: bool = True
-    timing: str = ""  # the profile with which `up --timing` overrode the file's timings
+    timing: str = ""  # the profile given to `up --timing`, which overrides the file
 
 
 @attrs.frozen(kw_only=True)
@@ -75,7 +75,7 @@ def node_record(entry: NodeEntry) -> Node:
 
 @attrs.frozen(kw_only=True)
 class Manifest:
-    """A cluster's manifest. Paths other than the homes are relative, so that the directory can be moved."""
+    """A cluster's settings and local nodes. Paths are relative, except for `home` and `former_homes`."""
 
     id: str  # the cluster ID
     name: str

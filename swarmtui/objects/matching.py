@@ -34,7 +34,7 @@ def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool
 
 
 def with_slots_revived(service: Service, own: Sequence[Task]) -> Service:
-    """Return the service, marked so that each slot whose task has ended for good gets a new one.
+    """Return the service, changed so that tasks which have ended for good are replaced after all.
 
     A paused update is resumed if no task of the old version is still running.
     """
@@ -44,5 +44,5 @@ def with_slots_revived(service: Service, own: Sequence[Task]) -> Service:
 
 
 def is_revived(task: Task, service: Service) -> bool:
-    """Whether the task had ended when its service was last started, so that it is replaced regardless of policy."""
+    """Whether the task ended before its service was last started. It is then replaced under any restart policy."""
     return task.desired_state > TaskState.RUNNING and 0 < task.version <= service.revived

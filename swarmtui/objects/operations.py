@@ -33,7 +33,7 @@ class Create:
 
 @attrs.frozen
 class Update:
-    """Replaces the record with the same ID. Fails unless the stored one is at `version`, or else at `spec_version`.
+    """Replaces the record with the same ID. Fails if the stored `version` (or else `spec_version`) differs.
 
     With only `spec_version`, only the spec (and a service's previous spec) is taken from `record`, so concurrent status
     changes are kept.

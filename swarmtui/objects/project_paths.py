@@ -55,7 +55,7 @@ def relative_if_inside(path: str, project: Path) -> str:
 
 
 def from_directory(spec: ServiceSpec, directory: Path, project: Path) -> ServiceSpec:
-    """Rebase the paths of a service whose file is in `directory` onto the project's directory."""
+    """Convert a spec's paths from relative to `directory` to relative to the project's directory."""
 
     def rewrite(path: str) -> str:
         if path.startswith(("~", "{{")):

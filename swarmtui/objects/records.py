@@ -27,7 +27,7 @@ from swarmtui.objects.states import DataOwner, NodeRole, NodeState, TaskState, U
 
 
 class Record(Protocol):
-    """The fields of every record. The store sets the versions and times (in epoch seconds), ignoring a proposer's."""
+    """The fields of every record. Only the store sets the versions and the times, which are in epoch seconds."""
 
     TABLE: ClassVar[str]
 
@@ -134,7 +134,7 @@ class JobStatus:
     completed: int = 0
     failed: int = 0
     error: str = ""
-    # The last spec seen, to detect whether a later one requests a run.
+    # The last spec that the leader saw. A change from it may request a new run.
     spec_version: int = 0
     work: str = ""
     force_update: int = 0
@@ -178,7 +178,7 @@ class Service(_Object):
     job_status: JobStatus | None = None
     left_out: bool = False
     revived: int = 0
-    # Restored or copied, and waiting for `up` to apply the file, because the original may still be using its ports.
+    # A restored or copied service is held back until `up` applies the file, as the original may use its ports.
     held: bool = False
     restarted: bool = False  # whether its tasks were last replaced by a restart instead of an update
     image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
@@ -246,9 +246,9 @@ class Task(_Object):
     ports: tuple[PortConfig, ...] = ()
     port_hint: int = 0  # the port of the slot's previous task, reused if it is free
     node_hint: str = ""  # the node that a rebalance chose, used if the task still fits there
-    failures: int = 0  # consecutive predecessors in the slot that ended without being healthy for long
-    restarts: int = 0  # predecessors in the slot that exited since the service was started or changed
-    by_update: bool = False  # whether it replaces an outdated task, or a replacement that was lost with its node
+    failures: int = 0  # how many tasks in a row in this slot ended after little or no healthy time
+    restarts: int = 0  # how many tasks in this slot exited since the service was started or changed
+    by_update: bool = False  # whether an update created it, or it replaces such a task that was lost with its node
     monitor_s: float = 0.0  # how long a task created by an update must stay healthy; 0 if not monitored
     image_id: str = ""  # the image to use if the engine still has it (`objects.image_pins`)
     job_iteration: int = 0  # the number of its job's run; 0 if the service is not a job
@@ -258,7 +258,7 @@ class Task(_Object):
 
     @property
     def name(self) -> str:
-        """The task's name where node names are unknown: `web.2`, or `agent.<node id>` for a global service."""
+        """The task's name: `web.2`, or `agent.<node id>` for a global service. See also `name_on`."""
         return self.name_on("")
 
     def name_on(self, node_name: str) -> str:
@@ -268,7 +268,7 @@ class Task(_Object):
 
 @attrs.frozen(kw_only=True)
 class Secret(_Object):
-    """A secret. Among the records of one name, the one with the highest `generation` is current.
+    """A secret. Of several records with the same name, the highest `generation` is current.
 
     `data` is encrypted (`storage.secrets_key`). `fingerprint` allows comparing values, and is "" if the key was lost.
     """

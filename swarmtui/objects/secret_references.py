@@ -91,7 +91,7 @@ def newest(values: Iterable[V]) -> dict[tuple[str, str], V]:
 
 
 def ids_in_use(service: Service) -> set[str]:
-    """Return the IDs of the records that the service uses, including those that an open update may roll back to."""
+    """Return the IDs of the secrets and configs that the service uses, or would use after a rollback."""
     status = service.update_status
     updating = status is not None and (status.state.is_under_way or status.state.is_paused)
     specs = (service.spec, service.previous_spec if updating else None)

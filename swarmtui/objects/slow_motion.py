@@ -10,10 +10,10 @@ import attrs
 
 PACE_MAX = 100
 PACE_STEPS = (1, 2, 5, 10, 20, 50, PACE_MAX)  # the steps of `slower` and `faster`
-PACE_LIMIT_S = 600.0  # the default duration of slow motion that no client keeps renewing
-HOLD_S = 1.0  # Slow motion that a client keeps renewing ends this long after the last renewal.
+PACE_LIMIT_S = 600.0  # how long slow motion lasts by default, if no client holds it
+HOLD_S = 1.0  # If a client holds slow motion, it ends this long after the client's last renewal.
 TRANSIT_SHARE = 0.02  # a Raft message's assumed latency, as a share of the election timeout
-TRANSIT_MAX_S = 0.25  # Lock holders run in real time, and their renewals must get through.
+TRANSIT_MAX_S = 0.25  # The delay is capped because clients renew their locks in real time.
 
 
 @attrs.frozen
@@ -28,7 +28,7 @@ class Stretch:
     is_stopped: bool = False
 
     def __attrs_post_init__(self) -> None:
-        # Below 1 a leader would end a lease before its holder expects it.
+        # With a factor below 1, the leader would expire leases earlier than their holders expect.
         if not 1 <= self.beats <= self.timers <= PACE_MAX:
             raise ValueError(
                 f"invalid pace: expected 1 <= beats ({self.beats:g}) <= timers ({self.timers:g}) <= {PACE_MAX}"

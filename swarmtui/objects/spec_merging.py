@@ -17,7 +17,7 @@ _MISSING = object()  # marks an entry that one side lacks
 
 
 def merge_specs(base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
-    """Merge `file` and `by_hand`, which both derive from `base`. Also return the keys where the file overrode."""
+    """Do a three-way merge. Return the merged spec and the keys where the file overrode a manual change."""
     overridden: list[str] = []
     spec = _merge("", _Sides(base, file, by_hand).map(_without_label), overridden)
     return attrs.evolve(spec, task_template=with_image_label(spec.task_template)), tuple(overridden)

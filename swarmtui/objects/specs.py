@@ -31,7 +31,7 @@ ALIASES_LABEL = "swarmtui.aliases"  # a container's other names on its network
 HOSTNAME_LABEL = "swarmtui.hostname"
 PORT_MAX = 65_535
 ANY_PORT = (1, PORT_MAX)
-EPHEMERAL_PORTS = (30_000, PORT_MAX)  # starts at Docker Swarm's first port, below those of outgoing connections
+EPHEMERAL_PORTS = (30_000, PORT_MAX)  # Docker Swarm's first port, up to the maximum
 REPLICAS_MAX = 10_000  # per service
 
 ADDED = {"added": True}
@@ -334,7 +334,7 @@ class NodeSpec:
 def with_availability(
     spec: NodeSpec, availability: Availability, order: UpdateOrder = UpdateOrder.STOP_FIRST
 ) -> NodeSpec:
-    """Return the spec with a new availability. `order` applies only to this drain."""
+    """Return the spec with a new availability. `order` is the update order for moving tasks off a drained node."""
     return attrs.evolve(spec, availability=availability, drain_order=order)
 
 

@@ -91,9 +91,9 @@ class UpdateOrder(enum.StrEnum):
 class DataOwner(enum.StrEnum):
     """Which earlier tasks must have ended before a task starts on their volumes (`agent.task.volume_claims`)."""
 
-    ANYONE = "anyone"  # none; the task is meant to overlap with the old one
-    SLOT = "slot"  # its slot's tasks, for per-slot data
-    SERVICE = "service"  # all tasks of its service, for every volume, because it is the only replica
+    ANYONE = "anyone"  # no task has to end first; the new one may overlap with the old one
+    SLOT = "slot"  # the earlier tasks of the same slot, for per-slot data
+    SERVICE = "service"  # all earlier tasks of the service, which has only one replica
 
 
 class UpdateState(enum.StrEnum):

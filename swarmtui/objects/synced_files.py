@@ -55,7 +55,7 @@ def outside_binds(places: SyncedFiles, mounts: Iterable[Mount]) -> SyncedFiles:
 
 
 def pack(places: SyncedFiles, archive: IO[bytes]) -> list[str]:
-    """Write the files to a tar archive, and return the container paths of those that are gone. Raises OSError."""
+    """Write the files to a tar archive. Return the container paths of the missing files. Raises OSError."""
     import tarfile  # Import lazily, to keep the host process small.
 
     gone = []
@@ -63,7 +63,7 @@ def pack(places: SyncedFiles, archive: IO[bytes]) -> list[str]:
     with tarfile.open(fileobj=archive, mode="w") as tar:
         for place, path in sorted(places.items()):
             if path.startswith(links):
-                continue  # The file was listed when that link was still a directory.
+                continue  # A parent directory has since been replaced by a symbolic link.
             try:
                 tar.add(path, place, recursive=False, filter=lambda entry: None if entry.isdir() else entry)
             except (FileNotFoundError, NotADirectoryError):

@@ -16,7 +16,7 @@ _decode = msgspec.json.Decoder(tuple[float, str, Any]).decode
 
 
 def encode_line(moment: float, value: object) -> bytes:
-    """Encode one line, including its newline. Return b"" if the value cannot be encoded, so that only it is lost."""
+    """Encode one line, including its newline. Return b"" if the value cannot be encoded."""
     try:
         return _encode((moment, type(value).__name__, plain(value))) + b"\n"
     except (OverflowError, UnicodeError, TypeError):

@@ -54,7 +54,7 @@ class Place:
 
     @property
     def ends(self) -> tuple[End, End, End]:
-        """The ends that name this task, the most specific first."""
+        """The task's slot, service and node, as the `End`s that a fault can name."""
         service = End(EndKind.SERVICE, self.service)
         return End(EndKind.SERVICE, self.service, self.slot), service, End(EndKind.NODE, self.node)
 
@@ -73,7 +73,7 @@ class TrafficRule:
 
     sides: tuple[tuple[End, ...], ...]
     delay: Delay | None = None
-    one_way: bool = False  # from the first side to the second
+    one_way: bool = False  # whether only traffic from the first side to the second is affected
     has_rest: bool = False  # whether all unnamed tasks are on the last side
     healed: tuple[End, ...] = ()  # ends whose tasks are exempt from this fault
 

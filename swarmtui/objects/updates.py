@@ -101,7 +101,7 @@ def awaits_update(service: Service) -> bool:
     if status is not None and status.tasks == tasks_digest(service.spec):
         return False
     old, new = before.task_template, service.spec.task_template
-    if old.force_update != new.force_update:  # 0.6.0 stored a `start` like this, without `restarted`.
+    if old.force_update != new.force_update:  # Version 0.6.0 stored a `start` this way, without `restarted`.
         return False
     # A change of placement alone may need no update.
     return attrs.evolve(old, placement=new.placement) != new or before.endpoint_spec != service.spec.endpoint_spec
@@ -224,7 +224,7 @@ def with_pending_status(service: Service) -> Service:
 
 
 def _with_rollback_target(service: Service, spec: ServiceSpec) -> Service:
-    """Set the rollback target to the current spec, unless that spec's own update has not completed."""
+    """Make the current spec the rollback target, unless the update to it is unfinished."""
     is_unproven = not service.restarted and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.PAUSED)
     if service.previous_spec is not None and is_unproven:
         return attrs.evolve(service, previous_spec=attrs.evolve(service.previous_spec, mode=spec.mode))
@@ -232,7 +232,7 @@ def _with_rollback_target(service: Service, spec: ServiceSpec) -> Service:
 
 
 def _with_update(service: Service) -> Service:
-    """Open an update, whose slots the leader will count. If it supersedes a running one, it continues that one."""
+    """Return the service with the status of a new update. If an update is running, the new one continues it."""
     if service.is_job:
         return service
     status = UpdateStatus(

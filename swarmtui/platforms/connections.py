@@ -23,8 +23,8 @@ from swarmtui.platforms.processes import pids
 from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.platforms.sock_diag import Address
 
-HIDDEN = 0  # in place of a pid: the socket is open in a process that this user cannot inspect
-CLOSING_S = 0.05  # a socket that is being closed leaves its process before it loses its inode
+HIDDEN = 0  # a pseudo pid for a process that this user cannot inspect
+CLOSING_S = 0.05  # how long a closing socket may keep its inode after its process has let it go
 
 
 class Ends(NamedTuple):

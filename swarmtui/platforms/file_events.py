@@ -6,5 +6,5 @@ import sys
 
 
 def watches_whole_trees() -> bool:
-    """Whether one watch covers a whole tree and many watches are slow (FSEvents). inotify needs one per directory."""
+    """Whether one file watch covers a whole tree, as with macOS's FSEvents. inotify needs one per directory."""
     return sys.platform == "darwin"

@@ -8,7 +8,8 @@ import os
 import sys
 
 PATH_BYTES_MAX = 1024  # the buffer that F_GETPATH expects
-_UNSUPPORTED = frozenset({errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTSUP, errno.EINVAL})  # by kernel or file system
+# Missing in the kernel or file system.
+_UNSUPPORTED = frozenset({errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTSUP, errno.EINVAL})
 
 
 def sync(descriptor: int) -> None:

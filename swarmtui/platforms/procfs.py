@@ -45,7 +45,7 @@ def is_same_user(pid: int) -> bool:
 
 
 def anonymous_bytes(process: Process) -> int:
-    """Return the memory that counts against a limit. File pages do not, as a cgroup reclaims them before it kills."""
+    """Return the memory that counts against a limit. Cached file pages are excluded, as a cgroup reclaims them."""
     kilobytes = _sum(process, "smaps_rollup", b"Pss_Anon:", b"Pss_Shmem:", b"SwapPss:")
     return 1024 * (kilobytes or _sum(process, "status", b"RssAnon:", b"RssShmem:", b"VmSwap:"))
 

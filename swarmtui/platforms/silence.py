@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Protocol
 
 IP_MINTTL, IPV6_MINHOPCOUNT = 21, 73  # linux/in.h, linux/in6.h
-TTL_MAX = 255  # as a minimum this rejects every packet, since they are sent with a TTL of 64
+TTL_MAX = 255  # Requiring this TTL rejects every packet, since packets are sent with 64.
 PROBE_S = 1
 
 

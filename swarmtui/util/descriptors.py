@@ -17,7 +17,7 @@ WANTED_AT_LEAST = 10_240  # what macOS allows if its hard limit is "unlimited"
 SPARE = 256  # reserved for files, pipes and libraries, and never used for connections
 SPARE_SHARE = 4  # at most a quarter of the limit is reserved
 
-# This is not a shell script, because dash drops variables with names such as `spring.datasource.url`.
+# This wrapper is Python, not shell, because dash drops variables with names like `spring.datasource.url`.
 _LOWERED = """\
 import os, resource, signal, sys
 for ignored in (signal.SIGPIPE, signal.SIGXFSZ):  # by this interpreter

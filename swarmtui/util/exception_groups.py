@@ -35,6 +35,6 @@ async def open_unwrapping_nursery() -> AsyncIterator[trio.Nursery]:
 
 
 def _rank(member: BaseException) -> tuple[bool, bool]:
-    """Sort Ctrl-C first and cancellations last. Among the rest the earliest wins, because later ones follow from it."""
+    """Return a sort key that puts Ctrl-C first and cancellations last. Other errors keep their order."""
     error = leading_error(member)
     return not isinstance(error, KeyboardInterrupt), isinstance(error, trio.Cancelled)

@@ -99,7 +99,7 @@ def socket_paths() -> list[str]:
 def remove_abandoned() -> None:
     """Remove the sockets that killed processes left behind."""
     try:
-        probe = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)  # the wrong type, so that no listener is woken
+        probe = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)  # A datagram probe wakes no listener.
     except OSError:
         return
     for path in socket_paths():

@@ -116,7 +116,7 @@ class ContainerExecutor:
         return self._engine
 
     def _choose_ports(self, task: Task) -> tuple[PortConfig, ...]:
-        """Allocate a host port for each container port that the cluster's host process forwards to."""
+        """Allocate a local port for each container port that receives forwarded connections."""
         found: dict[int, PortConfig] = {}
         try:
             for port in task.ports:
@@ -141,7 +141,10 @@ class ContainerExecutor:
 async def ensure_images(
     engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], on_progress: OnProgress
 ) -> dict[str, Any]:
-    """Pull the missing images, mounted ones too, and inspect the container's. Raises TaskRejected and EngineAway."""
+    """Pull the task's missing images, including mounted ones, and return the main image's details.
+
+    Raises TaskRejected and EngineAway.
+    """
     for mount in spec.mounts:
         if mount.type is MountType.IMAGE:
             mounted = ContainerSpec(mount.source, pull_policy=spec.pull_policy)

@@ -46,12 +46,12 @@ ENGINE_RETRY_S = 0.5
 KILL_LIMIT_S = 5.0  # how long to wait for the exit after SIGKILL
 REMOVE_LIMIT_S = 10.0
 SHUTDOWN_LIMIT_S = 15.0  # how long an engine that shuts down waits for its containers
-RESTART_LIMIT_S = 2.0  # between the stop and the start of a `docker restart` that sends no stop signal
+RESTART_LIMIT_S = 2.0  # how long `docker restart` may take to start a container that it killed
 RESTART_POLL_S = 0.2
-HOOK_LIMIT_S = 300.0  # A limit is needed because a task cannot be stopped while it starts.
+HOOK_LIMIT_S = 300.0  # A hook must time out, because a task cannot be stopped while it starts.
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # Linux's numbers, which engines use on every platform
-KILLED_CODES = (137, 143, 255)  # SIGKILL, SIGTERM, and an engine's code after its machine went down
-CANNOT_RUN = 125  # the exit code of `docker run` in this case
+KILLED_CODES = (137, 143, 255)  # exit codes after SIGKILL, SIGTERM, and a crash of the engine's machine
+CANNOT_RUN = 125  # as `docker run` exits when it cannot run a container
 
 
 async def retry_while_engine_down(engine: Engine, on_progress: OnProgress, work: Callable[[], Awaitable[T]]) -> T:
@@ -107,7 +107,7 @@ class ContainerWorkload:
         self._pipes: dict[int, trio.lowlevel.FdStream] = {}  # 1 is stdout and 2 is stderr, as in the engine
         self._output: Output | None = None
         self._networking = Networking()
-        self._failure = ""  # why this class stopped the container on its own
+        self._failure = ""  # why swarmtui stopped the container without being asked
         self._ended = trio.Event()
         self._wait_scope = trio.CancelScope()
         self._lost = False  # whether the launcher was killed
@@ -295,7 +295,7 @@ class ContainerWorkload:
         try:
             self._output = await self._engine.logs(self._id, time, is_terminal=is_terminal)
         except EngineRefused:
-            with contextlib.suppress(EngineRefused):  # If it was removed, `_wait_for_exit` reports that.
+            with contextlib.suppress(EngineRefused):  # `_wait_for_exit` reports a removed container.
                 self._output = await self._engine.output(self._id, is_terminal=is_terminal)
 
     async def _wait_for_exit(self) -> Exit | _Restarted:
@@ -362,7 +362,7 @@ class ContainerWorkload:
         copied.set()
 
     async def _follow_network(self) -> None:
-        """Keep /etc/hosts up to date, or stop the container when the one whose network it shares is replaced."""
+        """Keep /etc/hosts up to date. If the container uses a peer's network, stop it when that peer restarts."""
         if hosts := self._networking.hosts:
             await hosts.follow()
         elif peer := self._networking.peer:

@@ -98,7 +98,7 @@ async def prepare_networking(
             network = await ensure_network(engine, one.network, env.manifest, plan.stack)
             identity = _service_identity(one, plan, env) if as_service else {}
             endpoints[network["Name"]] = _endpoint(one, plan) | identity
-            # Keep other projects' containers from reaching our processes, unless the whole project uses their network.
+            # Do not expose our processes on an external network, unless it is the project's default network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge(network)
         if bridge:
@@ -120,7 +120,7 @@ async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networkin
 
 
 def _endpoint(one: NetworkAttachment, plan: ContainerPlan) -> dict[str, Any]:
-    links = list(plan.task.spec.container_spec.links)  # resolved per lookup, so they follow a replaced container
+    links = list(plan.task.spec.container_spec.links)  # Links follow a container that is replaced.
     return without_empty({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
 
 
@@ -135,7 +135,7 @@ def _service_identity(one: NetworkAttachment, plan: ContainerPlan, env: TaskEnvi
 
 
 def _register_bridge(bridge: str, directory: Path, stack: str) -> None:
-    """Add the bridge to the file from which the host process learns where to forward connections to process tasks."""
+    """Record the bridge's address in a file, so that the host process listens on it for process tasks."""
     known = [str(one) for one in read_bridges(directory, stack)]
     if bridge not in known:
         replace_file(file_of(directory, BRIDGE_NAME, stack), " ".join((*known, bridge)).encode(), durable=False)
@@ -151,7 +151,7 @@ async def _hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerPlan) ->
 
 
 async def _wait_for_peer(engine: Engine, service: str, cluster_id: str) -> Peer:
-    """Wait for the service to have a container and return the newest, because an update is about to stop older ones."""
+    """Wait until the service has a running container, and return the newest, which an update will not stop."""
     with trio.move_on_after(PEER_LIMIT_S):
         while not (running := await _running_peers(engine, service, cluster_id)):  # noqa: ASYNC110  (polls the engine)
             await trio.sleep(PEER_POLL_S)

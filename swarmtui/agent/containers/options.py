@@ -28,7 +28,7 @@ from swarmtui.objects.states import MountType
 POLL_S = 0.1
 _RUNNING = ("running", "paused")
 RESERVATION_BYTES_MIN = 6 * 1024 * 1024  # the engine's minimum
-# The API versions 1.N that introduced these features. Earlier ones would drop them silently.
+# The minor API version that introduced each feature. Older versions ignore the feature silently.
 ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR, GW_PRIORITY_MINOR = 43, 44, 45, 48, 48
 
 
@@ -73,7 +73,7 @@ def _needs_binds(mount: Mount, source: str) -> bool:
 async def _with_mounts(
     engine: Engine, config: Mapping[str, Any], wanted: list[Json], mounts: tuple[Mount, ...]
 ) -> Json:
-    """Return `config` with each `wanted` entry and each tmpfs in the `HostConfig` field that supports its options."""
+    """Return `config` with the `wanted` mounts and the tmpfs mounts added, each to the right `HostConfig` field."""
     by_target = {mount.target: mount for mount in mounts}
     entries, binds = [], []
     for entry in wanted:
@@ -142,7 +142,7 @@ async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) ->
         inherited |= {mount["Destination"]: _mount_entry(mount) for mount in (inspected)["Mounts"]}
     for mount in spec.mounts:
         inherited.pop(posixpath.normpath(mount.target), None)
-    # Drop the slot's own volume for a VOLUME of the image, because it would hide the inherited one.
+    # Drop this slot's anonymous volumes where they would hide an inherited mount.
     mounts = [one for one in body["HostConfig"]["Mounts"] if one["Type"] != "volume" or one["Target"] not in inherited]
     return with_options(body, {VOLUMES_FROM: owners, "HostConfig.Mounts": mounts}), list(inherited.values())
 

@@ -89,7 +89,7 @@ def make_config(
         "OpenStdin": spec.open_stdin or spec.tty,
         "StopSignal": spec.stop_signal or (image.get("Config") or {}).get("StopSignal") or "SIGTERM",
         "StopTimeout": math.ceil(spec.stop_grace_period_ns / SECOND_NS),  # for `docker stop` and `docker restart`
-        "Healthcheck": {"Test": ["NONE"]},  # The task runner does the checks, and starts sooner than the engine.
+        "Healthcheck": {"Test": ["NONE"]},  # The task runner does the health checks, sooner than the engine would.
         "ExposedPorts": {key: {} for key in bindings},
         "HostConfig": {
             "PortBindings": bindings,

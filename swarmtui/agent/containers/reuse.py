@@ -33,7 +33,7 @@ _SHARED_NAMESPACES = ("NetworkMode", "PidMode", "IpcMode")
 @attrs.frozen
 class ReusedContainer:
     id: str
-    started_at: str  # its previous start; while this is unchanged, the exit code belongs to the previous task
+    started_at: str  # the time of its last start; until this changes, the exit code is the previous task's
 
 
 @attrs.define
@@ -66,7 +66,7 @@ class StoppedContainers:
         last = kept.get(containers[0]["Id"]) if containers else None
         reused = await _inspect_for_reuse(engine, last) if last and last.settings == settings else None
         for container in containers[1:] if reused else containers:
-            # A kept container that `docker start` revived belongs to no task.
+            # If the user ran `docker start` on a kept container, it belongs to no task.
             if container["State"] == "exited" or container["Id"] in kept:
                 await engine.remove(container["Id"])
         if last and reused and self._started.pop(last.plan.task.id, None):  # `discard` may have run meanwhile.
@@ -113,7 +113,7 @@ class StoppedContainers:
 
 
 async def _inspect_for_reuse(engine: Engine, last: _StartedTask) -> ReusedContainer | None:
-    """Return the stopped container, or None if one of its ports is taken or something that it refers to is gone.
+    """Return the stopped container for reuse, or None if its ports are taken or a resource that it needs is gone.
 
     A container that `docker start` has already started is adopted as it is.
     """

@@ -74,8 +74,7 @@ def _cluster_volume_fields(name: str, env: TaskEnvironment) -> Json:
 def _make_directory(path: str) -> None:
     """Create a missing bind source, as `docker run -v` does, but owned by this user.
 
-    A path that the user may not create is left to the engine: it may be visible only to root, or exist only in Docker
-    Desktop's virtual machine.
+    If permission is denied, leave it to the engine: the path may exist only for root or in Docker Desktop's VM.
     """
     try:
         os.makedirs(path, exist_ok=True)
@@ -133,7 +132,7 @@ async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, 
         return
     labels = {CLUSTER: env.manifest.id, SERVICE: task.service_name}
     users = await engine.list_containers(labels, volume=private, status=["running", "paused"])
-    # Read the claims after listing the containers: a live task holds its claim for longer than its container runs.
+    # Read the claims after listing the containers, because a claim outlasts its task's container.
     claims = await run_in_thread(read_claims, env.directory.parent, task.service_name)
     living = {env.node.id, *(claim.node_id for claim in claims)}
     for user in users:
@@ -148,7 +147,7 @@ def missing_volume_text(name: str) -> str:
 
 
 def has_other_driver(volume: Json, entry: Json) -> bool:
-    """Whether the existing volume has another driver or other driver options than the mount `entry` requests."""
+    """Whether an existing volume's driver or driver options differ from those in the mount `entry`."""
     wanted = entry.get("VolumeOptions", {}).get("DriverConfig")
     return bool(wanted) and (wanted["Name"], wanted["Options"]) != (_driver_name(volume), volume.get("Options") or {})
 
@@ -218,7 +217,7 @@ async def create_volume(engine: Engine, mount: Mount, entry: Json, env: TaskEnvi
 
 
 async def _remove_if_outdated(engine: Engine, name: str, entry: Json, manifest: Manifest) -> bool:
-    """Remove a volume that is bound to an outdated directory, as after moving the project. Return True if attempted."""
+    """Remove a volume if it is bound to an outdated directory, as after a move. Return whether removal was tried."""
     volume = await engine.volume(name) if "DriverConfig" in entry.get("VolumeOptions", {}) else None
     if not (volume and has_other_driver(volume, entry) and can_recreate(volume, manifest.id)):
         return False

@@ -24,7 +24,7 @@ from swarmtui.agent.launcher.tasks import RunningTask
 
 ATTACHMENTS_MAX = 100
 UNREAD_BYTES_MAX = 1024 * 1024  # output buffered per client; more is dropped
-AHEAD_BYTES_MAX = UNREAD_BYTES_MAX // 4  # buffered output at which a slow client holds up the task
+AHEAD_BYTES_MAX = UNREAD_BYTES_MAX // 4  # with this much output unsent, the task is throttled
 SLOW_CLIENT_S = 1.0
 INPUT_BYTES_MAX = 1024 * 1024  # input buffered per task
 RECEIVE_BYTES = 64 * 1024
@@ -90,7 +90,7 @@ class Attachments:
         return path
 
     def serve(self, ready: set[int]) -> None:
-        """Accept, send and receive on those of the `ready` descriptors that belong to clients or task inputs."""
+        """Handle the `ready` descriptors that belong to attached clients or to tasks' standard input."""
         for descriptor in ready & self._inputs.keys():
             self._write_input(self._inputs[descriptor], b"")
         for descriptor in ready & self._attachments.keys():

@@ -65,7 +65,7 @@ def find_parents(proc: str = "/proc/self") -> Parents:
 
 
 def _allows_siblings(directory: str) -> bool:
-    """Whether tasks may be placed beside this cgroup. A unit's parent belongs to systemd, even if it is writable."""
+    """Whether task cgroups may be siblings of this one. Not if it is a systemd unit, whose parent systemd owns."""
     is_limited = any(read(f"{directory}/{name}")[:1].isdigit() for name in LIMIT_FILES)
     return not is_limited and not directory.endswith(UNIT_SUFFIXES)
 
@@ -83,7 +83,7 @@ def out_of_memory(limit_bytes: int) -> str:
 
 
 class Cgroup:
-    """The cgroup of the task with this mark: one directory per resource in version 1, a single one in version 2."""
+    """One task's cgroup: a directory per resource in version 1, or a single directory in version 2."""
 
     def __init__(self, mark: str, parents: Parents) -> None:
         self._places = {name: (version, f"{parent}/{_name(mark)}") for name, (version, parent) in parents.items()}
@@ -130,7 +130,7 @@ class Cgroup:
 
 
 def remove_left(marks: str) -> None:
-    """Remove the empty cgroups that a killed launcher left behind, for the tasks whose marks start with `marks`."""
+    """Remove the empty cgroups that a killed launcher left. `marks` is a prefix of the tasks' SWARMTUI_TASK."""
     for _, parent in set(find_parents().values()):
         with contextlib.suppress(OSError):
             for name in os.listdir(parent):

@@ -321,8 +321,7 @@ class LauncherLink:
     async def signal(self, task_id: str, number: int, grace_s: float = 0.0) -> None:
         """Signal the task's main process.
 
-        If it dies of the signal, as a shell waiting for its command does, its orphans get the signal too and are killed
-        after `grace_s`.
+        If the signal kills it, its orphans get the signal too, and are killed after `grace_s`.
         """
         await self._request({"do": "signal", "task": task_id, "signal": number, "patience": float(grace_s)})
 

@@ -46,7 +46,7 @@ else:
 
 
 def to_text(text: str) -> str:
-    """Encode a string for a frame, such that `to_bytes` gives the bytes that the node's locale would produce.
+    """Encode a string for a frame, preserving the bytes that it has in the node's locale.
 
     A string that the locale cannot encode becomes UTF-8, as it was in the user's file.
     """
@@ -80,7 +80,9 @@ class FrameReader:
         self._buffer = bytearray()
 
     def feed(self, data: bytes) -> list[Frame | None]:
-        """Return the frames that `data` completes, None for any but a JSON object. Raises BadFrame if too long."""
+        """Buffer `data` and return the complete frames, with None for invalid ones. Raises BadFrame if one is too
+        long.
+        """
         self._buffer += data
         frames: list[Frame | None] = []
         while len(self._buffer) >= _LENGTH.size:

@@ -19,7 +19,7 @@ from swarmtui.platforms.process_table import Process, Table
 
 POLL_INTERVAL_S = 0.1
 POLL_CPU_SHARE_MAX = 0.05  # the share of one core that polling may use; the interval grows to stay below it
-POLLS_OVER_LIMIT_MAX = 2  # consecutive polls; between vfork and exec, the parent's memory is counted twice
+POLLS_OVER_LIMIT_MAX = 2  # one poll is not enough: between vfork and exec, memory is counted twice
 
 
 class CpuBudget:
@@ -73,7 +73,7 @@ class Limiter:
                 self._poll_instead(resource, error)
 
     def _after_exec(self) -> None:
-        """Set the CPU limit only now: the launcher blocks until exec, which takes seconds under a tiny limit."""
+        """Set the CPU limit. Setting a tiny limit before exec would block the launcher for seconds."""
         if self._has_cgroup(CPU):
             try:
                 self._cgroup.limit(CPU, self._limits[CPU])

@@ -107,7 +107,7 @@ class Launcher:
             if isinstance(running, Recording) and not running.recorder.streams:
                 self._send_exit(running.task, running.recorder, 0, 0, "")
         for descriptor, running in self._pipes.items():
-            if running.recorder.flush_at and descriptor in self._polled:  # A throttled pipe may hold the line's rest.
+            if running.recorder.flush_at and descriptor in self._polled:  # Skip throttled pipes.
                 running.recorder.flush(now)
         self._attachments.serve(ready)
         self._tasks.run_checks()
@@ -261,7 +261,7 @@ class Launcher:
         return pid
 
     def _record(self, task: str, output: str) -> None:
-        """Record output from the next two received descriptors, which arrive in the same order as their requests."""
+        """Start recording a container's output from the next two descriptors that the node has sent."""
         out_read, err_read = self._received_fds[:FDS_PER_REQUEST_MAX]
         del self._received_fds[:FDS_PER_REQUEST_MAX]
         streams = {out_read: "stdout", err_read: "stderr"}

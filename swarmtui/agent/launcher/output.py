@@ -30,10 +30,10 @@ LINE_BYTES_MAX = 16 * 1024  # Longer lines are split, as in Docker; all pieces b
 READ_BYTES = 16 * 1024  # per read; small, so that one task cannot starve the others
 FLUSH_AFTER_S = 1.0  # how long an unfinished line, such as a prompt, waits before it is stored as `partial`
 LAST_LINE_CHARACTERS_MAX = 200
-ERROR_LINES_KEPT = 60  # enough to reach the message above a stack trace
+ERROR_LINES_KEPT = 60  # stderr lines kept, enough to find the message above a stack trace
 PARTIAL = ',"partial":true'
 
-# Pairs of patterns: the last line of a trace or footer, and the message before it. Compiled only when a task exits.
+# Each pair matches the last line of a stack trace or footer, and the error message above it.
 _ENDINGS = (
     # Node.js and Java
     (r"Node\.js v\d|\s+at \S.*(:\d+|\))$|\s+\.\.\. \d+ (more|common)", r"(Caused by: )?[\w.$]*(Error|Exception)\b"),
@@ -223,7 +223,7 @@ def _split_long_line(line: bytes) -> list[tuple[bytes, bool]]:
 
 
 def _pick_error_line(lines: list[str]) -> str:
-    """Return the last of `lines`, or the message before it if it ends a stack trace or a footer."""
+    """Return the last line, or if it ends a stack trace or footer, the error message above it."""
     *before, last = lines or [""]
     for ending, message in _ENDINGS if before else ():
         if re.match(ending, last):

@@ -43,7 +43,7 @@ HANDLED_SIGNALS = (signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP,
 LEFTOVER_GRACE_S = 1.5  # grace period for the remaining processes, if the program was signalled
 POLL_INTERVAL_S = 0.02  # between scans for remaining processes
 RECEIVE_BYTES = 4096
-EMPTY_SCANS_MAX = 3  # empty scans after which a changing process table is trusted
+EMPTY_SCANS_MAX = 3  # Give up looking for processes after this many empty but incomplete scans.
 
 
 class Supervisor:
@@ -61,7 +61,7 @@ class Supervisor:
         signal.signal(signal.SIGCHLD, lambda *_: None)  # The parent may have set SIGCHLD to be ignored.
         for number in HANDLED_SIGNALS:
             if signal.getsignal(number) is not signal.SIG_IGN:  # Keep the effect of `nohup`.
-                signal.signal(number, self._on_signal)  # The program would inherit SIG_IGN.
+                signal.signal(number, self._on_signal)  # Use a handler: the program would inherit SIG_IGN.
         signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
         preexec = _make_preexec(given_mask, os.getpid())
         self._program = subprocess.Popen(

@@ -13,8 +13,8 @@ import errno
 import os
 
 POLL_INTERVAL_S = 2.0  # between test forks, while tasks run
-RETRY_INTERVAL_S = 0.5  # after a failed fork
-NEW_S = 60.0  # Processes count as new if started this soon before the newest one.
+RETRY_INTERVAL_S = 0.5  # between test forks, once one has failed
+NEW_S = 60.0  # A process is new if it is at most this much older than the newest process.
 SUSPECT_THREADS_MIN = 100  # A task that started fewer processes and threads is never killed.
 SUSPECT_THREAD_SECONDS = 1000  # A task with 100 new threads is killed after 10 s of shortage, one with 1,000 after 1 s.
 

@@ -72,7 +72,9 @@ class Streams:
         return pair
 
     def keep(self) -> tuple[dict[int, str], int]:
-        """Take over the launcher's ends. Return the output names by descriptor, and the stdin descriptor or -1."""
+        """Keep the launcher's ends open. Return the output streams' names by descriptor, and stdin's descriptor or
+        -1.
+        """
         for descriptor in (*self._outputs, self._stdin):
             if descriptor >= 0:
                 os.set_blocking(descriptor, False)

@@ -17,7 +17,7 @@ _LIMIT = getattr(resource, "RLIMIT_RTTIME", None)
 
 
 def label_for(mark: str) -> int:
-    """Return the label for a mark of the form `cluster/node/task`, or 0 for any other string."""
+    """Return the numeric label for a SWARMTUI_TASK value (`cluster/node/task`), or 0 for any other string."""
     parts = mark.split("/")
     return _encode(parts) if len(parts) == len(SIZES) else 0
 

@@ -22,7 +22,7 @@ from swarmtui.platforms.processes import scan
 LINGER_S = 5.0  # how long to wait for killed processes that are stuck in the kernel
 ENDING_PAUSE_S = 0.002  # initial pause between scans for an exited task's remaining processes
 ENDING_PAUSE_MAX_S = 0.1
-EMPTY_SCANS_MAX = 3  # empty scans after which a process table that keeps changing is trusted
+EMPTY_SCANS_MAX = 3  # Give up looking for processes after this many empty but incomplete scans.
 PIDS_SHOWN_MAX = 5
 
 
@@ -69,7 +69,7 @@ class RunningTask:
             self.limiter.close()
 
     def died_of_stop(self, status: int | None, now: float) -> bool:
-        """Whether the main process died of the stop signal, as a shell does, and the grace period still lasts."""
+        """Whether the stop signal killed the main process and the grace period has not ended yet."""
         return status == -self.stop_signal != 0 and now < self.grace_deadline
 
 
@@ -137,7 +137,7 @@ class Tasks:
     def kill(self, running: RunningTask) -> None:
         trees.kill(self._find_processes(running), self._group)
         running.grace_deadline = 0.0
-        # It cannot be killed, so stop waiting.
+        # The main process belongs to another user now and cannot be killed, so stop waiting for it.
         if running.status is None and trees.is_unkillable(running.root):
             self._by_pid.pop(running.root.pid, None)
             running.end(-signal.SIGKILL, time.monotonic())
@@ -220,7 +220,7 @@ class Tasks:
             self._ended(running, len(left))
 
     def _note_daemons(self, running: RunningTask, left: list[Process]) -> None:
-        """Record a hint if the program daemonized itself, because its successful exit would otherwise be puzzling."""
+        """Add a hint to the task's exit reason if the program daemonized itself."""
         daemons = [one.pid for one in left if one.group != running.root.pid]
         if daemons and running.status == 0 and not running.stop_signal and not running.reason:
             running.reason = (

@@ -36,7 +36,7 @@ STUCK_AFTER_S = 10.0  # A process that survives SIGKILL for this long is blocked
 STUCK_PAUSE_S = 1.0
 KILL_CHILDREN_S = 0.05  # time limit for the fast path of `kill_all`
 KILL_CHILDREN_PAUSE_S = 0.001
-EMPTY_SCANS_MAX = 20  # empty scans after which a process table that keeps changing is trusted
+EMPTY_SCANS_MAX = 20  # Give up looking for processes after this many empty but incomplete scans.
 
 
 def read_mark(pid: int) -> str:
@@ -54,7 +54,7 @@ class Root:
         self.label = label_for(mark)
 
     def is_marked(self, *processes: Process) -> bool | None:
-        """Whether the first mark (or else label) found among `processes` is this task's. None if they have neither."""
+        """Whether these processes belong to this task, judging by SWARMTUI_TASK or else the label. None if unknown."""
         mark = next((mark for process in processes if (mark := read_mark(process.pid))), "")
         if mark:
             return mark == self.mark
@@ -85,7 +85,7 @@ def members(root: Root, others: list[Root], launcher: int, table: Table | None =
 
 
 def _find_orphans(table: Table, sessions: Container[int], is_ours: Callable[[str], bool]) -> list[Process]:
-    """Return the orphans under PID 1 that are in `sessions` or whose mark passes `is_ours`, with their descendants."""
+    """Return the orphans under PID 1 that match `sessions` or `is_ours`, along with their descendants."""
     if ADOPTS_ORPHANS:
         return []
     orphans = [process for process in table.values() if process.parent == 1 and process.pid != os.getpid()]
@@ -94,7 +94,7 @@ def _find_orphans(table: Table, sessions: Container[int], is_ours: Callable[[str
 
 
 def _top_ancestor(process: Process, table: Table, launcher: int) -> Process | None:
-    """Return the launcher's child that `process` is or descends from, or None."""
+    """Return the process's ancestor (or itself) that is a direct child of the launcher, or None."""
     for _ in range(len(table)):
         if process.parent == launcher:
             return process
@@ -106,9 +106,9 @@ def _top_ancestor(process: Process, table: Table, launcher: int) -> Process | No
 
 
 def count_new_threads(roots: list[Root], launcher: int, within_s: float) -> dict[int, int]:
-    """Count the processes and threads that each task started within `within_s` before the system's newest process.
+    """Count each task's new processes and threads, keyed by the PID of its main process.
 
-    The result is keyed by the PID of the task's main process.
+    "New" means at most `within_s` older than the system's newest process.
     """
     table = scan()
     since = max((process.start for process in table.values()), default=0) - int(within_s * TICKS)

@@ -19,7 +19,7 @@ from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util import loopback
 
 ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podman", "podman-remote", "nerdctl"})
-"""With `docker run -p` as a task's command, the engine listens on the task's behalf."""
+"""Container engine processes, which listen on behalf of a task whose command is `docker run -p`."""
 
 
 class TaskListeners:
@@ -39,7 +39,7 @@ class TaskListeners:
         )
 
     def search(self, port: int) -> set[str]:
-        """Return the same as `find`, but scan the whole process table."""
+        """Return the addresses on which the task listens on `port`, scanning the whole process table."""
         table = scan()
         known = [row for row in table.values() if self._is_in_session(row.pid) or self._root.is_marked(row)]
         return self._find_among((row.pid for row in below(known, table)), port)
@@ -59,7 +59,7 @@ class TaskListeners:
 
 
 def _addresses(pid: int, port: int) -> set[str]:
-    """Return the addresses on which a process listens. If unknown, return all, so that no healthy task is stopped."""
+    """Return the addresses on which a process listens. If they are unreadable, assume all, so that checks can pass."""
     try:
         process = psutil.Process(pid)
         if process.status() == psutil.STATUS_ZOMBIE:

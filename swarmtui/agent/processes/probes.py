@@ -47,7 +47,7 @@ class ProcessPorts:
         raise NothingListens(port)
 
     async def run_unless_port_is_taken(self, probe: Probe) -> str:
-        """Run `probe`, but fail if another process has the task's port, because `curl` would have reached that one."""
+        """Run `probe`, but fail if another process listens on the task's port and could have answered instead."""
         if (why := await probe()) or not self._port:
             return why
         try:
@@ -121,7 +121,7 @@ class _CommandProbe:
     ) -> None:
         self._name = f"{task_id}.health"
         self._argv, self._program, self._directory = argv, program, directory
-        # A separate mark keeps the launcher from killing the task's processes when the command exits.
+        # The command gets its own SWARMTUI_TASK, or its exit would make the launcher kill the task's processes.
         self._env = {**program.env, MARK: f"{program.env[MARK]}.health"}
         self._launcher = launcher
 

@@ -185,7 +185,7 @@ def expand_templates(text: str, task: Task, node: NodeEntry, port: int, volume: 
 
 
 def _inheritable_variables(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the shell's variables, without the mark and service addresses of an enclosing swarmtui task."""
+    """Return the shell's variables, minus those that swarmtui set if the shell itself runs inside a task."""
     inherited = {key for key in environment if key.startswith("SWARMTUI_") and (key.endswith("_ADDR") or key == MARK)}
     return {key: value for key, value in environment.items() if key not in inherited}
 

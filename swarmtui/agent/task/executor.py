@@ -17,7 +17,7 @@ from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
 
-_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # The task's output does not explain these.
+_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # These come from outside, so stderr does not explain them.
 _CRASHES = (signals.SIGABRT, signals.SIGBUS, signals.SIGFPE, signals.SIGILL, signals.SIGSEGV)
 
 

@@ -24,7 +24,7 @@ FOLLOW_PAUSE_S = 0.1
 CHUNK_BYTES = 32 * 1024  # per read and per message; about 500 short lines
 LOOK_BACK_BYTES = 256 * 1024
 PARTIAL_ENDING = f"{PARTIAL}}}\n".encode()
-"""The ending of a partial line's record. It cannot occur in the text, where quotes are escaped."""
+"""The suffix of a stored partial line. It cannot occur inside the text, where quotes are escaped."""
 LOST = "some lines were lost to log rotation before they could be read"
 
 _decode = msgspec.json.Decoder(OutputLine).decode

@@ -46,5 +46,5 @@ def is_free(port: int) -> bool:
     """Whether a server could bind the port now. Connections in TIME_WAIT do not count, as with SO_REUSEADDR."""
     error = bind_error(loopback.IPV4, port)
     if error in (errno.EMFILE, errno.ENFILE):
-        raise OSError(error, os.strerror(error))  # Running out of descriptors says nothing about the port.
+        raise OSError(error, os.strerror(error))  # We are out of descriptors, so the port's state is unknown.
     return not error and bind_error(loopback.IPV6, port) != errno.EADDRINUSE  # The machine may have no IPv6.

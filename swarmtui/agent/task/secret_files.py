@@ -61,7 +61,7 @@ def chown_secrets(account: Account, directory: Path, top: Path) -> None:
 
 
 def container_mounts(spec: ContainerSpec, directory: Path, user: str) -> list[dict[str, Any]]:
-    """Make each file readable by `user`. Return its mounts in /run/secrets and at its target. Raises OSError."""
+    """Make the secret and config files readable by `user`, and return their container mounts. Raises OSError."""
     mounts = []
     for file in task_files(spec):
         path = directory / file.name

@@ -1,4 +1,4 @@
-"""Keeps a task from starting on data that the task it replaces still uses.
+"""Keeps a task from starting while its predecessor still uses the same data.
 
 All nodes share this machine's volumes, and a paused or partitioned node keeps running its tasks while the leader
 replaces them. The store cannot tell such a node from a dead one, so the nodes coordinate through the file system.
@@ -111,7 +111,7 @@ class VolumeClaims:
         keys = tuple(volume.key for volume in volumes)
         claim = Claim(task.id, task.name_on(node.name), _slot_key(task), task.spec_version, node.id, node.name, keys)
         path.parent.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
-        draft = path.with_name(task.id)  # Lock before publishing: an unlocked claim looks like a dead node's.
+        draft = path.with_name(task.id)  # Lock the file before publishing it, or the claim would look stale.
         file = self._held[task.id] = draft.open("wb", buffering=0)
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         file.write(encode_json(claim).encode())
@@ -141,7 +141,7 @@ def _slot_key(task: Task) -> str:
 def _must_end_first(claim: Claim, task: Task) -> bool:
     if claim.slot == _slot_key(task):
         return claim.task_id != task.id
-    # A single replica's predecessor may have had another slot. A younger task means that the service was scaled up.
+    # A single replica waits for older tasks in any slot. It does not wait for newer ones, which a scale-up added.
     return task.data_owner is DataOwner.SERVICE and claim.created < task.spec_version
 
 

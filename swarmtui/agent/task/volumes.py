@@ -35,7 +35,7 @@ def _references(container: ContainerSpec) -> tuple[set[str], set[str]]:
 
 
 def writable_volumes(container: ContainerSpec) -> tuple[WritableVolume, ...]:
-    """Return the volumes that a process can write to, keyed by variable, because the spec may mention only that."""
+    """Return the volumes that a process can write to. Each one's key is its environment variable."""
     names, mentioned = _references(container)
     by_variable = {PREFIX + found: found.lower() for found in mentioned}
     by_variable |= {volume_variable(name): name for name in names}

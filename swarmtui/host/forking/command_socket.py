@@ -35,7 +35,7 @@ class CommandSocket:
         self._imported = imported
         self._listener: socket.socket | None = None
         self._is_closed = False
-        self._warm: tuple[int, int] | None = None  # its pid, and a pipe that stops it when closed
+        self._warm: tuple[int, int] | None = None  # the warm process's pid, and a pipe whose closing stops it
         self._stopping: set[int] = set()  # the pids of stopped warm processes that have not been reaped yet
         self.maintain()
 
@@ -70,7 +70,7 @@ class CommandSocket:
             self.start(persistent=persistent, first=caller)
 
     def start(self, *, persistent: bool, first: socket.socket | None = None) -> None:
-        """Fork a warm process unless one is running. `first` is an accepted connection for it to serve."""
+        """Fork a warm process unless one is running. It serves the accepted connection `first`, if given."""
         if not self.unserved_listeners:
             return
         with contextlib.suppress(OSError), contextlib.ExitStack() as closing:

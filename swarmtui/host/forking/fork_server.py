@@ -42,9 +42,9 @@ MESSAGE_BYTES_MAX = 64 * 1024
 NODE_PROGRAM = "swarmtui.node.__main__"
 POLL_INTERVAL_MS = 60_000  # the interval between checks of the command socket
 QUIET_MS = 2_000  # the warm process starts after this much idle time, so as not to compete with starting nodes
-CHILD_EXIT_TIMEOUT_MS = 100  # how long to wait for each child to exit after the host has
+CHILD_EXIT_TIMEOUT_MS = 100  # the wait for each child's exit, once the host is gone
 WARM = ("swarmtui.node.run", "swarmtui.host.process", "swarmtui.host.forking.preload")
-"""Modules that the nodes and the host import later. The `warm_up()` of each is called, if it has one."""
+"""Modules to preload for the nodes and the host. If a module defines `warm_up()`, that is called too."""
 
 
 class Prepared(NamedTuple):
@@ -92,7 +92,7 @@ def _become_fork_server(control: socket.socket, prepared: Prepared) -> NoReturn:
     try:
         for number in ENDING_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
-        close_files(control.fileno())  # in particular the host's lock
+        close_files(control.fileno())  # This drops the host's lock file too.
         set_title(f"{sys.executable} -m swarmtui.host.forking.fork_server")
         _ForkServer(control, *prepared).serve()
     except BaseException:
@@ -102,7 +102,7 @@ def _become_fork_server(control: socket.socket, prepared: Prepared) -> NoReturn:
 
 
 def _no_warm_up() -> None:
-    """Stand in for a missing `warm_up`."""
+    """Do nothing. Used for modules that define no `warm_up`."""
 
 
 class _ForkServer:

@@ -12,14 +12,14 @@ from pathlib import Path
 from swarmtui.platforms import IS_LINUX
 
 TITLE_ROOM = (" " * 4096,) if IS_LINUX else ()
-"""A padding argument for the host. It makes room for its forks' titles, which overwrite the command line."""
+"""Padding for the host's command line, which forked processes overwrite with their `ps` titles."""
 
 ENDING_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
 
 def tidy_memory() -> None:
     """Release caches and free memory before forking."""
-    # If a fork evicted a name from the type cache, the refcount change would copy the page that holds the name.
+    # Clear the type cache now: evicting an entry in a fork would change a refcount and copy a shared page.
     (getattr(sys, "_clear_internal_caches", None) or sys._clear_type_cache)()
     with contextlib.suppress(AttributeError):  # only glibc has malloc_trim
         ctypes.CDLL(None).malloc_trim(0)

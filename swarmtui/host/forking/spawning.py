@@ -44,7 +44,7 @@ class NodeProcess(Protocol):
 
 
 Spawn = Callable[[Path, int], Awaitable[NodeProcess]]
-"""Starts the node in a directory, with its standard output and error going to a file descriptor. Raises OSError."""
+"""A function that starts a directory's node and sends its output to a file descriptor. Raises OSError."""
 
 
 class ProcessHandle:

@@ -1,6 +1,6 @@
-"""Finds direct connections between tasks, which pass no port of swarmtui and so escape every fault.
+"""Finds direct connections between tasks, which bypass swarmtui's proxy and so escape every fault.
 
-It sees the connections that are open at one moment, so finding none proves nothing.
+A scan sees only the connections that are open at that moment, so finding none proves nothing.
 """
 
 from __future__ import annotations

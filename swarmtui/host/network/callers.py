@@ -19,7 +19,7 @@ Caller = Place | NoTask
 
 
 class Callers:
-    """Identifies the callers of a batch of accepted streams in one search. Streams whose caller is gone are omitted."""
+    """Finds the task that opened each accepted stream, a batch at a time. Callers that have exited are omitted."""
 
     def __init__(
         self, index: Callable[[], TaskIndex], containers: Callable[[TaskIndex], Awaitable[list[Container]]]

@@ -1,12 +1,11 @@
-"""Cuts the traffic between containers, which passes no proxy.
+"""Enforces network cuts between containers, whose traffic does not pass through the proxy.
 
-Each container is made to drop what it sends to the tasks that a cut separates it from (`engine.blocked_peers`). The
-addresses are recomputed whenever faults or tasks change, and every second, because the engine may restart a container
-on its own.
+Each container is made to drop its packets to the tasks across a cut (`engine.blocked_peers`). The addresses are
+recomputed whenever faults or tasks change, and every second, because the engine may restart a container on its own.
 
-A new container starts without any blocked addresses. A stopped container's address therefore stays blocked at its peers
-until another container gets it: the engine usually gives it to the replacement, which is then cut off from its first
-packet. A replacement with a new address can exchange traffic until the next poll, and an event says so.
+A new container starts without any blocked addresses. So peers keep blocking a stopped container's address until it is
+reassigned: the replacement usually gets it, and is then cut off from its first packet. A replacement with a new address
+can exchange traffic until the next poll, which an event reports.
 """
 
 from __future__ import annotations
@@ -29,10 +28,10 @@ from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.traffic import Place, TrafficRule
 
 POLL_INTERVAL_S = 1.0
-RETRY_S = 5.0  # after a failure
+RETRY_S = 5.0  # the delay before a failed cut is retried
 PULL_TIMEOUT_S = 20.0  # short, because the fault command waits for the pull
 HELPER_TIMEOUT_S = 20.0
-HELPERS_MAX = 8  # helper containers that run at once
+HELPERS_MAX = 8  # the limit on concurrent helper containers
 NOT_CUT = "cannot cut the traffic between containers"
 NOT_HEALED = "cannot restore the traffic between containers yet"
 
@@ -52,7 +51,7 @@ def blocked_addresses(
 
 
 class ContainerCuts:
-    """Applies cuts to containers. `containers` lists all running on the cluster's engines; `report` emits an event."""
+    """Enforces network cuts in containers. `containers` lists the running ones, and `report` emits an event."""
 
     def __init__(
         self,
@@ -62,7 +61,7 @@ class ContainerCuts:
         report: Callable[[str], object],
     ) -> None:
         self._cluster_id, self._containers, self._place_of, self._report = cluster_id, containers, place_of, report
-        self._rules: Sequence[TrafficRule] = ()  # only cuts
+        self._rules: Sequence[TrafficRule] = ()  # the active network cuts; delays are left out
         self._owners: dict[Address, Place] = {}
         # The blocked addresses by `Container.run`; None if a helper is running or has failed.
         self._blocked: dict[str, frozenset[str] | None] = {}
@@ -75,7 +74,7 @@ class ContainerCuts:
         self.failure = ""  # the error of the last poll, or ""
 
     async def prepare(self, rule: TrafficRule) -> None:
-        """Apply a cut before it enters the fault table, so that a failure can refuse it. Raises InvalidFault.
+        """Apply a network cut before it enters the fault table. Raises InvalidFault if that fails.
 
         The cut is lifted again unless `set_rules` follows at once.
         """
@@ -185,7 +184,7 @@ class ContainerCuts:
         async with trio.open_nursery() as nursery:
             for container in containers:
                 nursery.start_soon(block, container)
-        for container in await self._list() if failures else ():  # a container that has stopped meanwhile is no failure
+        for container in await self._list() if failures else ():  # Ignore containers that have stopped meanwhile.
             if container.run in failures:
                 raise _CutFailed(failures[container.run])
 

@@ -72,7 +72,7 @@ async def running_containers(
 
 
 def _find_task(container: Mapping[str, Any], tasks: Collection[Task]) -> Task | None:
-    """Find a container's task. A reused container keeps its first task's label, so the slot serves as a fallback."""
+    """Find a container's task by label, or else by slot: a reused container still has its first task's label."""
     labels = container["Labels"]
     own = [task for task in tasks if container["Id"] == task.status.container_id or labels.get(TASK) == task.id]
     in_slot = (task for task in tasks if labels.get(SLOT) == slot_key(task))

@@ -24,12 +24,12 @@ PROCFILE_REMEDY = (
     'put `services: {NAME: {ports: ["PORT:auto"]}}` in dev.yaml for the program that is called, '
     "and run: swarmtui up -f Procfile -f dev.yaml"
 )
-NAMES_MAX = 6  # listed in one message
+NAMES_MAX = 6  # the most names that one message lists
 
 
 @attrs.frozen
 class Coverage:
-    """The services by name, and the stacks whose containers reach processes through `host.bridge`."""
+    """Tells which traffic a fault can affect, given the services and the stacks that use `host.bridge`."""
 
     services: Mapping[str, Service]
     bridged: Collection[str]
@@ -56,12 +56,12 @@ class Coverage:
         return f"swarmtui forwards no port between {names}, so this fault would have no effect; {remedy}"
 
     def cuts_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
-        """Whether the rule cuts between containers on a shared network, among `places` or else all possible tasks."""
+        """Whether the rule separates containers that share a network. `places` limits the check to those tasks."""
         pairs = self._pairs(rule, self._possible_places(rule) if places is None else places)
         return rule.delay is None and any(_networks(one) & _networks(other) for one, other in pairs)
 
     def gaps(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
-        """Yield a warning for each kind of traffic that the rule misses. `listening` names services seen listening."""
+        """Yield a warning for each kind of traffic that the rule misses. `listening` are services with open ports."""
         pairs = self._pairs(rule, places)
         yield from filter(None, [_container_delay_warning(rule, pairs), self._unbridged_warning(pairs)])
         if rule.delay is None:

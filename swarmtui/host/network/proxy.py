@@ -22,7 +22,7 @@ from swarmtui.objects.traffic import Conditions, Place, TrafficRule, conditions_
 
 @attrs.define(eq=False)
 class Connection:
-    """An accepted connection. `targets` holds the task that it is forwarded to, or until then all candidates."""
+    """An accepted connection. `targets` holds the candidate tasks at first, and then only the chosen one."""
 
     relay: Relay
     is_from_container: bool
@@ -31,7 +31,7 @@ class Connection:
 
 
 class Proxy:
-    """Tracks the forwarded connections. Users `accept` one, dial one of the `reachable` tasks and `forward` to it."""
+    """Applies network faults to connections: `accept` one, dial a task from `reachable`, then call `forward`."""
 
     def __init__(self, callers: Callers, place_of: Callable[[Task], Place]) -> None:
         self._callers, self._place_of = callers, place_of

@@ -36,7 +36,7 @@ class _Chunk:
 
 @attrs.define
 class _Direction:
-    """One direction of a relay. A chunk stays in `queue` until it is sent, so if that is empty nothing is pending."""
+    """One direction of a relay. A chunk stays in `queue` until it is completely sent."""
 
     source: trio.SocketStream
     target: trio.SocketStream
@@ -45,7 +45,7 @@ class _Direction:
 
 
 class Relay:
-    """The relay of one connection. It is created on accept, as a cut also blocks a connection without a backend."""
+    """Copies one connection's bytes. It exists before the backend is dialled, so a network cut can block that too."""
 
     def __init__(self, client: trio.SocketStream) -> None:
         self.client = client
@@ -129,7 +129,7 @@ class Relay:
 
 
 async def _send(stream: trio.SocketStream, data: bytes) -> None:
-    """Send data, or end-of-file if it is empty. A direct write comes first, since `send_all` always yields to trio."""
+    """Send data, or end-of-file if it is empty. Try a direct write first, because `send_all` always yields."""
     if not data:
         await stream.send_eof()
         return

@@ -24,8 +24,8 @@ ANCESTORS_MAX = 64
 class NoTask(enum.Enum):
     """Why a caller has no `Place`."""
 
-    OUTSIDER = enum.auto()  # it is not one of the cluster's tasks
-    UNKNOWN = enum.auto()  # it is gone, or its task is not known yet
+    OUTSIDER = enum.auto()  # the caller is not one of the cluster's tasks
+    UNKNOWN = enum.auto()  # the caller has exited, or its task is not known yet
 
 
 def place_of(task: Task, view: View) -> Place:
@@ -34,7 +34,7 @@ def place_of(task: Task, view: View) -> Place:
 
 
 class TaskIndex:
-    """The tasks by ID: `live` has those that may have a process or container, and `places` locates all of them."""
+    """Finds the task of a process. `live` holds the tasks that may be running, `places` each task's node and slot."""
 
     def __init__(self, view: View, cluster_id: str, node_pids: Collection[int]) -> None:
         self._cluster_id, self._node_pids = cluster_id, node_pids
@@ -49,7 +49,7 @@ class TaskIndex:
         self._by_label = {label_for(mark): task for mark, task in self._by_mark.items()}
 
     def task_of(self, pid: int) -> Task | NoTask:
-        """Find the task of a process by reading it and its ancestors. Blocks."""
+        """Find the task that a process or one of its ancestors belongs to. Blocks."""
         for generation in range(ANCESTORS_MAX):
             if pid in self._node_pids:  # a node's child is the launcher, whose descendants are tasks
                 return NoTask.UNKNOWN if generation > 1 else NoTask.OUTSIDER

@@ -28,7 +28,7 @@ from swarmtui.wire.host_calls import FaultReport
 
 SURVEY_INTERVAL_S = 2.0
 SETTLE_TIMEOUT_S = 30.0  # a fault command returns after this even if an engine has not responded
-BYPASSES_MAX = 100  # recorded per fault
+BYPASSES_MAX = 100  # the most direct connections recorded per fault
 LOSS_NOT_APPLIED = "loss affects only the nodes' own traffic, not that of their tasks"
 
 
@@ -48,7 +48,7 @@ class _Applied:
 
 
 class TaskNetwork:
-    """The network faults between a cluster's tasks. They apply during `run`; call `changed` when `view` changes."""
+    """Applies network faults to the traffic between tasks while `run` runs. Call `changed` when `view` changes."""
 
     def __init__(
         self,
@@ -109,7 +109,7 @@ class TaskNetwork:
         self.set_faults(())
 
     async def wait_settled(self) -> None:
-        """Wait until the latest faults apply to all traffic, and their gaps are known."""
+        """Wait until the latest faults are applied, and the traffic that they miss is known."""
         with trio.move_on_after(SETTLE_TIMEOUT_S):
             if self._unsettled:
                 await self._unsettled[-1].wait()

@@ -54,7 +54,7 @@ NODE_PORTS = range(10_000, 20_000)  # below the tasks' ports and the system's ep
 PORT_DRAWS_MAX = 2_000
 
 Plant = Callable[["NodeLayout", "NodeEntry", "Manifest"], None]
-"""Writes the initial state into a new manager's directory (see `restore`)."""
+"""A callback that writes the initial state into a new manager's directory (see `restore`)."""
 
 Step = Callable[[str], None]
 """Called with the name of each creation step before it runs, so that tests can crash there."""
@@ -230,7 +230,7 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
 
 
 def _check_owner(own: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
-    """Return an error message if the directory holds another node's data, which would run under the wrong name.
+    """Return an error message if the directory holds another node's data, or else "".
 
     An unreadable `node.json` is not an error here, because the node reports it when it starts.
     """
@@ -299,7 +299,7 @@ def _build_manifest(definition: ClusterFile, layout: Layout, files: Sequence[str
 
 
 def _choose_addresses(definition: ClusterFile) -> dict[str, str]:
-    """Return each node's address by name: the one from the file, or else a distinct free port on loopback."""
+    """Map each node's name to its address from the cluster file, or else to a free port on loopback."""
     chosen = {node.name: node.address for node in definition.nodes if node.address is not None}
     taken = {int(address.rpartition(":")[2]) for address in chosen.values()}
     if len(set(chosen.values())) != len(chosen):

@@ -98,7 +98,10 @@ def move_node(layout: Layout, manifest: Manifest, entry: NodeEntry, address: str
 def change_role(
     layout: Layout, manifest: Manifest, entry: NodeEntry, role: NodeRole, promotions: int, version: int
 ) -> Manifest:
-    """Give a node the role from version `version` of its record, and return the manifest. Raises NodeChangeRefused."""
+    """Write a node's new role to disk and return the manifest. Raises NodeChangeRefused.
+
+    `version` is the version of the node record that set the role.
+    """
     changed = attrs.evolve(entry, role=role, promotions=promotions, role_version=version)
     own = layout.node(entry.name)
     with _convert_errors(f"{entry.name} cannot become a {role}"):
@@ -153,7 +156,7 @@ def _save_entry(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifes
 
 
 def _has_role_on_disk(own: NodeLayout, entry: NodeEntry) -> bool:
-    """Whether `node.json` already has this role, written before a crash. The log then exists and may hold a vote."""
+    """Whether `node.json` got this role before a crash. If so, the Raft log exists and may hold a vote."""
     known = read_node_entry(own)
     return known is not None and (known.role, known.promotions) == (entry.role, entry.promotions)
 

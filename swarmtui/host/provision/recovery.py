@@ -144,7 +144,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
                 mark = begin_epoch(storage, member, state, wall_time())
             finally:
                 storage.close()
-            accept_as_current(own.directory)  # even an older copy is current once it begins a new epoch
+            accept_as_current(own.directory)  # After a recovery, this data counts as current even if it is an old copy.
     except NoSurvivor as error:
         raise RecoveryRefused(str(error)) from None
     except (StorageError, MalformedSnapshot) as error:

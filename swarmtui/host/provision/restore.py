@@ -172,7 +172,7 @@ def initial_state(state: Frozen, manifest: Manifest, before: Manifest) -> Frozen
 
 
 def _restored_task(task: Task, node_ids: Mapping[str, str], now: float) -> Task:
-    """Return the task as stopped, and assigned to the new node that has its old node's name."""
+    """Return the task marked as stopped, and assigned to the new node of the same name."""
     status = task.status
     if not status.state.is_terminal:
         status = attrs.evolve(status, state=TaskState.SHUTDOWN, timestamp=now, message="restored", error="", pid=0)
@@ -219,7 +219,7 @@ class Planter:
 
 
 def with_relative_paths(backup: Backup) -> Backup:
-    """Make stored paths into the original project relative, so that the new cluster uses its own directory."""
+    """Turn absolute paths inside the original project into relative ones, so that they follow the new cluster."""
     projects = sorted(backup.head.manifest.project_directories, reverse=True)  # a subdirectory before its parent
 
     def rewrite(path: str) -> str:
