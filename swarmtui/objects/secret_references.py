@@ -91,7 +91,7 @@ def newest(values: Iterable[V]) -> dict[tuple[str, str], V]:
 
 
 def ids_in_use(service: Service) -> set[str]:
-    """Return the IDs of the secrets and configs that the service uses, or would use after a rollback."""
+    """Return the IDs of the service's secrets and configs. During an update, include the previous spec's too."""
     status = service.update_status
     updating = status is not None and (status.state.is_under_way or status.state.is_paused)
     specs = (service.spec, service.previous_spec if updating else None)

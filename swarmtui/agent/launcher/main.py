@@ -107,7 +107,8 @@ class Launcher:
             if isinstance(running, Recording) and not running.recorder.streams:
                 self._send_exit(running.task, running.recorder, 0, 0, "")
         for descriptor, running in self._pipes.items():
-            if running.recorder.flush_at and descriptor in self._polled:  # Skip throttled pipes.
+            # Skip a throttled pipe: the rest of the line may be waiting in it.
+            if running.recorder.flush_at and descriptor in self._polled:
                 running.recorder.flush(now)
         self._attachments.serve(ready)
         self._tasks.run_checks()

@@ -19,7 +19,7 @@ from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util import loopback
 
 ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podman", "podman-remote", "nerdctl"})
-"""Container engine processes, which listen on behalf of a task whose command is `docker run -p`."""
+"""Container CLIs. If a task runs one, as in `docker run -p`, the engine listens on the task's behalf."""
 
 
 class TaskListeners:

@@ -80,7 +80,7 @@ class TaskDirectory:
         shutil.rmtree(self.path, ignore_errors=True)
 
     def save_status(self, status: TaskStatus) -> None:
-        """Replace the status file atomically, without a sync: after a power loss the task has failed anyway."""
+        """`output` picks this directory if the file exists."""
         self.make()
         text = json.dumps({**attrs.asdict(status), "state": status.state.name})
         replace_file(self.path / STATUS_NAME, text.encode(), durable=False)
