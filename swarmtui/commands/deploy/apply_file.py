@@ -84,7 +84,7 @@ class Change:
 
     @property
     def keeps_spec(self) -> bool:
-        """Whether the change leaves the spec as it is, apart from the labels that `up` adds."""
+        """Whether the spec stays the same, apart from the labels that `up` adds."""
         return self.before is not None and _without_file_labels(self.wanted) == _without_file_labels(self.before.spec)
 
     def __str__(self) -> str:
@@ -126,7 +126,7 @@ def _without_file_labels(spec: ServiceSpec) -> ServiceSpec:
 
 
 def _last_applied_spec(service: Service, file: ServiceSpec) -> ServiceSpec:
-    """Return the spec that the file had when it was last applied. For a service without `file_spec`, reconstruct it."""
+    """Return the file's spec as it was last applied. If `file_spec` is missing, reconstruct it."""
     if service.file_spec is not None:
         return service.file_spec
     if service.spec.labels.get(FILE_LABEL) == with_digest_label(file).labels[FILE_LABEL]:
@@ -164,7 +164,7 @@ def plan_change(
 def _needs_no_update(service: Service, own: Sequence[Task]) -> bool:
     """Whether the service can start again without a forced update.
 
-    That holds if some replicas must keep running, or if the service was only left out and all its tasks have ended.
+    It can if some replicas must keep running, or if an earlier `up` skipped it and all its tasks have ended.
     """
     if service.is_job:
         return False
@@ -211,7 +211,7 @@ def plan_changes(
     groups = topological_groups(wanted, dependency_graph(wanted.values()))
     for name in (name for group in groups for name in group):
         file, service = wanted[name], existing.get(name)
-        # New services come first, unless the old tasks of a changed dependency would satisfy their `depends_on`.
+        # Create new services first, but after any changed dependency, whose old tasks would satisfy `depends_on`.
         new = update if {one.service for one in file.depends_on} & {one.file.name for one in update} else create
         if service is None:
             new.append(Change(with_digest_label(file), file))
@@ -245,9 +245,9 @@ def group_by_shared_ports(changes: Iterable[Change]) -> list[list[Change]]:
 
 
 def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
-    """Return the tasks, by service name, of the services that `up` must start again.
+    """Return the tasks of each service that `up` must start again, keyed by service name.
 
-    Either an earlier `up` left such a service out, or its tasks have exited or failed and will not be restarted.
+    These are the services that an earlier `up` skipped, or whose tasks have ended and will not be restarted.
     """
     by_service = tables.tasks_by_service()
     unscheduled = (service for service in tables.services if not service.schedule)

@@ -80,7 +80,9 @@ def _read(path: Path, limit: int) -> bytearray:
 async def store_values(
     context: Context, services: Mapping[str, ServiceSpec], sources: Sequence[ValueSource]
 ) -> AsyncIterator[BoundServices]:
-    """Store the values that the services use, let the caller write the services, then update the other users."""
+    """Store the secrets and configs, yield so the caller can write its services, then update other services using
+    them.
+    """
     if not sources:
         yield BoundServices(dict(services), [])
         return

@@ -158,7 +158,7 @@ def refusal(error: InvalidClusterFile, source: str) -> CommandFailed:
 
 
 def _with_source_modes(file: ClusterFile) -> ClusterFile:
-    """Give each secret and config without a `mode` that of its source file, which Compose would mount."""
+    """Default the `mode` of each secret and config to its source file's mode, as in Compose."""
     modes = {(source.kind, source.name): _mode_of(source) for source in file.sources if not source.external}
 
     def with_mode(kind: str, reference: FileReference) -> FileReference:
@@ -174,10 +174,12 @@ def _with_source_modes(file: ClusterFile) -> ClusterFile:
 
 
 def _mode_of(source: ValueSource) -> int | None:
-    """Return the file mode, or None for a private secret, which the node makes readable by the container's user."""
+    """Return the mode to mount the file with. For a private secret, return None so that the node sets the
+    permissions.
+    """
     try:
         mode = os.stat(source.file).st_mode if source.file else stat.S_IROTH
-    except (OSError, ValueError):  # reported when its value is read
+    except (OSError, ValueError):  # `read_value` reports the error
         return None
     if source.kind == CONFIG or mode & stat.S_IROTH:
         return 0o555 if mode & stat.S_IXUSR else 0o444

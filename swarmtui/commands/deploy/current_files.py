@@ -37,7 +37,9 @@ async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec
 
 
 def _sources(context: Context, spec: ServiceSpec) -> tuple[ValueSource, ...]:
-    """Return the project's secret and config sources, or none if it is unreadable: a restart must work without it."""
+    """Return the sources of the project's secrets and configs. An unreadable project yields none, so `restart`
+    works.
+    """
     place = attrs.evolve(context.place, selector=str(context.cluster.directory))
     try:
         file = plan_up(attrs.evolve(context, place=place), UpOptions()).file

@@ -1,4 +1,4 @@
-"""Compares the volumes that services declare with those that the engine has."""
+"""Compares the services' declared volumes with the container engine's volumes."""
 
 from __future__ import annotations
 

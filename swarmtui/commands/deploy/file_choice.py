@@ -22,7 +22,7 @@ from swarmtui.datadir.kept_files import KeptFiles, read_kept_files, write_kept_f
 
 
 def plan_with_chosen_files(context: Context, options: UpOptions) -> UpPlan:
-    """Like `plan_up`, but offer the default files if the cluster would start with others."""
+    """Like `plan_up`, but offer to switch to the directory's default files if the cluster uses different ones."""
     plan = plan_up(context, options)
     selection, start = plan.selection, context.place.start
     if selection is None or selection.is_named or selection.defaults in ((), selection.files):
@@ -52,7 +52,7 @@ def _are_defaults_another_project(context: Context, options: UpOptions, plan: Up
 
 
 def keep_files(context: Context, options: UpOptions, plan: UpPlan, *, is_new: bool) -> None:
-    """Record the plan's files as the cluster's own, if they should replace the current ones. The cluster must exist."""
+    """Remember the plan's files for later commands, if they should replace the stored list. The cluster must exist."""
     if (selection := plan.selection) is None:
         return
     kept = read_kept_files(plan.directory, context.machine.manifest(plan.directory))

@@ -14,7 +14,7 @@ from swarmtui.objects.specs import ServiceSpec
 async def check_declared_networks(
     context: Context, services: Iterable[ServiceSpec], running: Manifest | None, stack: str = ""
 ) -> None:
-    """Raise CommandFailed if an external network is missing, or one of the `running` cluster has other settings."""
+    """Raise CommandFailed if an external network is missing, or an existing network has different settings."""
     networks = {
         one.network.key: one.network
         for service in services
@@ -23,7 +23,7 @@ async def check_declared_networks(
     }
     if not networks:
         return
-    # Imported late, because they load an HTTP client.
+    # These modules are imported late, because they load an HTTP client.
     from swarmtui.engine.address import NoEngine, find_engine
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
     from swarmtui.engine.networks import find_network
@@ -33,6 +33,6 @@ async def check_declared_networks(
             for network in networks.values():
                 await find_network(engine, network, running, stack)
     except (NoEngine, EngineAway):
-        return  # the tasks report this, and repeat the check when the engine is back
+        return  # each task reports an unreachable engine and repeats the check later
     except EngineRefused as error:
         raise CommandFailed(str(error)) from None

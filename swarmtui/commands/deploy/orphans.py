@@ -1,4 +1,4 @@
-"""Stops or removes the services that came from the project file and were deleted from it."""
+"""Stops or removes orphans: services that were deleted from the project file."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def stop_left_out(context: Context, tables: Tables) -> None:
-    """Stop the services that must not run in a cluster that has just started, so that others can take their ports.
+    """Stop the services that must not run after a cluster start, so that other services can take their ports.
 
-    After `down` the host stops them too, but possibly later. After a crash it does not, and every service that is still
-    in the file resumes.
+    After `down`, the host process stops them too, but possibly later. After a crash, every service that is still in the
+    file resumes.
     """
     was_down = any(one.shutting_down for one in tables.clusters)
     for service in (unwanted_services if was_down else removed_services)(context.cluster.directory, tables.services):

@@ -56,7 +56,7 @@ def refuse_second_project(context: Context, options: UpOptions, plan: UpPlan) ->
 
 
 def is_second_project(context: Context, options: UpOptions, selection: Selection) -> bool:
-    """Whether the selected files name another project, which would get this cluster's volumes instead of its own."""
+    """Whether the selected files belong to another project, which would wrongly use this cluster's volumes."""
     manifest = context.machine.manifest(selection.directory)
     if not manifest.compose_project or read_kept_files(selection.directory, manifest).is_from_run:
         return False

@@ -42,7 +42,7 @@ class UpPlan:
     paths: tuple[Path, ...] = ()  # the project's files; empty for the packaged default or a bare cluster
     introduction: str = ""
     backup: Backup | None = None  # the initial state of a new cluster
-    copied: ClusterFile | None = None  # if the directory is a copy of another cluster's: the new cluster's settings
+    copied: ClusterFile | None = None  # the new cluster's settings, if the directory was copied
     is_packaged: bool = False
     selection: Selection | None = None  # how the files were found
 
@@ -52,7 +52,7 @@ class UpPlan:
 
     @property
     def file_to_apply(self) -> ClusterFile | None:
-        """The file whose services `up` applies. None for a backup without a project: its state has the services."""
+        """The file whose services `up` applies, or None when restoring a backup without a project."""
         return None if self.backup is not None and not self.paths else self.file
 
     @property
@@ -107,7 +107,7 @@ def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Pat
 
 
 def project_options(context: Context, options: UpOptions) -> ProjectOptions:
-    """Return the project options, preferring those after the command name to those before it."""
+    """Return the project options. Options after the command name override options before it."""
     before = context.place.project
     files, name = options.file or before.files, options.project_name or before.name
     return ProjectOptions(files, name, before.directory, options.env_file or before.env_files)
@@ -227,7 +227,7 @@ def _plan_packaged(context: Context, base: Path) -> UpPlan:
 
 
 def _default_name(context: Context, base: Path) -> str:
-    """Return the default cluster name: the existing cluster's, which survives a rename, or else the directory's."""
+    """Return the existing cluster's name, or else a name derived from the directory."""
     existing = _existing_manifest(context, base)
     return existing.name if existing is not None else cluster_name_for(base)
 
@@ -241,7 +241,7 @@ def _existing_manifest(context: Context, base: Path) -> Manifest | None:
 
 
 def cluster_name_for(base: Path) -> str:
-    """Derive a cluster name from the directory's: strip accents and replace characters that DNS forbids with `-`."""
+    """Derive a cluster name from the directory name: strip accents and replace non-DNS characters with `-`."""
     letters = "".join(
         one for one in unicodedata.normalize("NFKD", base.resolve().name) if not unicodedata.combining(one)
     )

@@ -22,7 +22,7 @@ from swarmtui.project.compose.ports import port_conflicts
 from swarmtui.util import loopback
 
 PRIVILEGED_PORT_MAX = 1023
-PROCESS_PORTS_SPREAD = 2_500  # keeps the first choice below the kernel's ports for outgoing connections
+PROCESS_PORTS_SPREAD = 2_500  # keeps the first choice below the kernel's ephemeral port range
 
 Probe = Callable[[PortConfig], int]
 """Tries to bind the published port and returns the errno, or 0."""
@@ -98,7 +98,7 @@ def _candidates(port: PortConfig, skip: int) -> Iterable[PortConfig]:
 
 
 def _published_at(port: PortConfig, number: int) -> PortConfig:
-    """Return the port published at `number`. Its preferred number is stored as a fixed port, as 0.5.0 stored it."""
+    """Publish the port at `number`. If that is the preferred number, drop the range, as 0.5.0 did."""
     if number == port.published_port:
         return attrs.evolve(port, published_range=())
     return attrs.evolve(port, published_port=number)

@@ -1,7 +1,7 @@
-"""Lets the project's stopped services give up the published ports that other services of the project now need.
+"""Takes published ports away from stopped services when other services of the project need them.
 
-The store gives each port to one service, whether or not that runs. Without this, a service that was renamed in the
-file, or an alternative to a stopped one, could not be created.
+The store assigns each port to one service, running or not. Otherwise a renamed service, or an alternative to a stopped
+one, could not be created.
 """
 
 from __future__ import annotations

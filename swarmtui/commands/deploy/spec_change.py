@@ -1,4 +1,4 @@
-"""Changes one service's spec without losing what others changed meanwhile."""
+"""Changes one service's spec without overwriting concurrent changes."""
 
 from __future__ import annotations
 

@@ -64,7 +64,7 @@ async def _wait(context: Context, file: ClusterFile, began: float, *, quiet: boo
     names = [name for group in groups for name in group]
     ids = [services[name].id for name in names if name in services and not services[name].schedule]
     await wait_for_services(context, ids, quiet=quiet, until_updated=True)
-    for service in (await fetch(context, "service")).services:  # it may have rolled back during another's wait
+    for service in (await fetch(context, "service")).services:  # one may have rolled back while we waited for another
         if service.id in ids and (trouble := rolled_back_since(service, began)):
             raise CommandFailed(str(trouble))
 
@@ -114,7 +114,7 @@ def _as_stack(file: ClusterFile, stack: str) -> ClusterFile:
 
 @attrs.frozen
 class Translated:
-    """A project converted for Docker Swarm, with the files that were read, in order, and the variables that are set."""
+    """A project converted for Docker Swarm, with its source files in order and its variables."""
 
     file: SwarmFile
     paths: tuple[Path, ...]

@@ -56,7 +56,7 @@ def _first_names(names: set[str]) -> str:
 
 
 def _is_changed_by_hand(service: Service) -> bool:
-    """Whether the spec differs from the file's, ignoring the replica count and the labels, since `up` adds some."""
+    """Whether the spec differs from the file, ignoring the replica count and the labels."""
     file = service.file_spec
     return file is None or bool(differences(file, attrs.evolve(service.spec, labels=file.labels, mode=file.mode)))
 
@@ -75,7 +75,7 @@ def _project_file(context: Context, directory: Path) -> ClusterFile | None:
 
 
 async def _read_records(context: Context, directory: Path) -> Sequence[object] | None:
-    """Fetch the records of a running cluster, or read those of a stopped or copied one from disk. None on failure."""
+    """Fetch the records from the cluster, or from disk if it is stopped or a copy. Return None on failure."""
     machine = context.machine
     with trio.move_on_after(READ_LIMIT_S):
         try:

@@ -24,7 +24,7 @@ _UNITS = ("B", "kB", "MB", "GB", "TB")
 
 @attrs.frozen
 class Volume:
-    """A volume and its size. `is_lower_bound` means that the size is only a lower bound."""
+    """A volume and its size. `is_lower_bound` is set if not all files were measured."""
 
     name: str
     size_bytes: int | None

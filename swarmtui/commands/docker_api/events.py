@@ -73,7 +73,7 @@ async def stream(context: Context, request: Request) -> Stream:
 
 
 class Tracker:
-    """Turns the steps of a watch into changes. A watch that moves to another manager starts again with all objects."""
+    """Converts watch responses into changes. After switching to another manager, a watch resends all objects."""
 
     def __init__(self) -> None:
         self._reported: dict[str, Watched] = {}

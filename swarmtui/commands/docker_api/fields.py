@@ -1,5 +1,4 @@
-"""Lists the API's fields that swarmtui applies. Only these are served in a spec, and any other that is posted is
-reported.
+"""Lists the API fields that swarmtui supports. Other fields are never served, and are reported if posted.
 
 A shape is a type, a list with the shape of its items, or a dict with the shapes of an object's fields. The type `dict`
 is a mapping of strings, and a range is an integer.

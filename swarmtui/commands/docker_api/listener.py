@@ -22,7 +22,7 @@ SOCKET_MODE = 0o600
 
 @asynccontextmanager
 async def serving(context: Context, name: str) -> AsyncIterator[str]:
-    """Serve the API and yield its address. The socket is outside the project, whose path may be too long for one."""
+    """Serve the API and yield its address. The socket is outside the project, because socket paths must be short."""
 
     async def serve(stream: trio.SocketStream) -> None:
         await Connection(stream, partial(answer, context), partial(explain, context)).serve()

@@ -127,7 +127,7 @@ async def remove(context: Context, request: Request) -> Response:
 
 
 def find_network(word: str, networks: Sequence[Network]) -> Network:
-    """Find a network by name or by the short ID of `docker network ls`. No other prefix: `back` is not `backend`."""
+    """Find a network by name or short ID. Other prefixes do not match, so `back` does not find `backend`."""
     return find("network", word, [one for one in networks if word in (one.name, one.id[:SHORT_ID_LENGTH])])
 
 

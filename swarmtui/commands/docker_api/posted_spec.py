@@ -1,4 +1,4 @@
-"""Converts a posted service spec to one that runs here, and checks what the store does not check."""
+"""Converts a posted service spec to a swarmtui spec, and validates what the store does not."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from swarmtui.project.compose.deploy import check_constraint, check_spread
 
 RUNTIME_LABEL = "swarmtui.runtime"
 RESTRICTING_FIELDS = ("readonly", "capabilitydrop", "privileges", "readonlyforcerecursive")
-"""Fields that restrict a task. Ignoring one would be unsafe, so the spec is rejected if one is not supported."""
+"""Fields that restrict a task. Ignoring them is unsafe, so an unsupported one causes the spec to be rejected."""
 
 
 def runtime_of(body: Json, default: Runtime) -> Runtime:
@@ -70,7 +70,7 @@ def read_spec(
 
 
 def _with_task_networks(body: Json) -> Json:
-    """Move a top-level `Networks`, which the Python SDK sends as APIs before 1.44 allowed, into the task template."""
+    """Move a top-level `Networks` into the task template. The Python SDK still sends this pre-1.44 form."""
     match body:
         case {"Networks": networks, "TaskTemplate": dict(task), **rest}:
             return {**rest, "TaskTemplate": task | {"Networks": task.get("Networks") or networks}}
@@ -82,7 +82,7 @@ def _container(spec: ContainerSpec, task: Json) -> ContainerSpec:
     logging = {LOG_OPTIONS[name]: value for name, value in task.get("LogDriver", {}).items() if value}
     return attrs.evolve(
         spec,
-        stop_signal=fields.get("StopSignal", ""),  # by default the image's
+        stop_signal=fields.get("StopSignal", ""),  # empty means the image's stop signal
         mounts=tuple(map(_mount, spec.mounts, fields.get("Mounts", ()))),
         engine_options={**spec.engine_options, **logging},
     )
@@ -108,7 +108,7 @@ def _with_networks(spec: ContainerSpec, networks: Sequence[Network], manifest: M
 
 
 def _port(port: PortConfig, is_container: bool) -> PortConfig:
-    """Set the publish mode. The nodes share a machine, so the host forwards TCP; only the engine can publish UDP."""
+    """Set the publish mode: the host process forwards TCP ports, and the container engine publishes UDP ports."""
     mode = PublishMode.INGRESS if port.protocol == "tcp" else PublishMode.HOST
     choices = () if port.published_port else EPHEMERAL_PORTS
     return attrs.evolve(port, publish_mode=mode if is_container else PublishMode.UNSET, published_range=choices)

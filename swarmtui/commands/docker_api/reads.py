@@ -70,7 +70,7 @@ def select(objects: Iterable[N], filters: Sequence[tuple[str, str]], matches: Ma
 
 
 def versioned(record: Record) -> Json:
-    """Return the record's JSON with its spec's version, so that a status change never makes an update conflict."""
+    """Return the record as JSON, versioned by its spec so that status changes cause no update conflicts."""
     return {**to_engine(record), "Version": {"Index": record.spec_version}}
 
 

@@ -92,7 +92,7 @@ class Connection:
         return event
 
     async def _refuse(self, error: ApiError) -> None:
-        """Send the error and drain the connection briefly, or a client still sending would see only a broken pipe."""
+        """Send the error, then discard input briefly. Otherwise a client that is still sending gets a broken pipe."""
         with trio.move_on_after(LINGER_S):
             await self._send_error(error, ("Connection", "close"))
             while await self._stream.receive_some():

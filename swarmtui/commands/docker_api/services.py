@@ -110,7 +110,7 @@ async def _updated_spec(
 
 
 async def _choose_ports(context: Context, spec: ServiceSpec, known: Sequence[PortConfig] = ()) -> ServiceSpec:
-    """Choose published ports for the new ports that have none."""
+    """Assign a published port to each new port that lacks one."""
     old = tuple(port for port in spec.endpoint_spec.ports if port in known)
     new = tuple(port for port in spec.endpoint_spec.ports if port not in known)
     chosen = await with_chosen_ports(context, {spec.name: attrs.evolve(spec, endpoint_spec=EndpointSpec(new))})

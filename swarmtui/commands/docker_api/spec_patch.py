@@ -41,7 +41,7 @@ def _patch(name: str, stored: Any, served: Any, posted: Any) -> Any:
 
 
 def _patch_entries(stored: tuple[Any, ...], served: tuple[Any, ...], posted: tuple[Any, ...]) -> tuple[Any, ...]:
-    """Merge an unordered list. Entries that remain keep their position and the fields that Docker cannot express."""
+    """Merge an unordered list. Unchanged entries keep their position and their swarmtui-only fields."""
     kept = [entry for entry, shown in zip(stored, served, strict=True) if shown in posted or entry in posted]
     return (*kept, *(entry for entry in posted if entry not in served and entry not in stored))
 

@@ -36,7 +36,7 @@ def _filters(tables: Tables) -> Mapping[str, Match[Task]]:
     services, nodes = {one.id: one for one in tables.services}, {one.id: one for one in tables.nodes}
 
     def has_label(task: Task, wanted: str) -> bool:
-        """Match the service's labels, or the task's if the service was removed: they still name its stack."""
+        """Match the service's labels. If the service was removed, match the task's labels, which name its stack."""
         service = services.get(task.service_id)
         return label_matches(service.spec.labels if service else task.spec.container_spec.labels, wanted)
 
@@ -67,5 +67,5 @@ def _desired_state(task: Task) -> str:
 def _task_json(task: Task, manifest: Manifest) -> Json:
     shown = {key: value for key, value in to_engine(task).items() if key not in ("Name", "Slot")}
     shown |= {"Spec": template_json(task.spec, manifest), "DesiredState": _desired_state(task)}
-    shown["Status"]["PortStatus"] = {}  # Docker lists only ports of host mode, which swarmtui does not have
+    shown["Status"]["PortStatus"] = {}  # Docker lists only host-mode ports here, and swarmtui has none
     return shown | ({"Slot": slot} if (slot := _slot(task)) else {})

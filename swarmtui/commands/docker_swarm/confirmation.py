@@ -51,7 +51,7 @@ async def confirm(
 
 
 def with_effect(effect: QuorumEffect, arguments: Arguments) -> Callable[[View], list[str]]:
-    """Return the `effects` of a change that may stop a whole service but does not affect the managers."""
+    """Return an `effects` callback for a change that may stop a service but does not affect the managers."""
 
     def effects(view: View) -> list[str]:
         return [stopped_services(effect(view, arguments)), *quorum_unchanged(view)]
@@ -60,5 +60,5 @@ def with_effect(effect: QuorumEffect, arguments: Arguments) -> Callable[[View], 
 
 
 def stopped_services(effect: Effect) -> str:
-    """Name the services that the change stops, without a task count, which on a busy swarm changes at every prompt."""
+    """Name the services that the change stops. Task counts are omitted, because they change between prompts."""
     return f"this stops every running task of {', '.join(effect.last_replicas)}" if effect.last_replicas else ""

@@ -42,8 +42,8 @@ from swarmtui.project.export.stack_file import SwarmFile
 
 DEFAULT_TIMEOUT_S = 600.0
 
-# Warnings of the docker command to hide. The first appears because --detach is omitted for older clients, and
-# `check_images` has already reported the second.
+# These warnings of the docker command are hidden. We omit --detach on purpose, to support older clients, and
+# `check_images` has already reported image problems.
 _REDUNDANT_WARNINGS = re.compile(
     r"Since --detach=false was not specified.*\n.*default\.\s*"
     r"|image \S+ could not be accessed on a registry(?s:.*?)versions of the image\.\s*"
@@ -112,7 +112,7 @@ async def _confirm_diff(
 async def _prepare(
     context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown: Sequence[str]
 ) -> _Deploy:
-    """Plan and check the deploy, showing errors and any warnings not yet `shown`. Raises CommandFailed on errors."""
+    """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
     swarm, registries = context.swarm, Registries(context.swarm, context.place.environment)
     services = {one["Spec"]["Name"]: one for one in await swarm.get_unredacted("/services")}
     plan, values = await _make_plan(context, arguments, project.file, reader, services, registries)
@@ -183,7 +183,7 @@ async def _report(
     networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
     updated = {name: service for name, service in services.items() if name in preview.specs}
     deployed = await read_deployed(context.swarm, updated, networks)
-    known = set(credentials.in_pairs(project.variables))  # the file may have interpolated one into a command
+    known = set(credentials.in_pairs(project.variables))  # a credential may have been interpolated into a command
     diffs = [compare(spec, deployed, known) for spec in specs]
     for diff in (diff for diff in diffs if diff.dropped):
         engine = f"Docker Engine {context.swarm.engine_version}"

@@ -38,7 +38,7 @@ def check_networks(plan: Plan, created: Sequence[tuple[str, str]]) -> None:
 
 
 def _different_keys(declared: Json, network: Json) -> list[str]:
-    """Return the settings that differ. Docker adds options, labels and a subnet, so only the file's are compared."""
+    """Return the declared settings that differ. Options, labels and subnets that Docker added are ignored."""
     subnets = {pool["subnet"] for pool in declared.get("ipam", {}).get("config", ()) if "subnet" in pool}
     is_equal = {
         "driver": (declared.get("driver") or "overlay") == network["Driver"],
@@ -69,7 +69,7 @@ def check_restrictions(plan: Plan, file: SwarmFile) -> None:
 
 
 def check_subpaths(plan: Plan, posted: Mapping[str, Any], diffs: Sequence[ServiceDiff]) -> None:
-    """Add an error for each subpath that an older Docker would drop, mounting the whole volume. `posted` is by name."""
+    """Add an error for each volume subpath that an older Docker would ignore. `posted` is keyed by service name."""
     too_old = {diff.name for diff in diffs if any(field.endswith("Subpath") for field in diff.dropped)}
     for key, service in plan.tables["services"].items():
         name = plan.name_of(key)

@@ -24,7 +24,7 @@ Json = Mapping[str, Any]
 
 @attrs.frozen
 class ServiceDiff:
-    """The diff of a service. `replacement` is None if it is new; the engine is too old for the `dropped` fields."""
+    """The diff of a service. `replacement` is None for a new one. `dropped` lists fields that the engine ignores."""
 
     name: str
     fields: tuple[FieldChange, ...]
@@ -77,7 +77,7 @@ def compare(posted: Json, deployed: Deployed, credentials: Collection[str]) -> S
 
 
 def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:
-    """Yield the tasks that an update considers: the live ones, or else the latest, since a one-off task runs again."""
+    """Yield the tasks that an update may replace: the live tasks, or the latest task if none is live."""
     tasks = [task for task in deployed.tasks.get(service["ID"], ()) if task["DesiredState"] != "remove"]
     live = [task for task in tasks if task["DesiredState"] in LIVE]
     if not live and service["Spec"]["Mode"].get("Replicated") != {"Replicas": 0}:

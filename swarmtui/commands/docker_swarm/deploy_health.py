@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 
-STEADY_MIN_S, STEADY_MAX_S = 1.0, 5.0  # the same tasks must run for the service's `monitor`, within these limits
+STEADY_MIN_S, STEADY_MAX_S = 1.0, 5.0  # bounds on the `monitor` period for which tasks must stay up
 STUCK_S = 15.0  # longer than a removed service normally takes to free its ports and reservations
 CRASH_LOOP_EXITS = 3
 
@@ -86,7 +86,7 @@ def _count(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Count:
     activity = [task.state for task in live if not task.is_unplaceable and not task.state == task.desired == "running"]
     activity += ["stopping" for task in tasks if task.state == "running" and not task.is_live]
     obstacles = [task.error for task in current if task.is_unplaceable]
-    is_short = len({task.slot for task in (*live, *completed)}) < wanted  # otherwise the ended slots were scaled away
+    is_short = len({task.slot for task in (*live, *completed)}) < wanted  # if false, the ended slots were scaled away
     given_up = [task for task in ended if is_short and task.desired == "shutdown" and task not in completed]
     obstacles += [f"not restarted after: {task.error or 'exit code 0'}" for task in given_up]
     has_old_tasks = any(task.state == "running" and not task.is_current for task in tasks)
@@ -115,14 +115,13 @@ class ServiceHealth:
         self._unchanged_since = 0.0
 
     def restart_timers(self) -> None:
-        """Restart the timers: time without a leader shows neither that the service is stable nor that it is stuck."""
+        """Restart the timers after an outage, because time without a leader says nothing about the service."""
         self._count = None
 
     def observe(
         self, service: Mapping[str, Any], tasks: Sequence[TaskReport], now: float, others_healthy_at: float = -math.inf
     ) -> SlotProgress:
-        """Record a poll, with `tasks` oldest first. The result's mark is RUNNING if healthy, FAILED if waiting cannot
-        help.
+        """Record a poll, with `tasks` oldest first. The result is marked RUNNING if healthy, FAILED if hopeless.
 
         Swarm has no `depends_on`, so a service may crash until its database is up. It is in a crash loop only if it
         also exited after `others_healthy_at`.

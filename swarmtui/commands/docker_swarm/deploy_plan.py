@@ -42,7 +42,7 @@ class Plan:
 
     @property
     def variables(self) -> dict[str, list[str]]:
-        """The variables of all services in the shape of a spec, for redacting docker's errors about the file."""
+        """The variables of all services as a spec's `Env`, used to redact docker's error messages."""
         tables = (service.get("environment", {}) for service in self.tables["services"].values())
         return {"Env": [f"{name}={value}" for table in tables for name, value in table.items()]}
 

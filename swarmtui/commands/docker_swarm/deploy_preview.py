@@ -50,7 +50,7 @@ async def preview_deploy(
     words: Sequence[str],
     file: bytes,
 ) -> Preview:
-    """Run `docker WORDS` against the recorder, with `file` on stdin. Raises CommandFailed if it fails."""
+    """Run docker against a fake API that records its writes, with `file` on stdin. Raises CommandFailed."""
     recorder = _Recorder(swarm, plan, values, registries)
     async with _serving(recorder, swarm.api_version) as address:
         command = ("docker", "--host", address, *words)
@@ -65,7 +65,7 @@ async def preview_deploy(
 
 
 class _Recorder:
-    """Answers the requests of one deploy. `failure` is the swarm's error, if a read could not be answered."""
+    """A fake API that forwards reads and records writes. `failure` holds the error of a failed read."""
 
     def __init__(self, swarm: DockerSwarm, plan: Plan, values: Sequence[NewValue], registries: Registries) -> None:
         self._swarm, self._plan, self._registries = swarm, plan, registries
@@ -127,7 +127,7 @@ def _to_api_error(error: BaseException) -> ApiError:
 
 @asynccontextmanager
 async def _serving(recorder: _Recorder, api_version: str) -> AsyncIterator[str]:
-    """Serve the recorder on a private socket and yield its address.
+    """Serve the fake API on a private socket and yield its address.
 
     It offers the engine's `api_version`, so that the docker command negotiates the same version as in the real deploy.
     """

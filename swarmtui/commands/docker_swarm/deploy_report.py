@@ -24,7 +24,7 @@ ROLLBACK_NOTE = "every update, even without a difference, overwrites the spec th
 class Report:
     """The diff of one deploy.
 
-    `changes` are those outside the services. `conversions` lists, by service, where the result differs from `docker
+    `changes` covers objects other than services. `conversions` lists, by service, how the result differs from `docker
     stack deploy`.
     """
 

@@ -32,7 +32,7 @@ from swarmtui.project.compose.secrets import ValueSource
 
 DIGEST_LABEL = "swarmtui.digest"
 NAME_LENGTH_MAX = 64
-OTHER_VALUE = "unknown"  # the digest label of a secret that is known to differ from the file's
+OTHER_VALUE = "unknown"  # the digest label of a secret whose value is known to be outdated
 ONLY_LABELS = "only updates to Labels are allowed"
 
 
@@ -62,7 +62,7 @@ class Values:
 
 @attrs.frozen
 class _Wanted:
-    """A secret or config as the file declares it. `base` is the name of its first version; `labels` lack the digest."""
+    """A declared secret or config. `base` is its unversioned name, and `labels` exclude the digest label."""
 
     kind: str
     base: str
@@ -92,7 +92,7 @@ class _Wanted:
 
 
 class ValueReader:
-    """Reads each value once, so that an edit during the confirmation prompt is not deployed unseen."""
+    """Reads each value only once, so that edits made during the confirmation prompt are not deployed."""
 
     def __init__(self) -> None:
         self._values: dict[tuple[str, str], bytes] = {}
@@ -106,7 +106,7 @@ class ValueReader:
 def plan_values(
     plan: Plan, sources: Sequence[ValueSource], reader: ValueReader, cluster_id: str, *, prune: bool
 ) -> Values:
-    """Make the plan's file refer to each value as an external one, and return the values to create or relabel."""
+    """Rewrite the plan's secrets and configs as external ones, and return the values to create or relabel."""
     missing, relabelled = [], []
     names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same value
     for source in sources:
@@ -133,7 +133,7 @@ def _wanted(plan: Plan, source: ValueSource, data: bytes, cluster_id: str) -> _W
 
 
 def _versions(plan: Plan, wanted: _Wanted) -> list[Mapping[str, Any]]:
-    """Return the stored values that may be reused, starting with those that the stack's services use."""
+    """Return the stored values that may be reused. Values already used by the stack come first."""
     used, own = _names_used(plan.in_stack("services"), wanted.kind, "Spec"), plan.in_stack(f"{wanted.kind}s")
     versions = {
         name: one
@@ -179,7 +179,7 @@ def _refer_to(plan: Plan, source: ValueSource, name: str) -> None:
 
 
 async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
-    """Write the labels. If a secret's value differs, mark it for the next deploy to replace and raise CommandFailed."""
+    """Write the labels. If a stored secret has a different value, label it as outdated and raise CommandFailed."""
     different = []
     for change in changes:
         spec = change.stored["Spec"]
@@ -207,12 +207,12 @@ def _read(source: ValueSource) -> bytes:
 
 
 def _digest(data: bytes, salt: Sequence[str]) -> str:
-    """Hash the value with a password hash, because a label is easier to read than the secret."""
+    """Hash the value with scrypt, because labels are less protected than secrets."""
     return Scrypt(json.dumps(salt).encode(), length=16, n=2**14, r=8, p=1).derive(data).hex()
 
 
 def _free_name(base: str, existing: Mapping[str, Any]) -> str:
-    """Return the name after the highest version, so that pruning never gives an old name to a new value."""
+    """Return the name of the next version. Names of pruned versions are not reused."""
     suffixes = (name.removeprefix(f"{base}.v") for name in existing if name.startswith(f"{base}.v"))
     highest = max((int(suffix) for suffix in suffixes if suffix.isdecimal()), default=int(base in existing))
     name = f"{base}.v{highest + 1}" if highest else base

@@ -24,7 +24,7 @@ IN_DOCKER = {
     "swarm init",
     *(f"{kind} {verb}" for kind in ("secret", "config") for verb in ("create", "ls", "inspect", "rm")),
 }
-"""The refused commands that the docker command has under the same name."""
+"""Commands that are refused with --docker, but exist in the docker CLI under the same name."""
 ON_THE_NODE = {"exec", "attach", "cp", "top", "stats"}
 ALTERNATIVES = {
     "up": "stack deploy STACK",

@@ -1,4 +1,4 @@
-"""`events` on a Docker swarm. New events are differences between polls. Past ones are Docker's, which omit tasks."""
+"""`events` on a Docker swarm. New events are found by polling. Past events come from Docker and omit tasks."""
 
 from __future__ import annotations
 

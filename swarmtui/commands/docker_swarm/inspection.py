@@ -33,7 +33,7 @@ async def services(context: Context, arguments: Arguments) -> None:
 def _shown_spec(raw: dict[str, Any], record: Service) -> ServiceSpec:
     """Return the spec for --pretty, with the network names and assigned ports from `record`.
 
-    A missing stop signal stays empty, because Docker then uses the image's, which is unknown here.
+    A missing stop signal stays empty, because Docker then uses the image's stop signal, which is unknown here.
     """
     spec = read_service_spec(raw)
     signal = Fields(raw)["TaskTemplate"]["ContainerSpec"].text("StopSignal")

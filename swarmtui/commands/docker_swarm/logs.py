@@ -139,7 +139,7 @@ class _LogReader:
         return source, OutputLine(line.time, "stdout" if line.stream == STDOUT else "stderr", line.text)
 
     async def _look_up(self, service: Service, line: LogLine) -> None:
-        """Fetch the line's task. One that Docker has deleted has no slot number, and is named after its node."""
+        """Fetch the line's task. If Docker has deleted it, name it after its node, as its slot is unknown."""
         self._tasks[line.task_id] = Task(
             id=line.task_id,
             service_id=service.id,

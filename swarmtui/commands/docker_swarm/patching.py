@@ -1,4 +1,4 @@
-"""The steps that the changes to services and nodes share."""
+"""Helpers for changing services and nodes on a Docker swarm."""
 
 from __future__ import annotations
 

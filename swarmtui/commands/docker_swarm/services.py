@@ -32,7 +32,7 @@ FORCE_UPDATE = ("TaskTemplate", "ForceUpdate")
 REPLICA_FIELDS = (("Mode", "Replicated", "Replicas"), ("Mode", "ReplicatedJob", "TotalCompletions"))
 PATCHED = {"replicas", "force", "label_add", "label_rm"}
 HANDED_OVER = {"image", "env_add", "env_rm", "container_label_add", "container_label_rm"}
-"""The other options of `service update` whose values reach the docker command exactly as they were typed."""
+"""Options of `service update` whose values are passed to the docker command unchanged."""
 
 
 async def scale(context: Context, arguments: Arguments) -> None:
@@ -171,7 +171,7 @@ def _is_paused(change: Change) -> bool:
 
 
 def _warnings(changes: Sequence[Change]) -> list[str]:
-    """Return the side effects that any write has on these services."""
+    """Return warnings about the side effects of writing to these services."""
     lines = []
     for change in changes:
         if _is_paused(change):

@@ -76,7 +76,7 @@ async def wait_until_converged(
 
 
 class DockerUpdateOutcome(UpdateOutcome):
-    """The result of an update on Docker. Every write clears the update status, so any rollback began after ours."""
+    """The result of an update on Docker. A write clears the update status, so any rollback shown is a new one."""
 
     def __init__(self, *, fails_on_rollback: bool) -> None:
         super().__init__()

@@ -203,7 +203,7 @@ class ProjectOptions:
 
     @property
     def paths(self) -> tuple[str, ...]:
-        """The files of -f, or else the project directory, in which the default files are looked up."""
+        """The files given with -f, or else the project directory to search for default files."""
         return self.files or ((self.directory,) if self.directory else ())
 
 

@@ -225,7 +225,7 @@ def _build_effect(
 
 
 def _count_reachable(view: View) -> int:
-    """Count the managers that a write can reach. `status` polls each one directly, so it also counts isolated ones."""
+    """Count the managers that a write can reach. The count in `status` also includes partitioned managers."""
     reachable = view.status.quorum.reachable
     return min(reachable, _largest_connected_group(_voters_up(view), view.cuts)) if view.cuts else reachable
 
@@ -257,7 +257,7 @@ def _tasks_on(view: View, names: Collection[str]) -> set[str]:
 
 
 def _services_losing_all_tasks(view: View, ended: set[str], *, of_any_mode: bool = False) -> tuple[Ending, ...]:
-    """Return the running services that would have no task left without the task IDs in `ended`.
+    """Return the services whose running tasks are all in `ended`, a set of task IDs.
 
     Global services are skipped unless `of_any_mode`, because they need no task on a node that is gone.
     """

@@ -66,7 +66,7 @@ class Machine(Protocol):
         ...
 
     async def wake_host(self, directory: Path) -> bool:
-        """Return whether a host can receive a shutdown request. Wait for a starting one; resume a stopped one."""
+        """Return whether a host process can take a shutdown request. Wait if it is starting; resume it if suspended."""
         ...
 
     def force_shutdown(self, directory: Path) -> None:

@@ -57,11 +57,11 @@ class Document:
     value: Mapping[str, Any]
     text: str = ""
     data: bytes | None = None
-    prefix_length: int = 0  # length of our own prefix in `text`, which a task's control characters must not overwrite
-    shade: int | None = None  # index of the prefix's colour on a terminal
+    prefix_length: int = 0  # length of the log prefix in `text`, which task output must not overwrite
+    shade: int | None = None  # colour index of the prefix on a terminal
     to_error: bool = False  # a line that its task wrote to standard error
-    is_partial: bool = False  # part of a long line; text formats skip it and print the whole line with the last part
-    escapable: bool = False  # TOML or YAML with all non-ASCII text in double quotes, where escapes can replace it
+    is_partial: bool = False  # a fragment of a long line; text formats print only the joined line
+    escapable: bool = False  # TOML or YAML whose non-ASCII characters can safely be escaped
 
 
 @attrs.frozen
@@ -110,7 +110,7 @@ class Progress:
 
 @attrs.frozen
 class ProgressLine:
-    """The progress of one service or of the cluster. The mark RUNNING means that it has reached its goal."""
+    """The progress of one service or of the cluster. The status mark RUNNING means that it is done."""
 
     name: str
     mark: SlotMark

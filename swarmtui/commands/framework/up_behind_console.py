@@ -12,7 +12,7 @@ from swarmtui.commands.framework.output import ProjectProgress, Recorder
 HEALTH_TIMEOUT_S = 5.0  # how long to wait for health; after that, the console shows what is wrong
 
 Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
-"""Starts the cluster, applies the project, invokes the callback, then waits up to the given seconds for health."""
+"""A function that starts the cluster, applies the project, invokes the callback and waits for health."""
 
 
 class RestOfUp:

@@ -64,7 +64,7 @@ class BuildContext:
         else:
             inside, files[IGNORE_FILE] = OUTSIDE_NAME, archive.with_name(IGNORE_FILE)
             _write(files[IGNORE_FILE], [*(lines or [IGNORE_FILE]), OUTSIDE_NAME])
-        # Docker recognises an archive by its first kilobyte, where a PAX header would leave no room for an entry.
+        # Docker detects an archive from its first kilobyte, which a PAX header would fill completely.
         with tarfile.open(archive, "w", format=tarfile.GNU_FORMAT) as tar:
             for name, path in {**files, inside: dockerfile}.items():
                 tar.add(path, name, recursive=False, filter=_as_root)

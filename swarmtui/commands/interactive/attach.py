@@ -35,7 +35,7 @@ class DetachFilter:
         self.is_over = False
 
     def take(self, data: bytes) -> bytes:
-        """Return the part of the input to forward to the task, and set `is_over` on the detach sequence."""
+        """Return the input to forward to the task. Set `is_over` when the detach sequence is complete."""
         passed = bytearray()
         for byte in data:
             self._held += bytes((byte,))
@@ -49,7 +49,7 @@ class DetachFilter:
 
 
 class TaskEndpoint(Protocol):
-    """The task's side of an attachment. It accepts `type`, `size` and `eof` frames, and yields `shown`, then `exit`."""
+    """The task's side of an attachment. It accepts input frames, and yields `shown` frames and finally `exit`."""
 
     async def send(self, **frame: Any) -> None: ...
     def frames(self) -> AsyncIterator[dict[str, Any]]: ...

@@ -71,14 +71,14 @@ class _ContainerEndpoint:
                 await self._engine.resize(self._id, *frame["size"])
 
     async def frames(self) -> AsyncIterator[dict[str, Any]]:
-        with contextlib.suppress(EngineAway):  # fetching the exit code then reports the error
+        with contextlib.suppress(EngineAway):  # the request for the exit code reports the error
             async for _, data in self._attachment:
                 yield {"shown": data.decode("latin-1")}
         yield {"exit": 1}
 
 
 async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None) -> int:
-    """Attach to a container. Request its exit code first, because the node removes it as soon as it exits."""
+    """Attach to a container. The exit code is requested in advance, because the node removes exited containers."""
     async with (
         engine_at(address) as engine,
         engine.begin_wait(id) as exit_code,

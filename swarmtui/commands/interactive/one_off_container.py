@@ -44,7 +44,7 @@ from swarmtui.util import loopback
 
 @attrs.frozen
 class Request:
-    """The settings that differ from the service's. An empty `command` means the service's own."""
+    """The options of `run` that override the service's settings. An empty `command` keeps the service's command."""
 
     command: Sequence[str]
     variables: Mapping[str, str]
@@ -105,7 +105,7 @@ def _apply_request(config: dict[str, Any], request: Request, labels: Mapping[str
         **dict.fromkeys(("OpenStdin", "StdinOnce", "AttachStdin", "AttachStdout", "AttachStderr"), True),
         "Tty": request.is_terminal,
         "Env": [f"{key}={value}" for key, value in variables.items()],
-        "Labels": {**config["Labels"], **labels, NODE: ""},  # so that it is not removed with a dead node's containers
+        "Labels": {**config["Labels"], **labels, NODE: ""},  # no node label, so a dead node's cleanup skips it
     }
 
 

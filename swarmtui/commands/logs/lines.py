@@ -72,7 +72,7 @@ class LinePrinter:
     _request: LogRequest
     # Unfinished lines, by (task ID, stream).
     _unfinished: dict[tuple[str, str], tuple[Source, OutputLine]] = attrs.field(factory=dict)
-    # Characters of each unfinished line already shown.
+    # The number of characters already shown of each unfinished line.
     _previewed: dict[tuple[str, str], int] = attrs.field(factory=dict)
     _shades: dict[str, int] = attrs.field(factory=dict)  # colour index by service ID
     any: bool = False
@@ -92,7 +92,7 @@ class LinePrinter:
         self._context.out.show(attrs.evolve(shown, shade=shade))
 
     async def preview(self) -> None:
-        """Keep showing new text of unfinished lines, such as a prompt. The whole line is still printed when it ends."""
+        """Periodically show unfinished lines, such as prompts. Each is printed again in full when it ends."""
         while True:
             before = dict(self._unfinished)
             await trio.sleep(PREVIEW_S)

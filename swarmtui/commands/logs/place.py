@@ -1,6 +1,6 @@
 """Remembers how far a task's output was read, so that a new connection neither repeats nor skips lines.
 
-A timestamp is not enough, because the lines of one burst share theirs and may arrive in several responses.
+A timestamp is not enough, because lines with the same timestamp may arrive in several responses.
 """
 
 from __future__ import annotations

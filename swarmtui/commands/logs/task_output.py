@@ -191,7 +191,7 @@ async def _follow(
 
 
 async def _refresh_sources(context: Context, before: View, find: Callable[[View], list[Source]]) -> list[Source]:
-    """Resolve the targets again, returning nothing if that fails for now or the target is gone.
+    """Resolve the targets again. Return [] after a temporary failure or if a target is gone.
 
     Raises NoHost or NoCluster once the cluster has stopped.
     """

@@ -94,7 +94,7 @@ class _Program:
         return self._result.decode() in ("", f"ended {-signal.SIGKILL}", f"ended {-signal.SIGTERM}")
 
     def send(self, command: str, value: float) -> None:
-        """Send a command to the supervisor. It is too short for a partial write."""
+        """Send a command to the supervisor. Commands are short enough to be written atomically."""
         with contextlib.suppress(OSError):
             os.write(self._control.fileno(), f"{command} {value}\n".encode())
 

@@ -38,7 +38,7 @@ async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo
 
 
 def signal_shutdown(info: HostInfo) -> None:
-    """Stop the host with SIGTERM, which, unlike a request, works without free descriptors or a certificate."""
+    """Stop the host with SIGTERM. Unlike a request, this needs no free file descriptor or certificate."""
     _signal(info, signal.SIGTERM)
 
 

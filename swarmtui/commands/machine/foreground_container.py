@@ -68,14 +68,14 @@ async def _resize(engine: Engine, id: str, rows: int, columns: int) -> None:
 
 
 async def _forward_input(attachment: Attachment) -> None:
-    with contextlib.suppress(EngineAway):  # the container has exited without reading all of it
+    with contextlib.suppress(EngineAway):  # the container exited without reading all its input
         while data := await read_input():
             await attachment.write(data)
         attachment.end_input()
 
 
 async def _forward_output(attachment: Attachment) -> bool:
-    """Copy the container's output to ours. Return True at its end, or False if our reader has closed the pipe."""
+    """Copy the container's output to our streams. Return True at EOF, or False on a broken pipe."""
     # The engine resets the connection if input is left unread. If the engine is really gone, `wait` fails next.
     with contextlib.suppress(EngineAway):
         async for descriptor, data in attachment:

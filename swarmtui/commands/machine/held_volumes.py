@@ -25,7 +25,7 @@ async def hold_anonymous_volumes(directory: Path) -> list[str]:
 
 
 async def _hold_in_engine(address: str, directory: Path) -> str:
-    # Imported late, because they load an HTTP client that a cluster without containers never needs.
+    # These modules are imported late, because they load an HTTP client.
     from swarmtui.engine.adopted_volumes import adopt_volumes
     from swarmtui.engine.api import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused
 

@@ -62,7 +62,7 @@ async def ensure_host(
 
 
 async def _wait_for_renamed_host(directory: Path) -> None:
-    """If the directory was renamed under a running host, wait until that host has noticed and shut down."""
+    """If the directory was renamed while its host process was running, wait until that process exits."""
     with trio.move_on_after(RENAMED_HOST_TIMEOUT_S):
         while (info := running_host(directory)) is not None:
             served = served_directory(info)

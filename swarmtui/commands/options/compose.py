@@ -1,4 +1,4 @@
-"""Parameters that several of Compose's commands share."""
+"""Parameters shared by several Compose-style commands."""
 
 from __future__ import annotations
 

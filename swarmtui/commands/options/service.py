@@ -106,7 +106,7 @@ def parse_attempts(text: str) -> int:
     return int(text)
 
 
-# The options of both commands. None has a default, because `update` must leave omitted settings unchanged.
+# Options shared by `create` and `update`. None has a default, so that `update` keeps omitted settings.
 COMMON: tuple[Parameter, ...] = (
     option("-w --workdir", "Working directory (default: the cluster file's directory)", metavar="DIR"),
     REPLICAS,

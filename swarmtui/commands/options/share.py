@@ -1,4 +1,4 @@
-"""The options that share a screen with an audience."""
+"""The options for sharing the console with viewers in a browser."""
 
 from __future__ import annotations
 

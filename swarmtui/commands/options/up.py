@@ -82,7 +82,7 @@ class UpOptions:
 
     @property
     def awaits_exit(self) -> bool:
-        """Whether the exit code of `up` is that of a task."""
+        """Whether `up` waits for a task and returns its exit code."""
         return bool(self.exit_code_from) or self.abort_on_container_exit or self.abort_on_container_failure
 
     @property
@@ -97,7 +97,7 @@ class UpOptions:
 
     @property
     def project_words(self) -> tuple[str, ...]:
-        """The arguments with which another `up` selects the same services."""
+        """The arguments that make another `up` select the same services."""
         return (
             *(f"--file={path}" for path in self.file),
             *([f"--project-name={self.project_name}"] if self.project_name else []),

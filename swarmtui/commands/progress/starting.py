@@ -59,7 +59,7 @@ def trouble_line(trouble: Trouble) -> ProgressLine:
 def service_line(
     service: Service, own: Sequence[Task], standing: Convergence, waits: str, *, must_complete: bool, quiet_pull: bool
 ) -> ProgressLine:
-    """Build the line of a service that has no trouble.
+    """Build the progress line of a service without problems.
 
     `waits` describes what its tasks are waiting for. `must_complete` is true if other services wait for it to exit.
     """

@@ -21,7 +21,7 @@ from swarmtui.commands.query.views import fetch_view
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
 
-PREDICTION_TIMEOUT_S = 3.0  # for predicting the effect; node commands must work even if the cluster does not respond
+PREDICTION_TIMEOUT_S = 3.0  # node commands must work even if the cluster does not respond
 
 
 async def confirm_and_run(context: Context, command: Command, arguments: Arguments) -> None:
@@ -54,7 +54,7 @@ async def _confirm(context: Context, command: Command, arguments: Arguments) -> 
 
 
 async def _fetch_and_predict(context: Context, command: Command, arguments: Arguments) -> Effect:
-    """Predict the command's effect. If the cluster cannot be read, predict none and let the command report that."""
+    """Predict the command's effect. If the cluster is unreadable, return an empty effect; the command then fails."""
     with trio.move_on_after(PREDICTION_TIMEOUT_S):
         try:
             view = await fetch_view(context, "node", "service", "task")

@@ -144,7 +144,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
 
 
 def _end_if_node_lost(task: Task, node: Node | None) -> Task:
-    """Mark a never-restarted replica as ended if its node is down or drained, since no agent reports that."""
+    """Mark a task as ended if it is never restarted and its node is down or drained. No agent reports this."""
     is_final = task.desired_state is TaskState.SHUTDOWN and task.spec.restart_policy.condition is RestartCondition.NONE
     if node is None or not task.slot or not is_final:
         return task
@@ -193,7 +193,7 @@ def _has_ended_for_good(task: Task, service: Service, node: Node | None) -> bool
 
 
 def _will_be_replaced(task: Task, service: Service) -> bool:
-    """Whether an ended task will be replaced, as after `start` or a scale-up into a slot with old Docker tasks."""
+    """Whether an ended task will be replaced, as happens after `start` or a scale-up."""
     return is_revived(task, service) or (0 < task.version < service.version and not may_be_final(task, service))
 
 
@@ -239,6 +239,6 @@ def paused_update_advice(service: Service, own: Sequence[Task], standing: Conver
     has_new_version = service.previous_spec is not None and not service.restarted
     back = f"roll back with: swarmtui service rollback {service.name}, or " if has_new_version else ""
     if standing.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
-        # Resuming would leave the failed tasks as they are if no outdated task is left.
+        # Resuming replaces only outdated tasks, so it would not retry the failed ones.
         return f"{failure_hint(service, own)}; {back}try again with: swarmtui service update --force {service.name}"
     return f"{back}resume with: swarmtui service update {service.name}"

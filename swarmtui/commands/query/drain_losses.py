@@ -13,7 +13,7 @@ from swarmtui.objects.states import RestartCondition, TaskState
 
 
 async def drain_warnings(context: Context, node_id: str) -> list[Note]:
-    """Return a warning for each service with tasks on this node whose restart condition is none, as in Compose."""
+    """Warn about each service whose tasks on this node would not be replaced (restart condition `none`)."""
     before = await fetch(context, "service", "task", node_id=node_id)
     replicated = {service.id for service in before.services if isinstance(service.mode, ReplicatedMode)}
     lost = Counter(

@@ -18,7 +18,7 @@ VALUES: Mapping[str, tuple[str, ...]] = {
     "desired-state": ("running", "shutdown", "accepted", "ready", "complete", "remove"),
     "status": tuple(ContainerState),
 }
-"""The valid values of these keys. Others are rejected, because an empty result would hide the typo."""
+"""The valid values for each of these filter keys. Without this check, a typo would just match nothing."""
 
 T = TypeVar("T")
 Match = Callable[[T, str], bool]

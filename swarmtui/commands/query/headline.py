@@ -19,7 +19,7 @@ class Replicas:
     running: int
     wanted: int
     completed: int = 0
-    is_job: bool = False  # a job is never short of tasks
+    is_job: bool = False  # a job never counts as missing tasks
 
     @property
     def is_short(self) -> bool:
@@ -47,7 +47,7 @@ class Headline:
 
 
 def headline(quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Replicas]) -> Headline:
-    """Pick the first of: no writes, trouble (sort `troubles` worst first), missing managers, missing tasks."""
+    """Summarise the worst problem: blocked writes, then `troubles[0]`, then missing managers, then missing tasks."""
     if troubles and quorum.health.takes_writes:
         kind = troubles[0].kind
         names = {trouble.service for trouble in troubles if trouble.kind is kind}

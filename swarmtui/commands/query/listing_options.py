@@ -56,7 +56,7 @@ def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: It
 
 
 def look_up(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], list[str]]:
-    """Call `find` for each argument. Return the objects found, and the error messages of the other arguments."""
+    """Call `find` for each argument. Return the objects found and the error messages."""
     found: list[T] = []
     missing: list[str] = []
     for word in words:

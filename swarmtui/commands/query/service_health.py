@@ -31,7 +31,7 @@ from swarmtui.objects.updates import current_update, is_automatic_rollback
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, PublishedPort
 
-if TYPE_CHECKING:  # the console's first frame does not wait for trio and the command framework
+if TYPE_CHECKING:  # keeps trio and the command framework out of the console's startup
     from swarmtui.commands.framework.command import Context
     from swarmtui.commands.query.views import Tables
 
@@ -101,7 +101,7 @@ def paused_update_trouble(service: Service, message: str, own: Sequence[Task], s
 
 
 def rolled_back_since(service: Service, when: float) -> Trouble | None:
-    """Return a trouble if an update was rolled back automatically after `when`, in seconds since the epoch."""
+    """Report an automatic rollback that began after the Unix time `when`, if any."""
     status = service.update_status
     if status is None or not is_automatic_rollback(status) or status.started_at < when:
         return None
@@ -129,7 +129,7 @@ def port_trouble_text(port: PublishedPort) -> str:
 
 
 def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Trouble]:
-    """Return a trouble for each published TCP port that cannot be bound. Other protocols are not forwarded."""
+    """Report each published TCP port that cannot be bound. Other protocols are not forwarded."""
     published = ((service.name, port) for service in services for port in service.spec.endpoint_spec.ports)
     forwarded = {(name, port.published_port) for name, port in published if port.protocol == "tcp"}
     return [

@@ -45,7 +45,7 @@ def format_status(
     *,
     is_local: bool = True,
 ) -> str:
-    """Format `status` as text. `advice` is advice for a lost quorum; `waiting` describes the starting services."""
+    """Format `status` as text. `advice` says how to restore a lost quorum; `waiting` describes starting services."""
     quorum = status.quorum
     leader = f", leader {status.leader}" if status.leader else ", no leader" if quorum.known else ""
     term = f", term {status.term}" if is_local else ""

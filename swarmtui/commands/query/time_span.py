@@ -13,7 +13,7 @@ from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.objects.quantities import parse_duration_s
 
 Moment = Callable[[float], float]
-"""Maps the current time to a possibly relative time, both in seconds since the epoch."""
+"""A function that takes the current Unix time and returns the Unix time that the user specified."""
 
 
 def parse_moment(text: str) -> Moment:

@@ -74,7 +74,7 @@ def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None)
 def locate_file(name: str, start: Path) -> Path:
     """Return the absolute path of an existing file or directory.
 
-    A symbolic link to a file is resolved, unless the link's directory is a project of its own, which means that it has
+    A symbolic link to a file is resolved, unless the link's directory is a separate project. That is the case if it has
     a cluster or lies below the target's directory.
     """
     path = start / os.path.expanduser(name)

@@ -43,10 +43,10 @@ class ProjectNotStarted(NoCluster):
 class Selection:
     """The cluster and files that a command acts on. Only the scopes FILES and PROJECT select files."""
 
-    directory: Path  # the cluster's `.swarmtui/`, which need not exist for those two scopes
+    directory: Path  # the cluster's `.swarmtui/`; with FILES and PROJECT it need not exist
     files: tuple[Path, ...] = ()
     piped: Mapping[Path, str] = {}  # the text of the file that came from standard input
-    defaults: tuple[Path, ...] = ()  # the files that the directory's project would have without a cluster or -f
+    defaults: tuple[Path, ...] = ()  # the directory's default project files
     is_named: bool = False  # `files` were named with -f
     is_packaged: bool = False  # the built-in default cluster
 
@@ -197,7 +197,7 @@ class _Selector:
         return bases.pop() if bases else self._surroundings.working_directory()
 
     def _named_cluster(self) -> Path:
-        """Return the cluster named by -f or -p. Among several, prefer the one in or above this directory."""
+        """Return the cluster named by -f or -p. If several match, prefer one in or above the working directory."""
         name = self._options.name
         if self._options.paths:
             directory = self._named_base() / DIRECTORY_NAME
@@ -240,7 +240,7 @@ class _Selector:
         return self._nearer_cluster(directory, scope) or directory
 
     def _nearer_cluster(self, directory: Path, scope: Scope) -> Path | None:
-        """Return the cluster of a project that is nearer than the cluster in `directory`, if there is such a project.
+        """Return the cluster of a nested project between the working directory and `directory`, if any.
 
         Raises NoCluster if that project has no cluster and the scope forbids using the one above it.
         """
@@ -254,7 +254,7 @@ class _Selector:
         return self._require_cluster(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))
 
     def _require_cluster(self, project: FoundFiles, missing: NoCluster) -> Path:
-        """Return the project's cluster, which COMPOSE_FILE may hide from the upward search, or raise `missing`."""
+        """Return the project's cluster, or raise `missing`. With COMPOSE_FILE, the upward search may have missed it."""
         directory = project.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
         if not discovery.holds_cluster(directory):

@@ -13,10 +13,10 @@ from swarmtui.commands.framework.command import Arguments, Command
 
 class Scope(enum.Enum):
     NOTHING = enum.auto()  # uses neither a project nor a cluster
-    FILES = enum.auto()  # reads the nearest project's default files, whichever cluster exists
+    FILES = enum.auto()  # reads the nearest project's default files, ignoring any cluster
     PROJECT = enum.auto()  # reads the project, nested or not, whose cluster may not exist yet
     OWN_CLUSTER = enum.auto()  # stops, deletes or changes something; refused in a nested project
-    NEAREST_CLUSTER = enum.auto()  # reads or adds something; from a nested project it reaches the cluster above
+    NEAREST_CLUSTER = enum.auto()  # reads or adds something; a nested project uses the parent's cluster
 
 
 _COMMANDS = {
@@ -48,7 +48,7 @@ _DOCKER_VERBS = {"info", "version", "events", "ls", "list", "ps", "inspect", "lo
 
 
 def command_scope(command: Command, arguments: Arguments) -> Scope:
-    """Return a command's scope. A command that is missing from the table gets the most restrictive one."""
+    """Return a command's scope. Commands that are not in SCOPES get the most restrictive scope."""
     if command.words == "stack deploy" and arguments.flag("prune") and not arguments.text("stack"):
         return Scope.OWN_CLUSTER  # it would remove the services of the project above
     if command.words == "docker" and _DOCKER_VERBS.intersection(arguments.texts("args")[:2]):

@@ -18,7 +18,7 @@ from swarmtui.datadir.layout import CLUSTER_FILE_NAME
 
 
 class Surroundings:
-    """The current directory and its parents. `env_files` are those of --env-file, which may set COMPOSE_FILE."""
+    """The current directory and its parents. `env_files` come from --env-file and may set COMPOSE_FILE."""
 
     def __init__(self, context: Context, env_files: Sequence[str]) -> None:
         self._context = context
@@ -56,7 +56,7 @@ class Surroundings:
         return ()
 
     def nested_project(self, cluster: Path) -> FoundFiles | None:
-        """Return the project that is nearer than this cluster and is not part of the cluster's project, if any."""
+        """Return a separate project between the working directory and this cluster, if there is one."""
         found = self.search_leniently(self.upward(cluster))
         if found is None and not any(os.path.exists(base / ".git") for base in self.upward(cluster)):
             return None
@@ -93,7 +93,7 @@ class Surroundings:
             return FoundFiles((found,)) if found else None
 
     def upward(self, cluster: Path | None = None) -> list[Path]:
-        """Return the current directory and its parents, stopping below the one that holds `cluster`."""
+        """Return the current directory and its parents, up to but excluding the directory that holds `cluster`."""
         return list(walk_upward(self.working_directory(), cluster.parent if cluster else None))
 
     def working_directory(self) -> Path:

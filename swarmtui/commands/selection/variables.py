@@ -45,7 +45,7 @@ class EnvFiles:
         return {} if disable.lower() in _TRUE else None
 
     def paths(self, *, is_compose: bool) -> list[Path]:
-        """Return the files that `named` reads."""
+        """Return the env files that replace `.env`."""
         return [self.start / os.path.expanduser(name) for name in self.names or (self._listed if is_compose else ())]
 
     @property

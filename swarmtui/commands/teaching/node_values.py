@@ -1,4 +1,4 @@
-"""Polls each manager for its own value of the key that the lesson's client used last."""
+"""Polls each manager for its local value of the key that the lesson used last."""
 
 from __future__ import annotations
 

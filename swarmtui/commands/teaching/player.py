@@ -26,7 +26,7 @@ RunCommand = Callable[[Cluster, Sequence[str], RequestLog], Awaitable[str]]
 
 
 class Player:
-    """Plays lesson steps. `figures` holds the last polled and the remembered values; `doing` the current activity."""
+    """Plays lesson steps. `figures` holds the lesson's variables, and `doing` describes the current activity."""
 
     def __init__(self, run_command: RunCommand) -> None:
         self.figures: Figures = {}
@@ -37,7 +37,7 @@ class Player:
         self._remembered: dict[str, str] = {}
 
     async def run_client(self, cluster: Cluster, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Until cancelled, let requests stay pending across steps and keep `values` up to date."""
+        """Keep pending requests alive across steps and refresh `values`, until cancelled."""
         async with trio.open_nursery() as nursery:
             self.request_log.nursery = nursery
             task_status.started()
@@ -47,7 +47,7 @@ class Player:
                 self.request_log.nursery = None
 
     async def poll(self, cluster: Cluster) -> Figures:
-        """Refresh `figures`. This needs no quorum: it reads from the manager that has applied the most entries."""
+        """Refresh the lesson's variables from the most up-to-date manager. This needs no quorum."""
         reports = await cluster.reports(timeout_s=REPORT_TIMEOUT_S)
         best = max(reports, key=lambda report: report.applied, default=None)
         found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None

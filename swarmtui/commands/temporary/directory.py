@@ -57,7 +57,7 @@ def _locked(directory: Path) -> Iterator[None]:
 
 
 async def _delete(context: Context, base: Path) -> None:
-    """Shut down and delete the cluster. On failure, the directory stays for the next temporary cluster to retry."""
+    """Shut down and delete the cluster. If that fails, the next temporary cluster retries the deletion."""
     directory = base / CLUSTER_DIRECTORY
     if holds_cluster(directory):
         manifest = context.machine.manifest(directory)

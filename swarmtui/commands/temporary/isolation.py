@@ -53,7 +53,7 @@ def _refuse_shared_volumes(file: ClusterFile, allowed: Collection[str]) -> None:
 
 
 def _without_names(container: ContainerSpec) -> ContainerSpec:
-    """Remove the fixed container and network names. The `container_name` is also an alias, so it still resolves."""
+    """Remove the fixed container and network names. `container_name` still resolves as a network alias."""
     labels = {key: value for key, value in container.labels.items() if key != NAME_LABEL}
     return attrs.evolve(container, labels=labels, networks=tuple(map(_on_own_network, container.networks)))
 

@@ -33,7 +33,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 LOCK_NAME = "ports.lock"
 RETRY_S = 0.1
-LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]", "0.0.0.0")  # connecting to the last reaches this machine too
+LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]", "0.0.0.0")  # connecting to 0.0.0.0 also reaches this machine
 ENGINE_HOSTS = ("host.docker.internal", "host.containers.internal")
 _ADDRESS = re.compile(r"(?<![\w.-])(\[::1\]|[\w.-]+):(\d{1,5})(?!\w)")
 _PORT_VARIABLE = re.compile(r"(\w+PORT)=(\d{1,5})")  # such as PGPORT; the host is assumed to be this machine
@@ -55,14 +55,14 @@ class _PortChange:
 
 
 class Reservations:
-    """Reserves ports among temporary clusters until this process exits, by locking a byte per port in a shared file."""
+    """Reserves ports until this process exits, by locking one byte per port in a file shared by temporary clusters."""
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file
         self._own: set[int] = set()
 
     def take(self, count: int) -> int:
-        """Implements `Take`. Raises CommandFailed."""
+        """Reserve `count` consecutive free ports and return the first. Raises CommandFailed."""
         try:
             return free_port(lambda first: not all(is_free(n) and self._lock(n) for n in range(first, first + count)))
         except CreationFailed as error:

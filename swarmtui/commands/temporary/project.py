@@ -50,7 +50,7 @@ async def start_project(context: Context, request: StartRequest, base: Path, res
     context = attrs.evolve(context, out=recorder)
     try:
         deployment = create_deployment(context, options, await prepare_plan(context, options, plan))
-        with trio.CancelScope(shield=True):  # a host that has not taken its lock yet could not be found and stopped
+        with trio.CancelScope(shield=True):  # a host process cannot be found and stopped until it holds its lock
             await context.machine.ensure_host(plan.directory, options.timeout_s)
         await up_detached(context, deployment)
     except (CommandFailed, ClientError) as error:
@@ -92,7 +92,7 @@ async def _reserve_fixed_ports(
 
 
 def _inherited_variables(file: ClusterFile, project: Path, shell: Mapping[str, str]) -> dict[str, str]:
-    """Return the variables that processes get from the shell and `.env`, which exclude the sources of secrets."""
+    """Return the variables that processes inherit from the shell and `.env`, except those that hold secrets."""
     withheld = {source.variable for source in file.sources}
     variables = {**shell, **read_dot_env(project, shell)[0]}
     return {key: value for key, value in variables.items() if key not in withheld and not key.startswith("SWARMTUI_")}
@@ -110,12 +110,12 @@ async def _describe_failure(context: Context, plan: UpPlan, error: Exception, re
 
 
 def _services_to_show(tasks: Sequence[Task]) -> set[str]:
-    """Return the services that have failed, or else those that are still starting, or else all."""
+    """Return the failed services. Fall back to the starting services, and then to all services."""
     failed = {task.service_name for task in tasks if has_failed(task)}
     starting = {task.service_name for task in tasks if task.status.state is TaskState.STARTING}
     return failed or starting or {task.service_name for task in tasks}
 
 
 def _without_advice(text: str) -> str:
-    """Strip the suggested command from a message of `up`, because the cluster is gone when the caller reads it."""
+    """Strip the suggested command from an error message, because the temporary cluster will be gone."""
     return text.partition("; see: swarmtui ")[0].partition(". The cluster is still running")[0]

@@ -58,7 +58,7 @@ async def apply_and_wait(
             timeout.deadline = max(timeout.deadline, progress_at + limit_s)
 
         await startup.retry_until_reachable(startup.start_stopped_nodes)
-        prepare(NodeReport, Records, Propose, Proposed)  # done now, while the nodes are still starting
+        prepare(NodeReport, Records, Propose, Proposed)  # build the codecs while the nodes are still starting
         await startup.retry_until_reachable(startup.wait_for_leader)
         if not deployment.was_running:
             extend_deadline(trio.current_time())
@@ -66,7 +66,7 @@ async def apply_and_wait(
             extend_deadline(trio.current_time())
         file = plan.file_to_apply
         awaited = file.services if file is not None else None
-        # Created before the file is applied, because a service can fail while others are still being written.
+        # Create this before applying the file, because a service can fail while others are still being written.
         health = HealthWait(context, plan.env_file, deployment.options, progress, awaited, extend_deadline)
         if file is not None:
             read = partial(fetch, context, "node", "cluster", "service", consistent=not deployment.was_running)

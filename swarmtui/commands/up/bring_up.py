@@ -36,7 +36,7 @@ MAY_START = "the cluster may be starting; check it with: swarmtui status"
 
 
 async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
-    """Run `up`. In a terminal, return the console to open, behind which the remaining steps run."""
+    """Run `up`. In a terminal, return the console to open; the remaining steps then run in the background."""
     plan = await prepare_project(context, options)
     deployment = create_deployment(context, options, plan)
     if options.renew_anon_volumes:  # must precede the start of the host, which starts the services
@@ -123,7 +123,7 @@ async def _start(context: Context, deployment: Deployment) -> None:
 
 
 async def _preload_next_step() -> None:
-    """Import the modules of the next step while the host and the nodes start, which takes about as long."""
+    """Import the modules of the next step while the host process and the nodes are starting."""
     await trio.lowlevel.checkpoint()  # let the task that starts the host run first
     for name in ("swarmtui.commands.up.apply", "swarmtui.client.cluster"):
         import_module(name)

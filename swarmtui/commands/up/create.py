@@ -47,7 +47,7 @@ def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Dep
 
 
 def _record_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed: bool) -> None:
-    """Record which services the cluster must leave stopped, and which specs to expect, when it next starts.
+    """Record, for the cluster's next start, which services must stay stopped and which specs to expect.
 
     Services that were deleted from the file keep running in a running cluster, even across an upgrade, and in a
     restored backup.
@@ -91,7 +91,7 @@ def _ensure_cluster(context: Context, plan: UpPlan) -> Manifest:
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
     if created is not None:
         context.out.show(Line(f"created cluster {_describe_cluster(created)}{_describe_origin(plan)}"))
-        # Needed now, because restored services start at once.
+        # Withhold secret variables now, because restored services start at once.
         withhold_variables(plan.directory, (plan.file or file).sources)
         _warn_of_lost_secrets(context, plan)
         return created
@@ -124,7 +124,7 @@ def _describe_origin(plan: UpPlan) -> str:
 
 
 def _save_shell_path(context: Context, plan: UpPlan) -> Mapping[str, str]:
-    """Save this shell's PATH for new tasks. Return the new program of each service that now resolves differently."""
+    """Save this shell's PATH for new tasks. Return the programs that changed as a result, by service name."""
     here = context.place.environment
     before = with_saved_shell(plan.directory, {}).get("PATH")
     try:

@@ -1,4 +1,4 @@
-"""Reports the volumes that Docker Compose, or a cluster that was deleted, has left in the engine for a project."""
+"""Reports a project's leftover volumes from Docker Compose or from a deleted cluster."""
 
 from __future__ import annotations
 

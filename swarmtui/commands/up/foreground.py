@@ -25,7 +25,7 @@ LOG_RETRY_S = 1.0  # delay before reopening the log stream
 
 Step = Callable[[Context], Awaitable[object]]
 BringUp = Callable[[Context, Callable[[], None]], Awaitable[object]]
-"""Applies the project, calls the callback, and then waits until the project is healthy."""
+"""A function that applies the project, invokes the callback and waits until the project is healthy."""
 
 
 class _FailSafeOutput:

@@ -121,7 +121,7 @@ def _check_service_names(plan: UpPlan, options: UpOptions) -> None:
 async def _refuse_ports_of_other_clusters(
     context: Context, services: Mapping[str, ServiceSpec], directory: Path
 ) -> None:
-    """Raise CommandFailed if another cluster holds the port of a service that other services depend on.
+    """Raise CommandFailed if another cluster holds the published port of a dependency.
 
     Otherwise a second checkout of a project would connect to the first one's database and migrate it.
     """

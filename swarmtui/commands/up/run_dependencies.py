@@ -72,7 +72,7 @@ async def dependencies_up(context: Context, options: UpOptions, name: str, plan:
 
 
 async def create_for_run(context: Context, options: UpOptions, name: str) -> None:
-    """Create the cluster without starting it, because the volumes of the service `name` need a cluster to belong to."""
+    """Create the cluster without starting it, because the service's volumes must belong to a cluster."""
     context = attrs.evolve(context, out=_StderrOutput(context.out))
     options = attrs.evolve(options, names=(name,), no_deps=True, for_run=True, build=False, pull="")
     create_deployment(context, options, await prepare_project(context, options))
@@ -104,7 +104,7 @@ def _lock(path: Path, kind: int, held: ExitStack) -> bool:
 
 
 class _Dependencies:
-    """The dependencies of a service. One that the user stopped stays stopped, as they may be running it by hand."""
+    """The dependencies of a service. Stopped ones stay stopped, because the user may be running them by hand."""
 
     def __init__(self, context: Context, options: UpOptions, plan: UpPlan, name: str) -> None:
         self._context, self._options, self._plan, self._name = context, options, plan, name

@@ -1,4 +1,4 @@
-"""Reports the volumes, networks and containers whose Compose-style name is taken, because scripts may expect it."""
+"""Warns when a volume, network or container cannot get its Compose-style name, which scripts may rely on."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from swarmtui.objects.specs import Mount, ServiceSpec, replicas_of
 
 
 async def report_taken_names(context: Context, deployment: Deployment) -> None:
-    """Report the taken names. For a running cluster, skip what it has already created. Engine errors are ignored."""
+    """Report the name conflicts, skipping objects that a running cluster already has. Ignores engine errors."""
     manifest = deployment.manifest
     services = [one for one in deployment.plan.services.values() if one.task_template.is_container]
     node = manifest.nodes[0]
@@ -44,7 +44,7 @@ async def report_taken_names(context: Context, deployment: Deployment) -> None:
 
 
 async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, running: bool) -> list[str]:
-    """Report a volume with an unusual name at every start, or a backup script would save the wrong volume."""
+    """Warn at every start if a volume lacks its Compose-style name, since a backup script may save the wrong one."""
     volume, usual = await find_volume(engine, mount, env.manifest), compose_name(mount.source, env.manifest)
     if running and volume.owner is not None:
         return []

@@ -19,7 +19,7 @@ from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, GetKey, GetSt
 from swarmtui.wire.rules import NO_QUORUM
 
 RESPONSE_WAIT_S = 0.5  # how long to wait for a response; a leader without a quorum never sends one
-RESPONSE_MAX_S = math.inf  # the node enforces its own timeout, which is suspended by `pace stop`
+RESPONSE_MAX_S = math.inf  # the node has its own timeout, which pauses while timers are stopped
 FILL_MAX = 1000
 FILL_KEY = "count"
 

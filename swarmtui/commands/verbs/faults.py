@@ -1,4 +1,4 @@
-"""Injects network faults and heals faults: `partition`, `cut`, `link`, `heal` and `undo`."""
+"""Injects and heals network faults: `partition`, `cut`, `link`, `heal` and `undo`."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from swarmtui.parsing.tables import nearest
 from swarmtui.wire.node_calls import DELAY_MS_MAX
 
 LINK_SETTINGS = ("delay", "jitter", "loss")
-GROUP_SEPARATOR = "/"  # separates the groups of a partition
+GROUP_SEPARATOR = "/"
 REPORT_TIMEOUT_S = 5.0
 
 
@@ -151,7 +151,7 @@ async def _set_link(context: Context, arguments: Arguments, amounts: Mapping[str
 
 
 async def _report_coverage(context: Context, text: str) -> None:
-    """Report how many connections the fault described by `text` is holding, and which traffic it does not affect."""
+    """Report how many connections the fault named `text` blocks, and which traffic it does not affect."""
     try:
         report = await context.cluster.host.report(REPORT_TIMEOUT_S)
     except ClientError as error:

@@ -1,4 +1,4 @@
-"""`lesson ls | show | run | check` and `demo`. The last three need the command parser, so `cli/lesson` runs them."""
+"""`lesson ls | show | run | check` and `demo`. `cli/lesson` plays lessons, because that needs the command parser."""
 
 from __future__ import annotations
 

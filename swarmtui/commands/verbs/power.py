@@ -62,9 +62,9 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import Power, PowerAction
 from swarmtui.wire.task_calls import SignalTask
 
-START_TIMEOUT_S = 5.0  # for a started node to respond or exit
+START_TIMEOUT_S = 5.0  # time for a started node to respond or exit
 START_POLL_INTERVAL_S = 0.05
-VIEW_TIMEOUT_S = 1.0  # for checking whether a node's name also names a service
+VIEW_TIMEOUT_S = 1.0  # timeout for checking whether a node name is also a service name
 _START_ACTIONS = ("start", "restart")
 
 TARGETS = positional("targets", repeated=True, completes=Completes.TARGET, metavar="TARGET")
@@ -200,7 +200,7 @@ async def _try_service_action(context: Context, view: View, service: Service, ac
 
 
 def _check_started(target: TaskTarget | ServiceTarget, tasks: Sequence[Task]) -> None:
-    """Raise with advice unless one of the tasks is running. Only the managers start tasks."""
+    """Raise an error with advice if none of the tasks is running. Only the managers can start tasks."""
     if any(map(has_process, tasks)):
         return
     service = target.service.name if isinstance(target, ServiceTarget) else target.task.service_name

@@ -33,9 +33,9 @@ if TYPE_CHECKING:
     from swarmtui.objects.specs import TaskSpec
 
 ENTRIES_DEFAULT = 20
-NEW_LEADER_TIMEOUT_S = 1.0  # for the new leader to be reported
+NEW_LEADER_TIMEOUT_S = 1.0  # how long to wait for the new leader to be reported
 POLL_INTERVAL_S = 0.05
-REPORT_TIMEOUT_S = 2.0  # for the manager of a stale backup to report its last log index
+REPORT_TIMEOUT_S = 2.0  # timeout for fetching the last log index for a stale backup
 
 STATE_COLUMNS = (
     Column("NODE", "node"),

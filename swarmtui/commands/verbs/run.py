@@ -151,7 +151,7 @@ async def _running_services(context: Context, directory: Path) -> dict[str, Serv
 
 
 def _effective_spec(name: str, described: dict[str, ServiceSpec], there: dict[str, Service]) -> ServiceSpec:
-    """Return the spec that `up` would give the service: the file's, plus manual changes that it does not override."""
+    """Return the spec that `up` would apply: the file's spec merged with any manual changes."""
     wanted, stands = described.get(name), there.get(name)
     if wanted is not None and stands is not None:
         from swarmtui.commands.deploy.apply_file import plan_change

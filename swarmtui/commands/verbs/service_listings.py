@@ -1,4 +1,4 @@
-"""`service ls | ps`. They are apart from `service`, whose options are slow to import."""
+"""`service ls | ps`. They are separate from the module `service`, which is slow to import."""
 
 from __future__ import annotations
 

@@ -75,7 +75,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     show_tasks(context, arguments, tables, tasks)
 
 
-# The file parsers are slow to import, so only the commands that need them do so.
+# The file parsers are slow to import, so the handlers import them on demand.
 
 
 async def run_deploy(context: Context, arguments: Arguments) -> None:

@@ -61,7 +61,7 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
             return
         before = now
         await trio.sleep(SAMPLE_INTERVAL_S)
-        tables = await fetch(context, "node", "service", "task")  # not the status, which waits for unreachable nodes
+        tables = await fetch(context, "node", "service", "task")  # skip the status, which waits for unreachable nodes
         view = attrs.evolve(view, nodes=tables.nodes, services=tables.services, tasks=tables.tasks)
 
 

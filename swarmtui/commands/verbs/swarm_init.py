@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
     from swarmtui.host.provision.recovery import Epoch
 
-ELECTION_TIMEOUT_S = 15.0  # for the survivor to start and elect itself
+ELECTION_TIMEOUT_S = 15.0  # time for the surviving manager to start and elect itself
 POLL_INTERVAL_S = 0.05
 COUNTED_TABLES = ("service", "secret", "config", "node")
 
@@ -80,7 +80,7 @@ def _refuse_if_a_quorum_can_come_back(best: Survey, usable: Sequence[Survey]) ->
     if all(len(here & set(half)) >= majority(len(half)) for half in halves):
         voters, needed = len(best.voters), majority(len(best.voters))
         names = ", ".join(f"{one.name} {_describe_state(one)}" for one in usable)
-        # `heal` also ends pauses and cuts, but it needs a running host process.
+        # `heal` also ends pauses and network cuts, but it needs a running host process.
         back = "heal" if any(one.condition is Condition.RUNNING for one in usable) else "up"
         raise CommandFailed(
             f"{len(here)} of {voters} managers are recoverable ({names}) and a quorum needs {needed}; bring them "
@@ -197,7 +197,7 @@ async def _survey_running_manager(cluster: Cluster, one: Survey, members: Mappin
 
 
 async def _count_objects(context: Context, survivor: Survey) -> str:
-    """Describe how many objects the survivor holds, or return "" if it cannot be queried."""
+    """Describe how many objects the surviving manager holds, or return "" if it cannot be queried."""
     if context.found is None or survivor.condition is not Condition.RUNNING:
         return ""
     try:

@@ -53,9 +53,9 @@ from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, NodePower
 
-PORT_TAKEN_TIMEOUT_S = 1.5  # how long a port may be taken: its holder may be exiting, and the host retries every second
+PORT_TAKEN_TIMEOUT_S = 1.5  # the port's holder may be exiting, and the host retries every second
 IN_USE = "already in use"  # part of the error message for a port that is taken
-RECOVERED_AFTER_S = 10.0  # a service that crashed before `up` counts as recovered after this long without an exit
+RECOVERED_AFTER_S = 10.0  # time without an exit before an earlier crash counts as over
 
 
 _Exits = Mapping[str, Mapping[str, float]]  # service name -> task ID -> time of the exit
@@ -81,7 +81,7 @@ class _ServiceState:
     tasks: Sequence[Task]
     convergence: Convergence
     waits_for: str  # why a task is not running yet, or ""
-    must_complete: bool = False  # other services need this one to complete, and it has not
+    must_complete: bool = False  # other services are waiting for this one to complete
 
     @property
     def is_behind(self) -> bool:
@@ -113,7 +113,7 @@ def _service_state(
 class HealthWait:
     """Polls the cluster until it is healthy, and shows the progress.
 
-    `services` names the services that count; None means all. `on_progress` gets the time of the latest progress.
+    `services` names the services to wait for; None means all. `on_progress` gets the time of the latest progress.
     """
 
     _context: Context
@@ -127,7 +127,7 @@ class HealthWait:
     _began: float = attrs.field(init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True))
     _healthy_since: float | None = None
     _silent_since: float | None = attrs.field(default=None, init=False)
-    # Service name -> the port it has yet to open.
+    # The port that each service has yet to open, keyed by service name.
     _silent_ports: Mapping[str, int] = attrs.field(factory=dict, init=False)
     _taken_since: dict[str, float] = attrs.field(factory=dict, init=False)
     _ports: Sequence[tuple[str, int]] = attrs.field(default=(), init=False)  # (service name, published port)
@@ -239,7 +239,7 @@ class HealthWait:
         return worst_first([*filter(None, found), *self._lasting_port_troubles(port_troubles(report, tables.services))])
 
     def _is_fatal(self, trouble: Trouble) -> bool:
-        """Whether the trouble ends the wait at once. Earlier failures do not, since `up` may have fixed them."""
+        """Whether the problem ends the wait at once. Failures from before `up` do not, as it may have fixed them."""
         if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
             earlier = (self._earlier_exits or {}).get(trouble.service, {})
             return not self._exits[trouble.service].keys() <= earlier.keys()
@@ -249,7 +249,7 @@ class HealthWait:
         return self._context.wall() - max(self._exits[name].values()) >= RECOVERED_AFTER_S
 
     def _lasting_port_troubles(self, troubles: Sequence[Trouble]) -> list[Trouble]:
-        """Return the troubles of the ports that have been taken for at least PORT_TAKEN_TIMEOUT_S."""
+        """Return the port problems that have lasted for at least PORT_TAKEN_TIMEOUT_S."""
         now = trio.current_time()
         self._taken_since = {
             one.text: self._taken_since.get(one.text, now) for one in troubles if self._is_counted(one.service)
@@ -290,8 +290,7 @@ class HealthWait:
     def _is_stable(self, states: Sequence[_ServiceState]) -> bool:
         """Whether everything has been running for STEADY_S. Tasks with a health check are stable at once.
 
-        Either the tasks' wall-clock ages or our own monotonic clock may show this, because the wall clock can be set
-        back.
+        The wall clock can be set back, so time on the monotonic clock is also accepted.
         """
         now, wall = trio.current_time(), self._context.wall()
         if self._healthy_since is None:

@@ -20,7 +20,7 @@ _FATAL = (Kind.PAUSED, Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED)
 
 
 async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, quiet: bool) -> None:
-    """Wait for the given services that others among them need completed. Raises CommandFailed on failure or stall."""
+    """Wait for the one-shot services that other given services depend on. Raises CommandFailed on failure or stall."""
     poller = Poller()
     async for _ in poller:
         tables = await fetch(context, "service", "task", "node")
@@ -49,7 +49,7 @@ def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, 
 
 
 def unfinished_one_shots(dependents: Iterable[Service], known: RecordLookup) -> set[str]:
-    """Return the names of the services that must complete for `dependents` and have not.
+    """Return the names of the unfinished one-shot services that `dependents` depend on.
 
     A dependent that is already running counts too, because Compose's `up` waits for a migration that runs again.
     """
@@ -89,6 +89,6 @@ def _raise_if_failed(services: Iterable[Service], tables: Tables, known: RecordL
 
 
 def _tasks_not_looping(services: Iterable[Service], known: RecordLookup) -> list[Task]:
-    """Return the services' live tasks, except those in a restart loop, whose changes are not progress."""
+    """Return the services' live tasks. Tasks in a restart loop are skipped, because restarts are not progress."""
     tasks = (task for service in services for task in known.tasks(service.id))
     return [task for task in tasks if not task.status.state.is_terminal and task.restarts < EXITS_MIN]

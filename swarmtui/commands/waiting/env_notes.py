@@ -53,7 +53,7 @@ def outdated_env_notes(
 
 
 def _changed_variables(text: str, named: Collection[str], pid: int) -> set[str]:
-    """Return the file's variables that the process lacks or has changed. Empty if its environment is unreadable."""
+    """Return the file's variables that are missing or different in the process. Empty if that cannot be read."""
     try:
         given = psutil.Process(pid).environ()
     except UNREADABLE:

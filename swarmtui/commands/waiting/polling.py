@@ -17,7 +17,7 @@ POLL_S = 0.1
 BACKOFF = 1.2
 STUCK_S = 5.0  # limit for tasks that no node can run
 STALL_TIMEOUT_S = 60.0  # limit for a wait without any progress
-IMAGE_CHECK_S = 900.0  # allowed for an image's own health check, whose settings only the task's node knows
+IMAGE_CHECK_S = 900.0  # time allowed for an image's built-in health check, whose settings are unknown
 
 
 class Poller:
@@ -51,8 +51,9 @@ class Poller:
         return trio.current_time() - self.progress_at >= limit_s
 
     def observe(self, tasks: Iterable[Task], *others: Hashable, one_shot_runs: bool = False) -> None:
-        """Record a poll's result. Any change counts as progress. So does a slow start: a task whose health check still
-        has time left, or a running service that others need to complete.
+        """Record a poll's result. Any change counts as progress.
+
+        A slow start counts too: a health check that still has time left, or a one-shot service that is still running.
         """
         now, tasks = trio.current_time(), list(tasks)
         seen = frozenset([*others, *((task.id, task.status.state, _pull_progress(task)) for task in tasks)])

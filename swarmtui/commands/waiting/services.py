@@ -141,7 +141,7 @@ class _ServiceWait:
         return self._until_updated and self._outcome.is_open
 
     def fail_if_tasks_failed(self, service: Service, own: Sequence[Task], standing: Convergence, wall: float) -> None:
-        """Raise CommandFailed if the tasks cannot recover. Failures before the wait may be fixed, so do not count."""
+        """Raise CommandFailed if the tasks cannot recover. Failures from before the wait are ignored."""
         ends = list_exits(service, own)
         ended = {end.task_id for end in ends}
         self._ended_before = ended if self._ended_before is None else self._ended_before
@@ -164,7 +164,7 @@ class _ServiceWait:
             self._steady_since = None
             return False
         self._steady_since = self._steady_since or now
-        # A passed check needs no wait.
+        # Tasks that have passed a health check are stable at once.
         is_checked = enabled_health_check(service.spec.task_template.container_spec) is not None
         steady_s = 0.0 if is_checked or not standing.wanted else STEADY_S
         return now - self._steady_since >= steady_s and not self._awaits_update
@@ -188,7 +188,7 @@ class _ServiceWait:
 
 
 def _expected_pause_s(service: Service) -> float:
-    """Return how long the service's settings allow no visible progress: the stop grace period plus the update delay."""
+    """Return how long a pause in progress is normal: the stop grace period plus the update delay."""
     return (
         service.spec.task_template.container_spec.stop_grace_period_ns + active_update_config(service).delay_ns
     ) / SECOND_NS

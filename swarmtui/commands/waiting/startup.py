@@ -25,7 +25,7 @@ FIRST_POLL_S = 0.01  # a single manager is the leader as soon as it listens
 REGISTRATION_LIMIT_S = 20.0
 NODE_START_S = 5.0  # a node that is younger than this may simply still be starting
 OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
-_LOST = (Power.REFUSED, Power.EXITED)  # `up` has already tried to start such nodes, and nothing retries
+_LOST = (Power.REFUSED, Power.EXITED)  # `up` has already failed to start nodes in these states
 
 
 class StartupWait:
@@ -108,7 +108,7 @@ async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) ->
     off = [why for node in managers if (why := _why_off(node, report))]
     can_run = len(managers) - len(off)
     if managers and can_run < (status.quorum.needed if status.term else 1):
-        way = await recovery_advice(context.cluster)  # the fixes in `off` only work with a quorum
+        way = await recovery_advice(context.cluster)  # the advice in `off` requires a quorum
         raise CommandFailed(way or "; ".join(off))
 
 
@@ -121,7 +121,7 @@ async def try_status(context: Context) -> ClusterStatus | None:
 
 
 def _why_off(node: NodePower, report: HostReport) -> str:
-    """Return why the node will not run without the user's help, with the fix, or "". Temporary faults do not count."""
+    """Explain why the node needs the user's help to run, and how to fix it. Return "" for temporary faults."""
     if node.power in _LOST:
         retry = f"; try again with: swarmtui start {node.name}" if node.power is Power.EXITED else ""
         return f"{node.name}: {node.text}{retry}"
@@ -136,7 +136,7 @@ def _is_off_or_cut_off(node: NodePower, report: HostReport) -> bool:
 
 
 def why_node_is_lost(node: NodePower, report: HostReport, now: float) -> str:
-    """Return why an unready node will not recover by itself, with the fix, or "" if it still may."""
+    """Explain why an unready node will not recover by itself, and how to fix it. Return "" if it still may."""
     cuts = _lasting_faults(node, report, "partition", "cut")
     if cuts and node.power is Power.RUNNING and not 0 <= now - node.since < NODE_START_S:
         return f"{node.name} is cut off ({cuts[-1].text}); reconnect it with: swarmtui heal"

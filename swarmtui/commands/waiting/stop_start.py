@@ -91,7 +91,7 @@ async def start_exited_replicas(context: Context, service: Service) -> bool:
 
 
 async def wait_until_replaced(context: Context, task: Task) -> None:
-    """Wait until a task that was asked to stop has a running successor, and start one if the restart policy does not.
+    """Wait until a stopping task has a running replacement. Start one if the restart policy does not.
 
     For a job, the restart policy alone decides.
     """
@@ -109,7 +109,7 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
 
 
 async def start_or_report_stopped(context: Context, names: Collection[str], by_name: bool) -> None:
-    """Start the stopped services among `names` if the user named them, without waiting. Otherwise only report them."""
+    """Start the stopped services in `names` if `by_name` is set, without waiting. Otherwise only report them."""
     services = [service for service in (await fetch(context, "service")).services if service.name in names]
     if not by_name:
         report_stopped(context, services)
@@ -140,7 +140,7 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
 
 
 async def release_held(context: Context) -> None:
-    """Release the services held until the file was applied, including any that an interrupted `up` left held."""
+    """Let the services start that were held back until `up` applied the file, even by an interrupted `up`."""
     for service in (await fetch(context, "service")).services:
         if service.held:
             await _change(context, service, lambda now: attrs.evolve(now, held=False))

@@ -29,7 +29,7 @@ from swarmtui.project.compose.watch import WatchRule, watch_rules
 from swarmtui.util.errors import ExpectedError
 
 NAMES_SHOWN_MAX = 3
-LOOP_MIN = 5  # this many quick restarts for one file suggest that the service writes it itself
+LOOP_MIN = 5  # this many quick restarts suggest that the service writes the file itself
 LOOP_GAP_S = 5.0
 NO_RULES = 'no service has files to watch; add `develop: {watch: [src]}` (in TOML `develop.watch = ["src"]`)'
 
@@ -121,7 +121,7 @@ class LoopDetector:
     _streaks: dict[tuple[str, Path], tuple[int, float]] = attrs.field(factory=dict)
 
     def record(self, name: str, files: Iterable[Path], now: float) -> list[Path]:
-        """Record that the service was restarted for `files`, and return the files that have just become a loop."""
+        """Record that the service was restarted for `files`, and return the files newly suspected of causing a loop."""
         new = []
         for path in files:
             count, last = self._streaks.get((name, path), (0, now))

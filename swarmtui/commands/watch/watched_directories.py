@@ -19,7 +19,7 @@ DirectoryFilter = Callable[[Path], bool]
 
 @attrs.frozen
 class Root:
-    """The real path of a watched path, and the directory that reports its changes (None while that is missing)."""
+    """A watched path, resolved, and the directory that reports its changes (None if that is missing)."""
 
     real: Path
     directory: Path | None
@@ -63,7 +63,7 @@ class WatchedDirectories:
 
 
 def _walk(top: Path, real_top: Path, enters: DirectoryFilter) -> Iterator[tuple[Path, Path]]:
-    """Yield each directory with its real path. Each link is followed once, and never to one of its own parents."""
+    """Yield each directory with its real path. Each link is followed once, and cycles are skipped."""
     pending = [(top, real_top)]
     followed: set[str] = set()
     while pending:

@@ -26,7 +26,7 @@ _USUAL_FILTER = DefaultFilter()
 
 
 class WatchedFiles:
-    """The files that one rule covers. Create one per batch, because ignore files may change. `base` is the project."""
+    """The files that one watch rule covers in the project `base`. Create one per batch: ignore files may change."""
 
     def __init__(self, rule: WatchRule, base: Path, build: Build | None = None) -> None:
         self._root = base / rule.path
