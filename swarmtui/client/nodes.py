@@ -297,11 +297,9 @@ class Nodes:
             return
         command = f"swarmtui node rm --force {manager.name}"
         down = f"; it is down, so you can demote and remove it with: {command}" if is_off else ""
-        raise Refused(
-            "manager",
-            f"node {manager.name} is a cluster manager and a member of the raft cluster; it must be demoted to worker "
-            f"before removal: swarmtui node demote {manager.name}{down}",
-        )
+        problem = f"node {manager.name} is a cluster manager and a member of the raft cluster"
+        advice = f"it must be demoted to worker before removal: swarmtui node demote {manager.name}{down}"
+        raise Refused("manager", f"{problem}; {advice}")
 
     async def _is_off(self, node: Node) -> bool:
         """Whether the local host reports that the node has no process."""

@@ -107,13 +107,11 @@ class Feed:
 
     def longest_grace_s(self, node_id: str = "") -> float:
         """Return the longest stop grace period among the live tasks of one node, or of all nodes."""
-        graces = [
-            task.spec.container_spec.stop_grace_period_ns / SECOND_NS
-            for task in self.best.tasks.values()
-            if not task.status.state.is_terminal
-            and task.status.state >= TaskState.ASSIGNED
-            and node_id in ("", task.node_id)
-        ]
+        on_node = (task for task in self.best.tasks.values() if node_id in ("", task.node_id))
+        live = (
+            task for task in on_node if task.status.state >= TaskState.ASSIGNED and not task.status.state.is_terminal
+        )
+        graces = [task.spec.container_spec.stop_grace_period_ns / SECOND_NS for task in live]
         return max(graces, default=STOP_GRACE_S)
 
     async def run(self) -> None:

@@ -56,11 +56,9 @@ def initial_configuration(manifest: Manifest, own: NodeEntry) -> Configuration |
 def memberships_of(core: RaftCore) -> Memberships:
     members = core.members
     current, votes = members.current, members.current.voter_ids
-    return Memberships(
-        current=tuple(Membership(one.id, one.name, one.address, one.id in votes) for one in current.members),
-        removed=frozenset(current.removed),
-        settled=members.index <= core.log.commit and not current.is_joint,
-    )
+    memberships = tuple(Membership(one.id, one.name, one.address, one.id in votes) for one in current.members)
+    settled = members.index <= core.log.commit and not current.is_joint
+    return Memberships(current=memberships, removed=frozenset(current.removed), settled=settled)
 
 
 def to_raft_change(request: MembershipRequest) -> Change:

@@ -64,11 +64,9 @@ def references_of(spec: ServiceSpec | None) -> Iterator[tuple[str, FileReference
 def with_references(spec: ServiceSpec, change: Callable[[str, FileReference], FileReference]) -> ServiceSpec:
     """Replace each reference with `change(kind, reference)`, and update the spec's default image label."""
     before = spec.task_template
-    container = attrs.evolve(
-        before.container_spec,
-        secrets=tuple(change(SECRET, reference) for reference in before.container_spec.secrets),
-        configs=tuple(change(CONFIG, reference) for reference in before.container_spec.configs),
-    )
+    secrets = tuple(change(SECRET, reference) for reference in before.container_spec.secrets)
+    configs = tuple(change(CONFIG, reference) for reference in before.container_spec.configs)
+    container = attrs.evolve(before.container_spec, secrets=secrets, configs=configs)
     if container == before.container_spec:
         return spec
     return attrs.evolve(spec, task_template=with_image_label(attrs.evolve(before, container_spec=container), before))

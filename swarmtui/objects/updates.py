@@ -125,12 +125,9 @@ def with_spec(service: Service, spec: ServiceSpec) -> Service:
         service = restarted(service)
         if spec == service.spec:
             return service
-    changed = attrs.evolve(
-        _with_rollback_target(service, spec),
-        spec=spec,
-        restarted=service.restarted and tasks_digest(spec) == tasks_digest(service.spec),
-        image_id=service.image_id if names_same_image(service.spec, spec) else "",
-    )
+    is_restarted = service.restarted and tasks_digest(spec) == tasks_digest(service.spec)
+    image_id = service.image_id if names_same_image(service.spec, spec) else ""
+    changed = attrs.evolve(_with_rollback_target(service, spec), spec=spec, restarted=is_restarted, image_id=image_id)
     is_forced = spec.task_template.force_update != service.spec.task_template.force_update
     return _with_update(changed) if is_forced else changed
 

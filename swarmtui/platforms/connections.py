@@ -114,11 +114,9 @@ def _search_order(likely: Sequence[int]) -> Iterator[int]:
 
 def _connections(pid: int, states: Collection[str] = ()) -> list[Ends]:
     """List a process's TCP sockets with psutil. Raises one of UNREADABLE."""
-    return [
-        Ends(_unmap_ipv4(one.laddr), _unmap_ipv4(one.raddr) if one.raddr else None)
-        for one in psutil.Process(pid).net_connections("tcp")
-        if one.laddr and (not states or one.status in states)
-    ]
+    bound = (one for one in psutil.Process(pid).net_connections("tcp") if one.laddr)
+    matching = (one for one in bound if not states or one.status in states)
+    return [Ends(_unmap_ipv4(one.laddr), _unmap_ipv4(one.raddr) if one.raddr else None) for one in matching]
 
 
 def _unmap_ipv4(address: Address) -> Address:

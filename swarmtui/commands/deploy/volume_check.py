@@ -16,12 +16,9 @@ async def check_declared_volumes(
     context: Context, services: Iterable[ServiceSpec], project: Path, manifest: Manifest | None
 ) -> None:
     """Raise CommandFailed if an external volume is missing, and warn about changed driver options."""
-    mounts = {
-        (mount.source, mount.external): mount
-        for service in services
-        for mount in service.task_template.container_spec.mounts
-        if service.task_template.is_container and (mount.must_exist or mount.driver or mount.driver_opts)
-    }
+    templates = (service.task_template for service in services if service.task_template.is_container)
+    used = (mount for template in templates for mount in template.container_spec.mounts)
+    mounts = {(one.source, one.external): one for one in used if one.must_exist or one.driver or one.driver_opts}
     if not mounts:
         return
     from swarmtui.commands.deploy.declared_volumes import compare_volumes  # loads an HTTP client

@@ -222,14 +222,9 @@ def _free_name(base: str, existing: Mapping[str, Any]) -> str:
 
 
 def _names_used(services: Mapping[str, Any], kind: str, *specs: str) -> set[str]:
-    return {
-        reference[f"{kind.title()}Name"]
-        for service, spec in itertools.product(services.values(), specs)
-        for reference in service.get(spec, {})
-        .get("TaskTemplate", {})
-        .get("ContainerSpec", {})
-        .get(f"{kind.title()}s", ())
-    }
+    versions = (service.get(spec, {}) for service, spec in itertools.product(services.values(), specs))
+    containers = (version.get("TaskTemplate", {}).get("ContainerSpec", {}) for version in versions)
+    return {reference[f"{kind.title()}Name"] for one in containers for reference in one.get(f"{kind.title()}s", ())}
 
 
 def _prune(plan: Plan) -> None:

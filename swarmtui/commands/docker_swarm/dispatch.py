@@ -57,12 +57,10 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
             )
         async with AsyncExitStack() as stack:
             if command.needs is Needs.CLUSTER:
+                write = target.may_write and not is_dry_run
+                allow_no_leader = command.name in WORKS_WITHOUT_LEADER
                 swarm = context.found_swarm or await stack.enter_async_context(
-                    connect(
-                        target.context,
-                        write=target.may_write and not is_dry_run,
-                        allow_no_leader=command.name in WORKS_WITHOUT_LEADER,
-                    )
+                    connect(target.context, write=write, allow_no_leader=allow_no_leader)
                 )
                 inner = attrs.evolve(
                     inner, found_swarm=swarm, swarm_reader=SwarmReader(swarm), interrupted=command.interrupted

@@ -46,12 +46,9 @@ async def read_view(swarm: DockerSwarm, *, tasks: bool) -> View:
     """Read the swarm as a view. Its status covers only the nodes and the quorum."""
     found = await swarm.snapshot(tasks=tasks)
     quorum = found.quorum
-    status = swarm_status(
-        swarm,
-        Quorum(quorum.total, quorum.needed, quorum.reachable, quorum.held),
-        quorum.leader.name if quorum.leader else None,
-        tuple(_node_status(node, found) for node in sorted(found.nodes, key=lambda node: natural(node.name))),
-    )
+    nodes = tuple(_node_status(node, found) for node in sorted(found.nodes, key=lambda node: natural(node.name)))
+    leader = quorum.leader.name if quorum.leader else None
+    status = swarm_status(swarm, Quorum(quorum.total, quorum.needed, quorum.reachable, quorum.held), leader, nodes)
     return View(status, found.nodes, found.services, found.tasks)
 
 

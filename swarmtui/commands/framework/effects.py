@@ -216,12 +216,9 @@ def _build_effect(
         sentences.append(f"reachable voters {before} of {quorum.voters} -> {after} of {quorum.voters}")
         outcome = f"writes stop until {until}" if loses else _describe_spare(after - quorum.needed)
         sentences.append(f"{quorum.needed} needed: {outcome}")
-    return Effect(
-        "; ".join(filter(None, [*sentences, _describe_endings(endings)])),
-        loses and (before != after or bool(voters)),
-        endings,
-        Voters(before, after, quorum.voters, quorum.needed) if before != after else None,
-    )
+    text = "; ".join(filter(None, [*sentences, _describe_endings(endings)]))
+    change = Voters(before, after, quorum.voters, quorum.needed) if before != after else None
+    return Effect(text, loses and (before != after or bool(voters)), endings, change)
 
 
 def _count_reachable(view: View) -> int:

@@ -49,14 +49,9 @@ class LogRequest:
     def of(cls, arguments: Arguments, now: float, split_streams: bool) -> LogRequest:
         span = requested_span(arguments, now)
         tail = arguments.get(TAIL)
-        return cls(
-            span,
-            OUTPUT_TAIL_MAX if tail is None else tail,
-            arguments.flag("follow") and (span.until is None or span.until > now),
-            arguments.flag("timestamps"),
-            arguments.flag("raw"),
-            split_streams,
-        )
+        follows = arguments.flag("follow") and (span.until is None or span.until > now)
+        line_count = OUTPUT_TAIL_MAX if tail is None else tail
+        return cls(span, line_count, follows, arguments.flag("timestamps"), arguments.flag("raw"), split_streams)
 
     @property
     def tails_before_until(self) -> bool:
@@ -131,11 +126,8 @@ def _make_document(
         "text": line.text,
         "partial": line.partial,
     }
+    data = head.encode() + whole.raw + b"\n" if whole.raw else None
+    to_error = request.split_streams and line.stream == "stderr"
     return Document(
-        value,
-        head + whole.text,
-        data=head.encode() + whole.raw + b"\n" if whole.raw else None,
-        prefix_length=len(head),
-        to_error=request.split_streams and line.stream == "stderr",
-        is_partial=is_partial,
+        value, head + whole.text, data=data, prefix_length=len(head), to_error=to_error, is_partial=is_partial
     )

@@ -68,9 +68,6 @@ async def _fetch_and_predict(context: Context, command: Command, arguments: Argu
 def cut_links(report: HostReport, now: float) -> frozenset[frozenset[str]]:
     """Return the pairs of node names whose link is cut in at least one direction."""
     names = {node.node_id: node.name for node in report.nodes}
-    return frozenset(
-        frozenset((names[id], names[fault.peer_id]))
-        for id, faults in report.links.items()
-        for fault in faults
-        if (fault.cut_in or fault.cut_out) and (fault.until is None or fault.until > now)
-    )
+    cuts = ((id, fault) for id, faults in report.links.items() for fault in faults if fault.cut_in or fault.cut_out)
+    active = ((id, fault) for id, fault in cuts if fault.until is None or fault.until > now)
+    return frozenset(frozenset((names[id], names[fault.peer_id])) for id, fault in active)

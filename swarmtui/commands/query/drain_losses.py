@@ -16,14 +16,9 @@ async def drain_warnings(context: Context, node_id: str) -> list[Note]:
     """Warn about each service whose tasks on this node would not be replaced (restart condition `none`)."""
     before = await fetch(context, "service", "task", node_id=node_id)
     replicated = {service.id for service in before.services if isinstance(service.mode, ReplicatedMode)}
-    lost = Counter(
-        task.service_name
-        for task in before.tasks
-        if task.node_id == node_id
-        and task.service_id in replicated
-        and task.desired_state is TaskState.RUNNING
-        and task.spec.restart_policy.condition is RestartCondition.NONE
-    )
+    on_node = (task for task in before.tasks if task.node_id == node_id and task.service_id in replicated)
+    wanted = (task for task in on_node if task.desired_state is TaskState.RUNNING)
+    lost = Counter(task.service_name for task in wanted if task.spec.restart_policy.condition is RestartCondition.NONE)
     return [
         Note(
             f"{name} loses {counted(count, 'task')} because it is set not to restart; start it again with: "

@@ -120,11 +120,9 @@ def with_own_ports(file: ClusterFile, take: Take, inherited: Mapping[str, str], 
     for name, spec in file.services.items():
         services[name], moved = _with_new_ports(spec, take, free_ports)
         moves += moved
-    return attrs.evolve(
-        file,
-        services={name: _with_new_addresses(spec, moves, inherited) for name, spec in services.items()},
-        nodes=tuple(attrs.evolve(node, address=f"{LOOPBACK}:{take(1)}") for node in file.nodes),
-    )
+    readdressed = {name: _with_new_addresses(spec, moves, inherited) for name, spec in services.items()}
+    nodes = tuple(attrs.evolve(node, address=f"{LOOPBACK}:{take(1)}") for node in file.nodes)
+    return attrs.evolve(file, services=readdressed, nodes=nodes)
 
 
 def _is_replaced(port: PortConfig, free_ports: bool) -> bool:

@@ -297,14 +297,9 @@ class Model:
         """Return the state of the nodes, the leader and the quorum at `now`."""
         if self.swarm is not None:
             return SwarmSituation(self.nodes, self.records.stored(Node), self.swarm, now)
-        return Situation(
-            self.nodes,
-            self.names,
-            self.host.links if self.host is not None else {},
-            now,
-            is_down=self.is_down,
-            timers_run=self.host is None or not any(fault.stops_timers for fault in self.host.faults),
-        )
+        links = self.host.links if self.host is not None else {}
+        timers_run = self.host is None or not any(fault.stops_timers for fault in self.host.faults)
+        return Situation(self.nodes, self.names, links, now, is_down=self.is_down, timers_run=timers_run)
 
     def state(self, now: float) -> ClusterState:
         """Return the situation at `now` together with the task rows."""

@@ -93,16 +93,9 @@ def attempts_before(task: Task, slot_tasks: Iterable[Task], service: Service, cl
         delayed_s = _total_delay_s(policy.max_attempts, service, cluster)
         since = task.status.timestamp - policy.window_ns / SECOND_NS - delayed_s
         until = task.status.timestamp  # an older task with a later end time ended before the clock was set back
-    return sum(
-        1
-        for other in slot_tasks
-        if other.id != task.id
-        and creation_order(other) < creation_order(task)
-        and ended_by_itself(other)
-        and since <= other.status.timestamp <= until
-        and matches_spec(other, service)
-        and not is_revived(other, service)
-    )
+    earlier = (other for other in slot_tasks if other.id != task.id and creation_order(other) < creation_order(task))
+    ended = (other for other in earlier if ended_by_itself(other) and since <= other.status.timestamp <= until)
+    return sum(1 for other in ended if matches_spec(other, service) and not is_revived(other, service))
 
 
 def delay_s(cause: Cause, task: Task, node: Node | None, service: Service, cluster: Cluster) -> float:
