@@ -3,35 +3,59 @@
 from __future__ import annotations
 
 import signal
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 import attrs
+import trio
 from textual import on
 from textual.binding import Binding, BindingType
 from textual.events import Ready
 from textual.widgets import Input
 
+from swarmtui.client import Cluster
 from swarmtui.client.discovery import read_manifest
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
-from swarmtui.console.backend import Backend
+from swarmtui.console.backend import NOT_CONNECTED, Backend
 from swarmtui.console.layouts import RAFT
 from swarmtui.console.lesson_picture import arrange_lesson, without_alarms
-from swarmtui.console.live.lesson_link import LessonLink
+from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.live.trio_host import TrioStopped
 from swarmtui.console.panes.lesson_panel import LessonPanel
 from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
 from swarmtui.console.view import View
+from swarmtui.interpreter.answer import Answer
+from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.lessons.course import Course, Turn
 from swarmtui.lessons.lesson import PANES, Lesson, Step
 from swarmtui.objects.manifest import Manifest
 
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
+
+
+class LessonLink(ClusterLink):
+    """The link to a lesson's cluster. The lesson's steps and the student's commands share one client."""
+
+    def __init__(self, directory: Path, player: Player) -> None:
+        super().__init__(directory)
+        self._player = player
+
+    async def play(self, step: Step) -> None:
+        if self._cluster is None:
+            raise CommandFailed(self._failure or NOT_CONNECTED)
+        await self._trio.call(partial(self._player.play, step, self._cluster))
+
+    async def _on_connected(self, cluster: Cluster, nursery: trio.Nursery) -> None:
+        await nursery.start(self._player.run_client, cluster)
+        await super()._on_connected(cluster, nursery)
+
+    async def _run_command(self, cluster: Cluster, words: Sequence[str]) -> Answer:
+        return await run_captured(cluster, words, request_log=self._player.request_log)
 
 
 class LessonApp(ConsoleApp):
