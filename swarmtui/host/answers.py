@@ -19,26 +19,9 @@ from swarmtui.host.ports import PublishedPorts
 from swarmtui.host.provision.node_directories import NodeChangeRefused
 from swarmtui.host.supervisor import PowerRefused
 from swarmtui.objects.manifest import Manifest
+from swarmtui.wire import host_calls
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import Identity
-from swarmtui.wire.host_calls import (
-    CutLinks,
-    DrainTask,
-    ForgetNode,
-    GetHost,
-    Heal,
-    HoldPace,
-    HostReport,
-    MakeNode,
-    MoveNode,
-    PowerNode,
-    ReadJournal,
-    SetLink,
-    SetPace,
-    SetTraffic,
-    ShutDown,
-    Undo,
-)
 from swarmtui.wire.node_calls import Done, Observe
 from swarmtui.wire.rpc import CallRejected
 
@@ -56,7 +39,7 @@ class Host(Protocol):
     def manifest(self) -> Manifest: ...
     @property
     def is_shutting_down(self) -> bool: ...
-    def report(self) -> HostReport: ...
+    def report(self) -> host_calls.HostReport: ...
     def shut_down(self) -> None: ...
     async def wait_down(self) -> None: ...
 
@@ -70,37 +53,37 @@ class CallHandlers:
     def answer(self, call: Call, identity: Identity) -> Coroutine[Any, Any, Answer] | AsyncIterator[Answer]:
         power = self._host.power
         match call:
-            case GetHost():
+            case host_calls.GetHost():
                 return self._report()
             case Observe():
                 return self._host.events.read(call.after_seq, follow=call.follow)
-            case ReadJournal():
+            case host_calls.ReadJournal():
                 return stream_journal(self._journal_directory(call.node), events_only=call.events_only)
-            case PowerNode():
+            case host_calls.PowerNode():
                 return self._run_operation(lambda: power.set_power(call))
-            case CutLinks():
+            case host_calls.CutLinks():
                 return self._run_operation(lambda: power.cut(call))
-            case SetLink():
+            case host_calls.SetLink():
                 return self._run_operation(lambda: power.set_link(call))
-            case SetTraffic():
+            case host_calls.SetTraffic():
                 return self._run_operation(lambda: power.set_traffic(call))
-            case SetPace():
+            case host_calls.SetPace():
                 return self._run_operation(lambda: power.set_pace(call))
-            case HoldPace():
+            case host_calls.HoldPace():
                 return self._hold_pace(call)
-            case Heal():
+            case host_calls.Heal():
                 return self._run_operation(lambda: power.heal(call))
-            case Undo():
+            case host_calls.Undo():
                 return self._run_operation(power.undo)
-            case MakeNode():
+            case host_calls.MakeNode():
                 return self._run_operation(lambda: self._host.node_registry.add_node(call))
-            case ForgetNode():
+            case host_calls.ForgetNode():
                 return self._run_operation(lambda: self._host.node_registry.remove_node(call))
-            case MoveNode():
+            case host_calls.MoveNode():
                 return self._run_operation(lambda: self._host.node_registry.change_address(call))
-            case DrainTask():
+            case host_calls.DrainTask():
                 return self._drain(identity.node_id, call.task_id)
-            case ShutDown():
+            case host_calls.ShutDown():
                 return self._shut_down()
             case _:
                 raise CallRejected("not-here", f"{type(call).__name__} must be sent to a node, not to the host")
@@ -113,7 +96,7 @@ class CallHandlers:
             raise CallRejected("not-here", "no such node on this machine")
         return journal_directory(self._host.layout.directory, node.name)
 
-    async def _report(self) -> HostReport:
+    async def _report(self) -> host_calls.HostReport:
         await trio.lowlevel.checkpoint()
         return self._host.report()
 
@@ -125,7 +108,7 @@ class CallHandlers:
         except (NodeChangeRefused, InvalidFault, PowerRefused) as error:
             return Done(refused=str(error))
 
-    async def _hold_pace(self, call: HoldPace) -> Done:
+    async def _hold_pace(self, call: host_calls.HoldPace) -> Done:
         return Done(refused="" if self._host.power.hold_pace(call.holder) else "slow motion has already ended")
 
     async def _drain(self, node_id: str, task_id: str) -> Done:

@@ -12,20 +12,10 @@ from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction
 from swarmtui.util.exception_groups import open_unwrapping_nursery
+from swarmtui.wire import node_calls
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import Credentials
 from swarmtui.wire.dial import DialFailed, dial
-from swarmtui.wire.node_calls import (
-    Done,
-    Fate,
-    Propose,
-    Proposed,
-    ReadRole,
-    RecordsChanged,
-    SetLinkFaults,
-    StopNode,
-    WatchRecords,
-)
 from swarmtui.wire.rpc import Caller, CallFailed
 from swarmtui.wire.task_calls import SignalTask
 
@@ -42,7 +32,7 @@ class NodeClient:
     def __init__(self, credentials: Credentials) -> None:
         self._credentials = credentials
 
-    async def stop_node(self, node: NodeEntry, call: StopNode, timeout_s: float) -> None:
+    async def stop_node(self, node: NodeEntry, call: node_calls.StopNode, timeout_s: float) -> None:
         _raise_if_refused(await self.request(node, call, timeout_s))
 
     async def stop_tasks(self, node: NodeEntry, task_ids: Iterable[str]) -> None:
@@ -54,20 +44,20 @@ class NodeClient:
 
         await self._with_caller(node, send_signals)
 
-    async def set_link_faults(self, node: NodeEntry, call: SetLinkFaults) -> None:
+    async def set_link_faults(self, node: NodeEntry, call: node_calls.SetLinkFaults) -> None:
         _raise_if_refused(await self.request(node, call, CALL_TIMEOUT_S))
 
     async def read_role(self, node: NodeEntry) -> None:
         """Have the node reload its certificate and role, and wait until it has. Raises NotReached."""
-        _raise_if_refused(await self.request(node, ReadRole(), ROLE_TIMEOUT_S))
+        _raise_if_refused(await self.request(node, node_calls.ReadRole(), ROLE_TIMEOUT_S))
 
     async def watch(
-        self, node: NodeEntry, tables: tuple[str, ...], on_change: Callable[[RecordsChanged], None]
+        self, node: NodeEntry, tables: tuple[str, ...], on_change: Callable[[node_calls.RecordsChanged], None]
     ) -> None:
         async def follow(caller: Caller) -> None:
-            async with caller.stream(WatchRecords(tables)) as answers:
+            async with caller.stream(node_calls.WatchRecords(tables)) as answers:
                 async for answer in answers:
-                    if isinstance(answer, RecordsChanged):
+                    if isinstance(answer, node_calls.RecordsChanged):
                         on_change(answer)
 
         await self._with_caller(node, follow)
@@ -76,10 +66,10 @@ class NodeClient:
         """Propose a transaction to each manager in turn, and return whether one of them committed it."""
         for node in managers:
             try:
-                answer = await self.request(node, Propose.of(transaction, timeout_s=timeout_s), timeout_s)
+                answer = await self.request(node, node_calls.Propose.of(transaction, timeout_s=timeout_s), timeout_s)
             except NotReached:
                 continue
-            if isinstance(answer, Proposed) and answer.outcomes[0].fate is Fate.DONE:
+            if isinstance(answer, node_calls.Proposed) and answer.outcomes[0].fate is node_calls.Fate.DONE:
                 return True
         return False
 
@@ -108,5 +98,5 @@ class NodeClient:
 
 
 def _raise_if_refused(answer: Answer) -> None:
-    if isinstance(answer, Done) and answer.refused:
+    if isinstance(answer, node_calls.Done) and answer.refused:
         raise NotReached(answer.refused)

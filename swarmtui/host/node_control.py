@@ -22,17 +22,7 @@ from swarmtui.host.pacing import Pacing
 from swarmtui.host.supervisor import STOP_GRACE_S, NodeSupervisor, NotReached, PowerRefused
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import PACE_LIMIT_S, step_pace
-from swarmtui.wire.host_calls import (
-    CONNECTION_DRAIN_S,
-    CutLinks,
-    FaultReport,
-    Heal,
-    Power,
-    PowerNode,
-    SetLink,
-    SetPace,
-    SetTraffic,
-)
+from swarmtui.wire import host_calls
 from swarmtui.wire.node_calls import LinkFault, SetLinkFaults
 
 PUSH_TIMEOUT_S = 1.0  # a link command returns after this even if a node has not confirmed the change
@@ -41,7 +31,7 @@ PUSH_RETRY_S = 0.1
 STOP_MARGIN_S = 2.0  # for the node's own shutdown, added to its tasks' longest grace period
 
 ACTIONS = {"kill": FaultKind.KILL, "stop": FaultKind.STOP, "pause": FaultKind.PAUSE}
-DOWN_WITHOUT_FAULT = (Power.EXITED, Power.REFUSED)
+DOWN_WITHOUT_FAULT = (host_calls.Power.EXITED, host_calls.Power.REFUSED)
 """The states of a node that is down without a fault: it exited or failed to start. `heal` starts such nodes too."""
 CLOCK_JUMP_S = 0.5  # a wall clock jump larger than this means that the clock was set
 
@@ -90,7 +80,7 @@ class NodeControl:
 
     # ---------------------------------------------------------------------------------------------------------- queries
 
-    def faults(self) -> tuple[FaultReport, ...]:
+    def faults(self) -> tuple[host_calls.FaultReport, ...]:
         self._now()
         return tuple(map(self._tasks.with_findings, self._table.reports()))
 
@@ -117,7 +107,7 @@ class NodeControl:
     def _wanted_states(self) -> dict[str, SetLinkFaults]:
         return {id: SetLinkFaults(links, self._pacing.stretch) for id, links in self.links().items()}
 
-    def power_of(self, node_id: str) -> Power | None:
+    def power_of(self, node_id: str) -> host_calls.Power | None:
         """Return a node's power state, or None if it is not on this machine."""
         name = self._names.get(node_id)
         return None if name is None else self.supervisors[name].power
@@ -145,7 +135,7 @@ class NodeControl:
 
     # --------------------------------------------------------------------------------------------------------- commands
 
-    async def set_power(self, call: PowerNode) -> str:
+    async def set_power(self, call: host_calls.PowerNode) -> str:
         """Kill, stop, start, restart, pause or resume a node; return a message. Raises PowerRefused, InvalidFault."""
         supervisor = self._supervisor(call.node)
         name = supervisor.node.name
@@ -153,7 +143,7 @@ class NodeControl:
             raise InvalidFault(f"{call.action} does not accept a time limit")
         kind = ACTIONS.get(call.action)
         if kind is not None:
-            if supervisor.power not in (Power.RUNNING, Power.PAUSED):
+            if supervisor.power not in (host_calls.Power.RUNNING, host_calls.Power.PAUSED):
                 if kind is FaultKind.PAUSE:
                     raise PowerRefused(f"{name} is {supervisor.power.value}; start it first")
                 if call.for_s is None:
@@ -161,7 +151,7 @@ class NodeControl:
             # The table is updated first, so that the fault's event precedes the events that it causes.
             now = self._now()
             self._set_table(self._table.power(kind, name, now, call.for_s, call.order))
-        stop_limit_s = CONNECTION_DRAIN_S + self._grace_s(supervisor.node.id) + STOP_MARGIN_S
+        stop_limit_s = host_calls.CONNECTION_DRAIN_S + self._grace_s(supervisor.node.id) + STOP_MARGIN_S
         match call.action:
             case "kill":
                 await supervisor.kill()
@@ -184,12 +174,12 @@ class NodeControl:
                 )
         return f"{name} is {supervisor.power.value}"
 
-    async def cut(self, call: CutLinks) -> str:
+    async def cut(self, call: host_calls.CutLinks) -> str:
         """Partition the nodes. Raises InvalidFault."""
         now = self._now()
         return await self._begin_fault(self._table.partition(call.groups, now, call.for_s))
 
-    async def set_link(self, call: SetLink) -> str:
+    async def set_link(self, call: host_calls.SetLink) -> str:
         """Cut one link, or add delay or loss to it. Raises InvalidFault."""
         now = self._now()
         if call.cut:
@@ -207,14 +197,14 @@ class NodeControl:
             )
         return await self._begin_fault(table)
 
-    async def set_traffic(self, call: SetTraffic) -> str:
+    async def set_traffic(self, call: host_calls.SetTraffic) -> str:
         """Add a partition, cut or delay between services. Raises InvalidFault."""
         # Validates the rule before anything is applied.
         self._table.between_services(call.rule, self._now(), call.for_s)
         await self._tasks.prepare(call.rule)
         return await self._begin_fault(self._table.between_services(call.rule, self._now(), call.for_s))
 
-    async def set_pace(self, call: SetPace) -> str:
+    async def set_pace(self, call: host_calls.SetPace) -> str:
         """Start, change or end slow motion. Raises InvalidFault."""
         pace = step_pace(self._table.pace if call.factor is None else call.factor, call.steps)
         for_s = PACE_LIMIT_S if call.for_s is None and not (call.holder or call.stop) else call.for_s
@@ -235,7 +225,7 @@ class NodeControl:
     def end_slow_motion(self, why: str) -> None:
         self._set_table(self._table.at_full_speed(), why)
 
-    async def heal(self, call: Heal) -> str:
+    async def heal(self, call: host_calls.Heal) -> str:
         """End all faults, or those of the named nodes, services and slots. Also start nodes that exited by
         themselves.
         """
@@ -297,7 +287,7 @@ class NodeControl:
             while True:
                 changed = self._changed
                 wanted = SetLinkFaults(self.links()[node.id], self._pacing.stretch)
-                if supervisor.power is not Power.RUNNING or self._confirmed[node.id] == wanted:
+                if supervisor.power is not host_calls.Power.RUNNING or self._confirmed[node.id] == wanted:
                     await changed.wait()
                     continue
                 try:
@@ -383,7 +373,9 @@ class NodeControl:
                 changed = self._changed
                 links = self._wanted_states()
                 running = [
-                    supervisor.node.id for supervisor in self.supervisors.values() if supervisor.power is Power.RUNNING
+                    supervisor.node.id
+                    for supervisor in self.supervisors.values()
+                    if supervisor.power is host_calls.Power.RUNNING
                 ]
                 if all(self._confirmed[id] == links[id] for id in running):
                     return

@@ -33,33 +33,11 @@ from swarmtui.raft.text import catch_up_line
 from swarmtui.store import Frozen, Store
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.util.threads import run_in_thread
+from swarmtui.wire import node_calls
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.key_calls import KEYS_BYTES_MAX, KEYS_PER_CALL_MAX, QUORUM_NODES_MAX, Attest, GetKeys, KeyRows
-from swarmtui.wire.node_calls import (
-    Consistency,
-    Done,
-    ExpireTimer,
-    GetKey,
-    GetStatus,
-    ListRecords,
-    LogRange,
-    MayLeave,
-    NodeReport,
-    Observe,
-    PeerReport,
-    Propose,
-    ReadRole,
-    Records,
-    SetLinkFaults,
-    StatePiece,
-    StopNode,
-    StreamState,
-    TakeSnapshot,
-    TransferLeadership,
-    WatchRecords,
-)
 from swarmtui.wire.responder import Answering
 from swarmtui.wire.rpc import CallRejected
 from swarmtui.wire.rules import NO_QUORUM, NOT_A_MANAGER
@@ -99,16 +77,16 @@ class Answers:
     def __call__(self, call: Call, caller: Identity) -> Answering:
         """Return the coroutine or stream that answers a call. This implements `wire.responder.Answerer`."""
         match call:
-            case Propose():
+            case node_calls.Propose():
                 return self._manager(call).writes.propose(call)
-            case Observe():
+            case node_calls.Observe():
                 return self.observers.observe(call)
-            case WatchRecords():
+            case node_calls.WatchRecords():
                 self._manager(call)
                 return self.observers.watch_records(call)
             case TaskOutput():
                 return self.agent.output(call.task_id, call.tail, call.follow, call.since)
-            case StreamState():
+            case node_calls.StreamState():
                 timeout_s = min(call.timeout_s, 2 * self.election_timeout_s)
                 manager = self._manager(call)
                 return stream_state(manager.consensus, timeout_s, manager.release, stale=call.stale)
@@ -121,38 +99,38 @@ class Answers:
                 return await self._get_keys(call)
             case Attest():
                 return self._attest(call)
-            case GetStatus():
+            case node_calls.GetStatus():
                 return self.report()
-            case ListRecords():
+            case node_calls.ListRecords():
                 return await self._list(call)
-            case GetKey():
+            case node_calls.GetKey():
                 return await self._get_key(call)
-            case LogRange():
+            case node_calls.LogRange():
                 consensus = self._manager(call).consensus
                 return log_lines(consensus.core, consensus.store, call.first, call.last, consensus.status().commit)
             case SignalTask():
-                return Done(refused=await self.agent.signal_task(call.task_id, call.action))
+                return node_calls.Done(refused=await self.agent.signal_task(call.task_id, call.action))
             case EnterTask():
                 return await self.agent.enter_task(call.task_id, call.attach)
-            case TransferLeadership():
+            case node_calls.TransferLeadership():
                 return await self._transfer(call)
-            case TakeSnapshot():
+            case node_calls.TakeSnapshot():
                 self._manager(call).take_snapshot()
-                return Done("taking a snapshot")
-            case MayLeave():
-                return Done(refused=self._manager(call).why_not_removable(call.node_id))
-            case ReadRole():
-                return Done(refused=await self.reload_role())
-            case SetLinkFaults():
+                return node_calls.Done("taking a snapshot")
+            case node_calls.MayLeave():
+                return node_calls.Done(refused=self._manager(call).why_not_removable(call.node_id))
+            case node_calls.ReadRole():
+                return node_calls.Done(refused=await self.reload_role())
+            case node_calls.SetLinkFaults():
                 self.faults.set(call.faults)
                 NODE_CLOCK.stretch(call.stretch, self.election_timeout_s)
-                return Done()
-            case ExpireTimer():
+                return node_calls.Done()
+            case node_calls.ExpireTimer():
                 self._manager(call).consensus.feed(TimeoutAsked())
-                return Done()
-            case StopNode():
+                return node_calls.Done()
+            case node_calls.StopNode():
                 self.stop()
-                return Done("stopping")
+                return node_calls.Done("stopping")
             case _:
                 raise CallRejected("host-only", f"{type(call).__name__} must be sent to the host, not to a node")
 
@@ -163,9 +141,9 @@ class Answers:
 
     # ---- status ----
 
-    def report(self) -> NodeReport:
+    def report(self) -> node_calls.NodeReport:
         manager = self.manager
-        base = NodeReport(
+        base = node_calls.NodeReport(
             node_id=self.node.id,
             name=self.node.name,
             address=self.node.address,
@@ -194,15 +172,17 @@ class Answers:
         )
         return base if manager is None else self._manager_report(base, manager)
 
-    def _peer_report(self, member: Member, peer: PeerStatus | None) -> PeerReport:
+    def _peer_report(self, member: Member, peer: PeerStatus | None) -> node_calls.PeerReport:
         """Build the report on another member. `peer` is None unless this node is the leader."""
         connected = self.peers.connection(member.id) is not None
         if peer is None:
-            return PeerReport(member.id, member.name, "", 0, None, connected)
+            return node_calls.PeerReport(member.id, member.name, "", 0, None, connected)
         catch_up = "" if peer.catch_up is None else catch_up_line(peer.catch_up)
-        return PeerReport(member.id, member.name, peer.state, peer.match, peer.heard_s, connected, peer.lag, catch_up)
+        return node_calls.PeerReport(
+            member.id, member.name, peer.state, peer.match, peer.heard_s, connected, peer.lag, catch_up
+        )
 
-    def _manager_report(self, base: NodeReport, manager: ManagerParts) -> NodeReport:
+    def _manager_report(self, base: node_calls.NodeReport, manager: ManagerParts) -> node_calls.NodeReport:
         status = manager.consensus.status()
         members = status.configuration.members
         since = None if status.leader_since is None else manager.role_since()
@@ -246,35 +226,37 @@ class Answers:
 
     # ---- reads ----
 
-    async def _confirm(self, manager: ManagerParts, consistency: Consistency, timeout_s: float) -> str:
+    async def _confirm(self, manager: ManagerParts, consistency: node_calls.Consistency, timeout_s: float) -> str:
         """Confirm that the local state is current. Return "" on success, otherwise the reason."""
-        if consistency is Consistency.STALE:
+        if consistency is node_calls.Consistency.STALE:
             return "a stale read was requested"
         limit_s = min(timeout_s, 2 * self.election_timeout_s)
-        if consistency is Consistency.VIEW:  # in slow motion, wait for two round trips rather than a whole election
+        if (
+            consistency is node_calls.Consistency.VIEW
+        ):  # in slow motion, wait for two round trips rather than a whole election
             limit_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
         return await manager.consensus.reads.confirm(limit_s)
 
-    async def _list(self, call: ListRecords) -> Records:
+    async def _list(self, call: node_calls.ListRecords) -> node_calls.Records:
         manager = self._manager(call)
         why = await self._confirm(manager, call.consistency, call.timeout_s)
         store = manager.consensus.store
-        if why and call.consistency is Consistency.LINEARIZABLE:
-            return Records(store.index, store.term, True, (), why, self.node.id)
+        if why and call.consistency is node_calls.Consistency.LINEARIZABLE:
+            return node_calls.Records(store.index, store.term, True, (), why, self.node.id)
         records = cast(
             tuple[AnyRecord, ...], tuple(record for table in call.tables for record in _select(store, table, call))
         )
-        return Records(store.index, store.term, bool(why), records, node=self.node.id)
+        return node_calls.Records(store.index, store.term, bool(why), records, node=self.node.id)
 
-    async def _get_key(self, call: GetKey) -> Records:
+    async def _get_key(self, call: node_calls.GetKey) -> node_calls.Records:
         manager = self._manager(call)
         why = await self._confirm(manager, call.consistency, call.timeout_s)
         store = manager.consensus.store
-        if why and call.consistency is Consistency.LINEARIZABLE:
-            return Records(store.index, store.term, True, (), why, self.node.id)
+        if why and call.consistency is node_calls.Consistency.LINEARIZABLE:
+            return node_calls.Records(store.index, store.term, True, (), why, self.node.id)
         found = store.get(KeyValue, call.key)
         records = () if found is None else (found,)
-        return Records(store.index, store.term, bool(why), records, node=self.node.id)
+        return node_calls.Records(store.index, store.term, bool(why), records, node=self.node.id)
 
     async def _get_keys(self, call: GetKeys) -> KeyRows:
         """Return the keys' rows with an attestation, if the client checks the quorum, or else confirm the read here."""
@@ -287,7 +269,9 @@ class Answers:
             if attestation.leader != attestation.member or (attestation.quorum and rows.index >= attestation.commit):
                 rows.attestation = attestation
                 return rows
-        return self._key_rows(call, await self._confirm(self._manager(call), Consistency.LINEARIZABLE, call.timeout_s))
+        return self._key_rows(
+            call, await self._confirm(self._manager(call), node_calls.Consistency.LINEARIZABLE, call.timeout_s)
+        )
 
     def _attest(self, call: Attest | GetKeys) -> Attestation:
         """Return this manager's attestation for a client's quorum read."""
@@ -308,7 +292,7 @@ class Answers:
 
     # ---- changes ----
 
-    async def _transfer(self, call: TransferLeadership) -> Done:
+    async def _transfer(self, call: node_calls.TransferLeadership) -> node_calls.Done:
         consensus = self._manager(call).consensus
         answered = trio.Event()
         reasons: list[str] = []
@@ -320,12 +304,12 @@ class Answers:
         consensus.transfer(call.target, answer)
         with NODE_CLOCK.move_on_after(2 * self.election_timeout_s):
             await answered.wait()
-        return Done(refused=reasons[0] if reasons else "timed out; see `swarmtui status`")
+        return node_calls.Done(refused=reasons[0] if reasons else "timed out; see `swarmtui status`")
 
 
 async def stream_state(
     consensus: Consensus, timeout_s: float, release: Callable[[Frozen], None], *, stale: bool = False
-) -> AsyncIterator[StatePiece]:
+) -> AsyncIterator[node_calls.StatePiece]:
     """Yield the whole store at one index, for a backup. Raises CallRejected without a quorum, unless `stale` is set.
 
     The store is frozen, which is cheap, and encoded chunk by chunk in a thread, so the node keeps working. The frozen
@@ -338,8 +322,8 @@ async def stream_state(
     chunks = frozen.chunks()
     try:
         while (data := await run_in_thread(next, chunks, b"")) != b"":
-            yield StatePiece(frozen.index, frozen.term, data)
-        yield StatePiece(frozen.index, frozen.term, last=True)
+            yield node_calls.StatePiece(frozen.index, frozen.term, data)
+        yield node_calls.StatePiece(frozen.index, frozen.term, last=True)
     finally:
         release(frozen)
 
@@ -349,7 +333,7 @@ def _check_count(count: int, limit: int, noun: str) -> None:
         raise CallRejected("too-many", f"{count} {noun}, at most {limit} in one call")
 
 
-def _select(store: Store, table: str, call: ListRecords) -> list[Record]:
+def _select(store: Store, table: str, call: node_calls.ListRecords) -> list[Record]:
     if table == KeyValue.TABLE:
         return list(store.keys(call.prefix))
     if table == Task.TABLE and (call.service_id or call.node_id):

@@ -9,25 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from swarmtui.objects.events import Event
-from swarmtui.wire.host_calls import (
-    CutLinks,
-    DrainTask,
-    ForgetNode,
-    GetHost,
-    Heal,
-    HoldPace,
-    HostReport,
-    JournalPiece,
-    MakeNode,
-    MoveNode,
-    PowerNode,
-    ReadJournal,
-    SetLink,
-    SetPace,
-    SetTraffic,
-    ShutDown,
-    Undo,
-)
+from swarmtui.wire import host_calls
 from swarmtui.wire.key_calls import Attest, Attestation, GetKeys, KeyRows
 from swarmtui.wire.node_calls import (
     Done,
@@ -80,22 +62,22 @@ Call = (
     | StreamState
     | SetLinkFaults
     | StopNode
-    | GetHost
-    | ReadJournal
-    | PowerNode
-    | MakeNode
-    | ForgetNode
-    | MoveNode
-    | CutLinks
-    | SetLink
-    | SetTraffic
-    | SetPace
-    | HoldPace
+    | host_calls.GetHost
+    | host_calls.ReadJournal
+    | host_calls.PowerNode
+    | host_calls.MakeNode
+    | host_calls.ForgetNode
+    | host_calls.MoveNode
+    | host_calls.CutLinks
+    | host_calls.SetLink
+    | host_calls.SetTraffic
+    | host_calls.SetPace
+    | host_calls.HoldPace
     | ExpireTimer
-    | Heal
-    | Undo
-    | DrainTask
-    | ShutDown
+    | host_calls.Heal
+    | host_calls.Undo
+    | host_calls.DrainTask
+    | host_calls.ShutDown
 )
 Answer = (
     NodeReport
@@ -111,8 +93,8 @@ Answer = (
     | TaskSurroundings
     | StatePiece
     | Done
-    | HostReport
-    | JournalPiece
+    | host_calls.HostReport
+    | host_calls.JournalPiece
 )
 
 _READ: tuple[type, ...] = (GetStatus, ListRecords, GetKey, GetKeys, Attest, LogRange, Observe, WatchRecords, TaskOutput)
@@ -128,26 +110,26 @@ ALLOWED: Mapping[PeerRole, tuple[type, ...]] = {
         StreamState,
         SetLinkFaults,
         StopNode,
-        GetHost,
-        ReadJournal,
-        PowerNode,
-        MakeNode,
-        ForgetNode,
-        MoveNode,
-        CutLinks,
-        SetLink,
-        SetTraffic,
-        SetPace,
-        HoldPace,
+        host_calls.GetHost,
+        host_calls.ReadJournal,
+        host_calls.PowerNode,
+        host_calls.MakeNode,
+        host_calls.ForgetNode,
+        host_calls.MoveNode,
+        host_calls.CutLinks,
+        host_calls.SetLink,
+        host_calls.SetTraffic,
+        host_calls.SetPace,
+        host_calls.HoldPace,
         ExpireTimer,
-        Heal,
-        Undo,
-        ShutDown,
+        host_calls.Heal,
+        host_calls.Undo,
+        host_calls.ShutDown,
     ),
-    PeerRole.OBSERVER: (*_READ, GetHost, ReadJournal),
+    PeerRole.OBSERVER: (*_READ, host_calls.GetHost, host_calls.ReadJournal),
     PeerRole.HOST: (*_READ, SetLinkFaults, SignalTask, StopNode, Propose, ReadRole),
-    PeerRole.MANAGER: (Propose, ListRecords, GetKey, GetKeys, Attest, DrainTask),
-    PeerRole.WORKER: (DrainTask,),
+    PeerRole.MANAGER: (Propose, ListRecords, GetKey, GetKeys, Attest, host_calls.DrainTask),
+    PeerRole.WORKER: (host_calls.DrainTask,),
     PeerRole.TASK: (GetStatus, GetKey, GetKeys, Attest, ListRecords, WatchRecords, Propose),
 }
 """The calls that each role may make. `responder` checks this table first, and `rights` restricts tasks further.

@@ -27,26 +27,9 @@ from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import HOLD_S, PACE_MAX
 from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
+from swarmtui.wire import host_calls
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import HOST_ID, Credentials
-from swarmtui.wire.host_calls import (
-    CutLinks,
-    ForgetNode,
-    GetHost,
-    Heal,
-    HoldPace,
-    HostReport,
-    MakeNode,
-    MoveNode,
-    PowerAction,
-    PowerNode,
-    ReadJournal,
-    SetLink,
-    SetPace,
-    SetTraffic,
-    ShutDown,
-    Undo,
-)
 from swarmtui.wire.node_calls import Done, Observe
 
 REPORT_TIMEOUT_S = 1.0  # the host answers from memory
@@ -60,7 +43,9 @@ class HostClient:
     the cluster is not running."""
 
     _read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, which is created after this client
-    _apply_to_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction], Awaitable[None]]  # set by `Cluster`
+    _apply_to_tasks: Callable[
+        [Names, ServiceTarget | TaskTarget, host_calls.PowerAction], Awaitable[None]
+    ]  # set by `Cluster`
 
     def __init__(
         self, directory: Path, credentials: Credentials, nursery: trio.Nursery, manifest: Callable[[], Manifest]
@@ -80,25 +65,27 @@ class HostClient:
             raise NoHost(f"the cluster in {self._directory.parent} is not running; start it with swarmtui up")
         return info
 
-    async def report(self, timeout_s: float = REPORT_TIMEOUT_S) -> HostReport:
+    async def report(self, timeout_s: float = REPORT_TIMEOUT_S) -> host_calls.HostReport:
         """Return the state of the host and its nodes. Raises NoHost or NotReached."""
-        answer = await self.ask(GetHost(), timeout_s)
-        assert isinstance(answer, HostReport)
+        answer = await self.ask(host_calls.GetHost(), timeout_s)
+        assert isinstance(answer, host_calls.HostReport)
         return answer
 
-    async def power(self, node: str, action: PowerAction, for_s: float | None = None, *, order: str = "") -> str:
+    async def power(
+        self, node: str, action: host_calls.PowerAction, for_s: float | None = None, *, order: str = ""
+    ) -> str:
         """Kill, stop, start, restart, pause or resume a node, service or task, named as for the commands: `n1`,
         `leader`, `web`, `web.2`. Does not wait for new tasks. `for_s` applies only to nodes. The console shows calls
         with the same `order` as one incident."""
         if self._are_nodes([node]):
-            return await self._run_command(PowerNode(node, action, for_s, order))
+            return await self._run_command(host_calls.PowerNode(node, action, for_s, order))
         names = await self._names()
         try:
             target = resolve(node, names)
         except NoSuchTarget as error:
             raise Refused("host", str(error)) from None
         if isinstance(target, NodeTarget):
-            return await self._run_command(PowerNode(target.name, action, for_s, order))
+            return await self._run_command(host_calls.PowerNode(target.name, action, for_s, order))
         if for_s is not None:
             raise Refused("host", f"for_s applies only to nodes; {target.name} is a {target.kind}")
         await self._apply_to_tasks(names, target, action)
@@ -111,8 +98,10 @@ class HostClient:
         sides = await self._resolve_sides([as_names("each group", group) for group in groups])
         if any(end.kind is EndKind.SERVICE for side in sides for end in side):
             rule = TrafficRule(sides if len(sides) > 1 else (*sides, ()), has_rest=True)
-            return await self._run_command(SetTraffic(rule, for_s))
-        return await self._run_command(CutLinks(tuple(tuple(end.name for end in side) for side in sides), for_s))
+            return await self._run_command(host_calls.SetTraffic(rule, for_s))
+        return await self._run_command(
+            host_calls.CutLinks(tuple(tuple(end.name for end in side) for side in sides), for_s)
+        )
 
     async def link(
         self,
@@ -131,12 +120,12 @@ class HostClient:
         (one,), (other,) = sides = await self._resolve_sides([[source], [target]])
         if one.kind is EndKind.NODE:
             return await self._run_command(
-                SetLink(one.name, other.name, one_way, cut, delay_ms, jitter_ms, loss, for_s)
+                host_calls.SetLink(one.name, other.name, one_way, cut, delay_ms, jitter_ms, loss, for_s)
             )
         if loss:
             raise Refused("host", "loss applies only to the nodes' own traffic; use a delay or a cut between services")
         rule = TrafficRule(sides, None if cut else Delay(delay_ms, jitter_ms), one_way)
-        return await self._run_command(SetTraffic(rule, for_s))
+        return await self._run_command(host_calls.SetTraffic(rule, for_s))
 
     async def _resolve_sides(self, sides: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
         if self._are_nodes([argument for side in sides for argument in side]):
@@ -169,7 +158,7 @@ class HostClient:
             self._nursery.start_soon(self._hold_pace, holder, answered)
         try:
             return await self._run_command(
-                SetPace(None if factor is None else float(factor), steps, for_s, holder, stop)
+                host_calls.SetPace(None if factor is None else float(factor), steps, for_s, holder, stop)
             )
         finally:
             answered.set()
@@ -180,47 +169,49 @@ class HostClient:
             await trio.sleep(HOLD_S / 5)
             was_answered = answered.is_set()
             try:
-                await self._run_command(HoldPace(holder), CONNECT_TIMEOUT_S)
+                await self._run_command(host_calls.HoldPace(holder), CONNECT_TIMEOUT_S)
             except ClientError:
                 if was_answered:
                     return
 
     async def make(self, entry: NodeEntry) -> str:
         """Create a local node for an existing node record, and return its address."""
-        return await self._run_command(MakeNode(entry))
+        return await self._run_command(host_calls.MakeNode(entry))
 
     async def forget(self, node: str) -> str:
         """Stop a removed node's process and delete its directory."""
-        return await self._run_command(ForgetNode(node))
+        return await self._run_command(host_calls.ForgetNode(node))
 
     async def move(self, node: str, address: str) -> str:
         """Change a stopped node's address and return it."""
-        return await self._run_command(MoveNode(node, address))
+        return await self._run_command(host_calls.MoveNode(node, address))
 
     async def heal(self, nodes: Sequence[str] = ()) -> str:
         """Undo all link faults and the pauses and kills of nodes, or only the faults of the given nodes, services and
         tasks. A task that was paused by itself stays paused until `power` resumes it."""
         given = as_names("nodes", nodes)
         if self._are_nodes(given):
-            return await self._run_command(Heal(given))
+            return await self._run_command(host_calls.Heal(given))
         names = await self._names()
         named = ends_named_by(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
         ends = [resolve_heal_target(argument, names, named) for argument in given]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
-        return await self._run_command(Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services))
+        return await self._run_command(
+            host_calls.Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services)
+        )
 
     async def undo(self) -> str:
         """Undo the most recent fault."""
-        return await self._run_command(Undo())
+        return await self._run_command(host_calls.Undo())
 
     async def shut_down(self) -> str:
         """Stop the cluster, like `swarmtui down`, and wait until the host has exited."""
         try:
-            return await self._run_command(ShutDown(), DOWN_TIMEOUT_S)
+            return await self._run_command(host_calls.ShutDown(), DOWN_TIMEOUT_S)
         except Unknown:
             return "the cluster is down"  # the host exited before sending its answer
 
-    async def observe(self, call: Observe | ReadJournal) -> AsyncIterator[Answer]:
+    async def observe(self, call: Observe | host_calls.ReadJournal) -> AsyncIterator[Answer]:
         """Yield the host's events or a journal. Raises NoHost, NotReached or Broken."""
         self._versions.check(call)
         caller = await self._link.caller()

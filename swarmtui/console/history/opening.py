@@ -8,21 +8,11 @@ from operator import itemgetter
 import attrs
 
 from swarmtui.console.history.reorder_buffer import TimedObservation
+from swarmtui.console.model import observations
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.incident import SHOWN_FOR_S
 from swarmtui.console.model.log_book import NO_COMMIT
 from swarmtui.console.model.node_book import SILENT_AFTER_S, LinkState
-from swarmtui.console.model.observations import (
-    EventSeen,
-    LogSeen,
-    NodeLinked,
-    NodeLost,
-    NodesSeen,
-    OpeningSeen,
-    RecordedBanner,
-    RecordsSeen,
-    UsageSeen,
-)
 from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.wire.node_calls import LogLine, LogLines, Mark, NodeReport, RecordsChanged
 
@@ -41,40 +31,42 @@ def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[T
     if model.swarm is not None:
         yield now, model.swarm
     for event in list(model.events.events)[-OPENING_ROWS:]:
-        yield now, EventSeen(event)
+        yield now, observations.EventSeen(event)
     for node, log in model.log.nodes.items():
         told = sorted(log.lines)[-OPENING_ROWS:]
         lines = tuple(
             LogLine(index, *log.lines[index], 0, index not in log.uncommitted, *log.commits.get(index, NO_COMMIT))
             for index in told
         )
-        yield now, LogSeen(node, LogLines(lines, log.first, log.last, log.commit))
+        yield now, observations.LogSeen(node, LogLines(lines, log.first, log.last, log.commit))
     stored = model.records.stored
     records: tuple[AnyRecord, ...] = (*stored(Cluster), *stored(Node), *stored(Service), *stored(Task))
     if records:
-        yield now, RecordsSeen("", RecordsChanged(model.records.index, True, records))
-        yield now, UsageSeen(tuple(model.usage.values()))
+        yield now, observations.RecordsSeen("", RecordsChanged(model.records.index, True, records))
+        yield now, observations.UsageSeen(tuple(model.usage.values()))
         yield now, _accumulated_state(model, now)
 
 
 def _node_and_host_observations(model: Model, latest: Latest) -> Iterator[TimedObservation]:
     for moment, seen in latest.values():
-        if not isinstance(seen, NodeLinked):
-            yield 0.0 if isinstance(seen, NodesSeen) else moment, seen
+        if not isinstance(seen, observations.NodeLinked):
+            yield 0.0 if isinstance(seen, observations.NodesSeen) else moment, seen
         elif (node := model.nodes.get(seen.node)) is not None and node.mark is not None:
             # The report dates from when the connection opened, so update it from the latest mark.
             news = {field: getattr(node.mark, field) for field in MARK_FIELDS}
             report = attrs.evolve(seen.report, leader_since=node.leader_since, **news)
-            yield node.mark_at, NodeLinked(node.name, report)
+            yield node.mark_at, observations.NodeLinked(node.name, report)
     for node in model.nodes.values():
         if node.link in (LinkState.LOST, LinkState.REFUSED):
-            yield node.link_since, NodeLost(node.name, node.link_reason, node.link is LinkState.REFUSED)
+            yield node.link_since, observations.NodeLost(node.name, node.link_reason, node.link is LinkState.REFUSED)
 
 
-def _accumulated_state(model: Model, now: float) -> OpeningSeen:
+def _accumulated_state(model: Model, now: float) -> observations.OpeningSeen:
     picture, recorded = model.picture(now), None
     if (banner := picture.banner) is not None:
         until = banner.since + SHOWN_FOR_S if banner.settled else now + UNSETTLED_BANNER_S
-        recorded = RecordedBanner(banner.parts, banner.settled, banner.ink, banner.since, banner.why, now, until)
+        recorded = observations.RecordedBanner(
+            banner.parts, banner.settled, banner.ink, banner.since, banner.why, now, until
+        )
     nodes = tuple(node.history() for node in model.nodes.values())
-    return OpeningSeen(nodes, {task.id: task.path for task in picture.tasks}, recorded)
+    return observations.OpeningSeen(nodes, {task.id: task.path for task in picture.tasks}, recorded)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarmtui.console.model import faults, services
+from swarmtui.console.model import faults, observations, services
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.model.event_book import EventBook
 from swarmtui.console.model.incidents import ClusterState, Incidents
@@ -18,23 +18,6 @@ from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
 from swarmtui.console.model.node_rows import node_rows
-from swarmtui.console.model.observations import (
-    EventSeen,
-    HostSeen,
-    LogSeen,
-    MarkSeen,
-    NodeLinked,
-    NodeLost,
-    NodesSeen,
-    Observation,
-    OpeningSeen,
-    OutputSeen,
-    RecordedBanner,
-    RecordsSeen,
-    SwarmSeen,
-    TaskUsage,
-    UsageSeen,
-)
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.picture import Banner, Picture
 from swarmtui.console.model.reasons import Reasons, facts_of
@@ -81,15 +64,15 @@ class Model:
         self.gone = ""
         self.down_by = 0  # the PID of the host that received `swarmtui down`
         self.records = RecordBook()
-        self.usage: dict[str, TaskUsage] = {}
+        self.usage: dict[str, observations.TaskUsage] = {}
         self._paths: dict[str, str] = {}
-        self.swarm = SwarmSeen() if manifest.profile == SWARM_PROFILE else None
+        self.swarm = observations.SwarmSeen() if manifest.profile == SWARM_PROFILE else None
         self.can = LOCAL_CLUSTER if self.swarm is None else DOCKER_SWARM
         self._table: ServiceTable | None = None
         self._is_table_current = False
         self._settled_at = 0.0
         self._records_at = 0.0
-        self._recorded_banner: RecordedBanner | None = None
+        self._recorded_banner: observations.RecordedBanner | None = None
 
     def __getstate__(self) -> dict[str, object]:
         return {**vars(self), "_table": None}
@@ -101,7 +84,7 @@ class Model:
 
     # ------------------------------------------------------------------------------------------------------- fold
 
-    def fold(self, observation: Observation, now: float) -> None:
+    def fold(self, observation: observations.Observation, now: float) -> None:
         """Apply one observation that arrived at `now`."""
         self._apply(observation, now)
         if abs(now - self._settled_at) >= SETTLE_S:
@@ -116,9 +99,9 @@ class Model:
             node.lane.record(node.became_at(condition, now), condition, node.term)
         self.incidents.update(situation)
 
-    def _apply(self, observation: Observation, now: float) -> None:
+    def _apply(self, observation: observations.Observation, now: float) -> None:
         match observation:
-            case MarkSeen(node, mark):
+            case observations.MarkSeen(node, mark):
                 if (known := self._node(node)) is not None:
                     before, quiet_for = known.mark, now - known.mark_at
                     known.apply_mark(mark, now)
@@ -139,12 +122,12 @@ class Model:
                     self._after_mark(known, mark.time)
                     if before is not None and before.heard != mark.heard:
                         self._record_state(now)
-            case EventSeen(event):
+            case observations.EventSeen(event):
                 self.events.add(event)
                 self._after_event(event)
-            case RecordsSeen(_, change):
+            case observations.RecordsSeen(_, change):
                 self._apply_records(change, now)
-            case NodeLinked(node, report):
+            case observations.NodeLinked(node, report):
                 if (known := self._node(node)) is not None:
                     known.apply_connect(report, now)
                     if known.is_manager:
@@ -155,7 +138,7 @@ class Model:
                     if not known.is_manager:  # a manager's past comes from its election events
                         known.lane.backfill(report.started_at, NodeCondition.WORKER, 0)
                     self._after_mark(known, now)
-            case NodeLost(node, reason, refused):
+            case observations.NodeLost(node, reason, refused):
                 if (known := self._node(node)) is not None:
                     was_known_dead = known.condition(now).is_dead
                     known.apply_disconnect(reason, refused, now)
@@ -163,21 +146,21 @@ class Model:
                     if refused and not was_known_dead and self.host is None and known.heard_at is not None:
                         # No host is there to report the cause.
                         self.incidents.open(now, "ended", (known.name,), True, self.state(now))
-            case SwarmSeen():
+            case observations.SwarmSeen():
                 self.swarm = observation
                 self._record_state(now)
-            case NodesSeen(nodes):
+            case observations.NodesSeen(nodes):
                 self._set_nodes(nodes)
-            case HostSeen(report, reason, final):
+            case observations.HostSeen(report, reason, final):
                 self.gone = reason if final else ""
                 self._apply_host_report(report, reason, now)
-            case LogSeen(node, lines):
+            case observations.LogSeen(node, lines):
                 self.log.add_entries(node, lines)
-            case UsageSeen(tasks):
+            case observations.UsageSeen(tasks):
                 self.usage = {task.task_id: task for task in tasks}
-            case OutputSeen(_, lines):
+            case observations.OutputSeen(_, lines):
                 self.output.add(lines)
-            case OpeningSeen(pasts, paths, banner):
+            case observations.OpeningSeen(pasts, paths, banner):
                 for past in pasts:
                     if (known := self._node(past.node)) is not None:
                         known.restore(past)
