@@ -99,7 +99,7 @@ def epoch_of(summary: LogSummary, member: Member) -> tuple[int, int, Configurati
         raise NoSurvivor(f"{member.name} is not a member of the configuration in its own log: {before}")
     out = (set(summary.known) | set(before.removed)) - {member.id}
     configuration = Configuration(voters=(member,), removed=tuple(sorted(out)))
-    return (summary.last_index + INDEXES_SKIPPED, summary.term + TERMS_SKIPPED, configuration)
+    return summary.last_index + INDEXES_SKIPPED, summary.term + TERMS_SKIPPED, configuration
 
 
 def begin_epoch(storage: RaftStorage, member: Member, state: State, now: float = 0.0) -> SnapshotMark:

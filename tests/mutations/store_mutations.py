@@ -84,8 +84,8 @@ MUTATIONS = (
         name="spec-version-rises-with-the-status",
         rule="the spec version changes with the spec only",
         file="swarmtui/store/transaction_rules.py",
-        old="spec_version=stored.spec_version if spec_stays else draft.index,",
-        new="spec_version=draft.index,",
+        old="spec_version = stored.spec_version if spec_stays else draft.index",
+        new="spec_version = draft.index",
         tests=OPERATIONS,
     ),
     Mutation(
