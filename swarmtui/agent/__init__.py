@@ -1,7 +1,7 @@
 """The agent: runs on every node, receives assignments from the leader and executes them as processes or containers.
 
 An assignment arrives in `leader_session` and is applied in `agent`, which creates a `task_runner` for each new task.
-The runner has an executor prepare the task and then starts it. A process is forked by the node's *launcher*, a small
+The runner prepares the task with an executor, then starts it. A process is forked by the node's *launcher*, a small
 single-threaded child process that is the parent of all tasks. Each state change goes back through `reports`.
 
     agent, assignment_fence  apply assignments and reject stale ones

@@ -44,7 +44,7 @@ class ReplicatedState:
     def transact(
         self, transaction: Transaction | OnePut, *, timeout_s: float = PROPOSE_TIMEOUT_S
     ) -> Coroutine[Any, Any, Result]:
-        """Commit one transaction and return its result. See `Cluster.transact`."""
+        """Commit one transaction and return its result. Raises a ClientError unless it was applied."""
         return self._writes.submit(transaction, timeout_s)
 
     async def records(

@@ -33,7 +33,7 @@ class Driver:
         self.reconciler = reconciler
         self.tables = reconciler.tables
         self._in_flight = 0
-        self._alone: set[str] = set()
+        self._alone: set[str] = set()  # keys whose shared transaction failed, which are retried separately
 
     @property
     def deadline(self) -> float | None:

@@ -84,7 +84,7 @@ class Scheduler(ControlLoop):
             ):
                 usage.note_failure(version_of(task), moment.now)
             if before.node_id and (is_tracked(before), is_active(before)) > (is_tracked(task), is_active(task)):
-                self._retry_unplaced()
+                self._retry_unplaced()  # the task has ended or is being stopped, which frees room on its node
         if _is_pending(task):
             if task.id not in self._unplaced:
                 self.mark_dirty([task.id])

@@ -12,8 +12,8 @@ The path of a write, with the modules of `replication/`:
 
     1. `answers` receives the Propose call. `writes` forwards it to the leader, unless this node is the leader.
     2. `proposals` packs its transactions into log entries, and `consensus` feeds those to the Raft core.
-    3. `peers` sends the entries to the followers while `disk` writes them to the local log.
-    4. Once a majority has an entry on disk, `consensus` applies it to the store.
+    3. `disk` writes the entries while `peers` sends them to the followers, whose `consensus` and `disk` do likewise.
+    4. Once a majority has an entry on disk, `consensus` on each manager applies it to that manager's store.
     5. `proposals` gives the store's results to the waiting call, which sends them to the client.
 
 Decisions about consensus, scheduling and tasks belong in other packages. A disk failure or a violated invariant

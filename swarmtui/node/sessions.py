@@ -1,6 +1,6 @@
 """Routes session messages between agents and the leader's dispatcher.
 
-    agent ── its manager ──(Relay)── leader: SessionPort ── dispatcher
+    agent ── its manager ──(Relay)── leader: LeaderPort ── dispatcher
 
 Each agent talks to one manager. A follower relays the messages to the leader, and ends the session when the leader
 changes, so that no agent stays attached to a deposed leader. The follower labels each relayed message with the node ID

@@ -87,7 +87,7 @@ def examine(encoded: bytes) -> tuple[str | None, Collection[tuple[str, str]]]:
 
 def _is_certainly_valid(one: OnePut) -> bool:
     """Whether a single Put with a small value is certainly valid. False means that it needs the full check."""
-    is_known_short = 0 < len(one.key) * 4 <= KEY_BYTES_MAX
+    is_known_short = 0 < len(one.key) * 4 <= KEY_BYTES_MAX  # a character takes at most 4 bytes in UTF-8
     return is_known_short and (one.expected is None or one.expected >= 0) and (one.serial > 0 or not one.session)
 
 

@@ -1,7 +1,7 @@
 """Finds the leader and makes one attempt to deliver a batch of writes.
 
 A call that was certainly not sent goes to the next manager. One that was sent but not answered has an unknown outcome,
-and `writes` decides whether to send it again.
+and `writes` decides whether to send it again. The manager receives the call in `node.answers`.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ SEARCHES_MAX = 3  # searches for a leader in one attempt, while managers refuse 
 ANSWER_GRACE_S = 2.0  # added to the call's timeout, so that the node's own timeout answer can arrive
 LEADER_SILENCE_MAX_S = 1.0  # a leader that has been silent for longer is checked before it gets a write
 LEADER_RECHECK_S = 5.0  # check the leader this often, or a former leader would forward writes indefinitely
-LEADER_LOST_S = 0.3  # after the leader dies, send writes to any manager, which waits for the election
+LEADER_LOST_S = 0.3  # for this long after the leader dies, writes go to any manager, which awaits the election
 
 ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
 """Refusals from a manager that may be partitioned, so that another manager is worth trying."""
 
-FAULT_RULE = "fault"  # marks an unknown outcome that is not retried, because the call itself crashed the handler
+FAULT_RULE = "fault"  # the handler crashed or its response was too large, so the write is not retried
 NOT_ACCEPTED = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
 
 

@@ -101,7 +101,7 @@ class Writes:
         self._submitting += 1
         try:
             if self._submitting == 1:
-                # There is nothing to batch with. Starting no task for the write makes a lone writer 20 % faster.
+                # There is nothing to batch with, so send from this task. That makes a lone writer 20 % faster.
                 await self._deliver([write])
             else:
                 self._coalescer.add(write)
@@ -196,7 +196,7 @@ class Writes:
         return [write for write in writes if not write.finished.is_set()]
 
     def _record(self, write: _Write, outcome: Outcome) -> None:
-        """Record the outcome of one attempt, and finish the write unless a retry can do better."""
+        """Record the outcome of one attempt, and finish the write unless it must be sent again."""
         result = outcome.result
         if result is not None:
             self._cluster.index_seen = max(self._cluster.index_seen, result.index)
@@ -211,7 +211,7 @@ class Writes:
         else:
             write.last_refusal = outcome
             if write.last_unknown is None and outcome.rule != OVERWRITTEN:
-                write.finish(outcome)
+                write.finish(outcome)  # no earlier attempt can still be applied, so the refusal is final
 
     def _renew_session(self, write: _Write, refusal: Outcome, explanation: str) -> None:
         """Move a write whose session has expired to a new session, unless an earlier attempt may have been applied."""

@@ -36,12 +36,11 @@ from swarmtui.objects.records import Node, Record, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.store import Change, Store
 
+# A token bucket limits Assignment messages. Above its rate, changes accumulate into larger messages: one more task per
+# message costs far less than another message, report and acknowledgement.
 ASSIGNMENTS_PER_SECOND = 150
-ASSIGNMENT_BURST_S = 3.0
-ASSIGNMENT_DELAY_S = 0.05
-"""A token bucket for Assignment messages. Above this rate, changes accumulate into larger messages: one more task per
-message costs far less than another message, report and acknowledgement.
-"""
+ASSIGNMENT_BURST_S = 3.0  # the bucket holds the tokens of this many seconds
+ASSIGNMENT_DELAY_S = 0.05  # how long an empty bucket refills before sending resumes
 
 STOPPING = "stopping"
 """The prefix of `SessionEnded.reason` when the agent's node is shutting down gracefully."""

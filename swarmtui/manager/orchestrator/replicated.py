@@ -36,7 +36,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import has_open_update, restarted
 from swarmtui.store import Change, Store
 
-OPERATIONS_PER_TASK = 2
+OPERATIONS_PER_TASK = 2  # to replace a task: shut down the old one and create the new one
 
 
 class Orchestrator(Reconciler):
@@ -80,7 +80,7 @@ class Orchestrator(Reconciler):
         return has_open_update(service) or service.restarted or may_have_late_nodes
 
     def _may_end_a_move(self, task: Task) -> bool:
-        """Whether the task is a move's successor that is now running or has an error, such as fitting no node."""
+        """Whether the task replaces one on another node (see `moves`), and is now running or has an error."""
         if task.status.state is not TaskState.RUNNING and not task.status.error:
             return False
         return bool(task.node_hint) or sum(map(is_runnable, slot_tasks(self.store, slot_key(task)))) > 1
@@ -109,7 +109,7 @@ class Orchestrator(Reconciler):
         if plan.fails and plan.service is not None:
             return Decision((service.id,), (Update(plan.service, version=service.version),))
         steps = (*steps, *plan.steps)
-        only_adds = all(len(step.operations) == 1 for step in steps)  # pack tightly: each round rereads all slots
+        only_adds = all(len(step.operations) == 1 for step in steps)  # then more fit into one transaction
         creates_max = tasks_per_transaction(service.spec.task_template, 1 if only_adds else OPERATIONS_PER_TASK)
         operations: list[Operation] = []
         narrations: list[Narration] = []
@@ -119,11 +119,11 @@ class Orchestrator(Reconciler):
             if step.deadline is not None:
                 self.requeue_at(service.id, step.deadline)
             created += sum(isinstance(operation, Create) for operation in step.operations)
-            room = OPERATIONS_MAX - 2 - len(operations)
+            room = OPERATIONS_MAX - 2 - len(operations)  # leave room for the service's Update or Require below
             if operations and (len(step.operations) > room or created > creates_max):
                 more = True
                 break
-            more = more or len(step.operations) > room  # only removing a long history takes this many
+            more = more or len(step.operations) > room  # only the removal of a slot with many old tasks is this long
             operations += step.operations[:room]
             narrations += step.narrations
         if plan.deadline is not None:
@@ -181,8 +181,8 @@ class ReplicatedOrchestrator(Orchestrator):
         vacant = (slot for slot in grouped.values() if slot.tasks and not slot.occupied)
         steps += [slots.remove(slot) for slot in vacant if slot.number not in filled]
         moves = rebalance(slots, kept)
-        present: list[Slot] = []
-        restarting = list(filled.values())
+        present: list[Slot] = []  # slots that this decision has not changed, which the rolling update may replace
+        restarting = list(filled.values())  # slots that are being filled, restarted or moved
         operation_count = sum(len(step.operations) for step in steps)
         for number, slot in enumerate(kept, start=1):
             if operation_count >= OPERATIONS_MAX:

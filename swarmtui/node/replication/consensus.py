@@ -7,9 +7,9 @@ Any task may `feed` an input. A `step` then drains the core's effects for all in
     2. Start the disk write.
     3. Apply committed entries to the store, and pass the results to the waiting proposals.
 
-A proposal waits for the next step of the driver's task, for the disk write in progress, and briefly for the previous
-replication round. That is how batches form under load. Peer messages and disk results are already batches, so they
-trigger a step at once.
+A new proposal waits for the next step of the *driver* (the task that runs `Consensus.run`), for any disk write in
+progress, and briefly for the previous replication round, so proposals form batches under load. Peer messages and disk
+results already arrive in batches, so they trigger a step at once.
 """
 
 from __future__ import annotations
@@ -86,8 +86,8 @@ class Consensus:
         self._waiting_for_leader = trio.lowlevel.ParkingLot()
         self._wiring: Wiring | None = None
         self._error: Exception | None = None  # an error of the core in another task, which `run` raises
-        self._batch_until = NEVER
-        self._no_block_until = NEVER
+        self._batch_until = NEVER  # when proposals stop waiting for the previous round
+        self._no_block_until = NEVER  # when the event loop may block on the disk again
         self._sleep = trio.CancelScope()  # the driver's wait for the next input or deadline
 
     def feed(self, input: Input) -> None:  # noqa: A002 - the core's own term
@@ -260,7 +260,7 @@ class Consensus:
         effects = self._drain()
         if effects:
             self._carry_out(effects, wiring)
-        while (written := wiring.begin_disk(self._may_block)) is not None:  # the write has already finished
+        while (written := wiring.begin_disk(self._may_block)) is not None:  # the write finished while blocking
             self.core.feed(written, NODE_CLOCK.now())
             self._carry_out(self._drain(), wiring)
         if self._to_apply:
@@ -276,7 +276,7 @@ class Consensus:
             wiring.status_changed()
 
     def _drain(self) -> list[Effect]:
-        """Take the core's effects. A read that starts later cannot share a ticket that the core has already taken."""
+        """Take the core's effects, and notify `reads`, so that later reads wait for a new quorum confirmation."""
         effects = self.core.drain()
         self.reads.drained()
         return effects

@@ -33,7 +33,7 @@ from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, OVERWRITTEN
 
 ENTRY_DATA_BYTES_MAX = 1024 * 1024  # of transactions in one entry; a larger transaction gets its own
 WAITING_MAX = 20_000  # undecided transactions; more are refused
-FULL_ROUND_TRANSACTIONS = 32  # transactions that outweigh the fixed cost of a replication round
+FULL_ROUND_TRANSACTIONS = 32  # this many are worth a replication round of their own
 UNENCODABLE = encode(None)  # stands in for a transaction that cannot be encoded
 
 OutcomesCallback = Callable[[tuple[Outcome, ...]], None]
@@ -109,7 +109,7 @@ class Proposals:
         self._appended: dict[int, _AppendedEntry] = {}  # appended but not yet applied; keyed by index
         self._displaced: dict[int, list[_AppendedEntry]] = {}  # earlier proposals at an index that was appended again
         self._calls: dict[PendingCall, None] = {}  # the undecided calls, as an ordered set
-        self._ticket = 0
+        self._ticket = 0  # numbers each proposal, to match it with the core's Accepted or Refused
         self._count = 0
         self._all_decided = Wakeup()
         self.closed = ""  # why new calls are refused, such as a full disk; "" normally
@@ -131,7 +131,7 @@ class Proposals:
 
     @property
     def has_full_round(self) -> bool:
-        """Whether the unflushed transactions are enough for their own round, or as many as are in flight."""
+        """Whether the unflushed transactions reach FULL_ROUND_TRANSACTIONS or the number already in flight."""
         pending = sum([entry.count for open_entries in self._open.values() for entry in open_entries])
         return pending >= min(FULL_ROUND_TRANSACTIONS, self._count - pending)
 
@@ -238,7 +238,7 @@ class Proposals:
             self._fail_slices(entry.slices, outcome)
 
     def applied(self, index: int, term: int, results: Sequence[Result]) -> None:
-        """Decide the calls that wait for `index`, now that the entry of `term` there was applied with these results."""
+        """Decide the calls that wait for `index`. `term` and `results` belong to the entry that was applied there."""
         found = self._appended.pop(index, None)
         if found is None:
             return

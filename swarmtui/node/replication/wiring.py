@@ -14,7 +14,7 @@ from swarmtui.raft.messages import AnyMessage
 
 @attrs.define
 class Wiring:
-    """The callbacks that carry out the core's effects. None of them blocks for more than a moment."""
+    """The callbacks that carry out the core's effects, set in `ManagerSide.run`. None blocks for long."""
 
     send: Callable[[AnyMessage], None]
     disk: Callable[[DiskEffect], None]

@@ -1,4 +1,4 @@
-"""Proposes a client's write on the leader, or forwards it there once.
+"""Proposes a client's write if this node is the leader, or else forwards it to the leader (one hop at most).
 
 While no leader is known, a write waits for up to two election timeouts, which hides most elections from clients. After
 that it is refused with the number of reachable managers. A write that was certainly not appended is retried with the
@@ -89,7 +89,7 @@ class Writes:
             return "no leader is known"
         try:
             proposal = Propose(call.bundle, left_s, forwarded=True)
-            answer = await self._forward(leader, proposal, left_s * NODE_CLOCK.factor)
+            answer = await self._forward(leader, proposal, left_s * NODE_CLOCK.factor)  # in real seconds
         except NotSent as error:
             return str(error)
         except Lost as error:
