@@ -80,9 +80,7 @@ def _read(path: Path, limit: int) -> bytearray:
 async def store_values(
     context: Context, services: Mapping[str, ServiceSpec], sources: Sequence[ValueSource]
 ) -> AsyncIterator[BoundServices]:
-    """Store the secrets and configs, yield so the caller can write its services, then update other services using
-    them.
-    """
+    """Store the secrets and configs, yield to the caller, and then update the other services that use them."""
     if not sources:
         yield BoundServices(dict(services), [])
         return

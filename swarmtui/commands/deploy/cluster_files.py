@@ -174,9 +174,7 @@ def _with_source_modes(file: ClusterFile) -> ClusterFile:
 
 
 def _mode_of(source: ValueSource) -> int | None:
-    """Return the mode to mount the file with. For a private secret, return None so that the node sets the
-    permissions.
-    """
+    """Return the mode to mount the file with, or None for a private secret, whose mode the node chooses."""
     try:
         mode = os.stat(source.file).st_mode if source.file else stat.S_IROTH
     except (OSError, ValueError):  # `read_value` reports the error

@@ -37,9 +37,7 @@ async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec
 
 
 def _sources(context: Context, spec: ServiceSpec) -> tuple[ValueSource, ...]:
-    """Return the sources of the project's secrets and configs. An unreadable project yields none, so `restart`
-    works.
-    """
+    """Return the project's secret and config sources. Read errors are ignored, so that `restart` still works."""
     place = attrs.evolve(context.place, selector=str(context.cluster.directory))
     try:
         file = plan_up(attrs.evolve(context, place=place), UpOptions()).file
