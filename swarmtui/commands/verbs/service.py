@@ -39,7 +39,7 @@ from swarmtui.commands.verbs.service_listings import SERVICES
 from swarmtui.commands.waiting.services import wait_for_services, wait_for_written
 from swarmtui.engine.recreate import request_recreate
 from swarmtui.objects.compose_containers import follows_compose
-from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.identifiers import new_id, random_service_name
 from swarmtui.objects.image_pins import names_same_image
 from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
@@ -70,7 +70,7 @@ async def run_logs(context: Context, arguments: Arguments) -> None:
 
 
 async def run_create(context: Context, arguments: Arguments) -> None:
-    name = arguments.text("name") or random_name()
+    name = arguments.text("name") or random_service_name()
     spec = build_spec(arguments, name, _surroundings(context), lambda text: context.out.show(Note(text)))
     bind = await make_binder(context, arguments)
     service = Service(id=new_id(), spec=bind(spec))
@@ -178,11 +178,6 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
         context.out.show(Line(word))
 
     await for_each(context, list(arguments.texts("services")), remove)
-
-
-def random_name() -> str:
-    """Generate a name for a service created without --name."""
-    return f"service-{new_id()[:6]}"
 
 
 # The handlers for --docker are imported only when they run.
