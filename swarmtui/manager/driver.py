@@ -33,7 +33,7 @@ class Driver:
         self.reconciler = reconciler
         self.tables = reconciler.tables
         self._in_flight = 0
-        self._alone: set[str] = set()  # keys whose shared transaction failed, which are retried separately
+        self._unbatched_keys: set[str] = set()  # keys whose shared transaction failed, which are retried separately
 
     @property
     def deadline(self) -> float | None:
@@ -59,11 +59,11 @@ class Driver:
         done = verdict is Verdict.DONE
         narrations: list[Narration] = []
         for decision in batch.decisions:
-            self._alone.difference_update(decision.keys)
+            self._unbatched_keys.difference_update(decision.keys)
             if done:
                 narrations.extend(decision.narrations)
             elif len(batch.decisions) > 1:
-                self._alone.update(decision.keys)
+                self._unbatched_keys.update(decision.keys)
             self.reconciler.on_outcome(decision, verdict, moment)
         return narrations
 
@@ -72,7 +72,7 @@ class Driver:
         open_group: list[Decision] = []
         operations = size = 0
         for decision in decisions:
-            if decision.alone or not self._alone.isdisjoint(decision.keys):
+            if decision.alone or not self._unbatched_keys.isdisjoint(decision.keys):
                 groups.append([decision])
                 continue
             own_size = sum(map(estimate_bytes, decision.operations))

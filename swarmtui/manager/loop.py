@@ -208,13 +208,13 @@ class _ManagerRunner:
         incoming = self._sessions.incoming
         async for first in incoming:
             waiting = min(incoming.statistics().current_buffer_used, MESSAGE_BATCH_MAX)
-            moment, answer_now = self._moment(), False
+            moment, has_replies = self._moment(), False
             for key, message in [first, *(incoming.receive_nowait() for _ in range(waiting))]:
                 if self._manager.feed(key, message, moment):
                     self._wake()
                 else:
-                    answer_now = True
-            if answer_now:
+                    has_replies = True
+            if has_replies:
                 self._perform_effects(nursery)
 
     async def _receive_gaps(self) -> None:

@@ -344,7 +344,7 @@ class ManagerSide:
         port = self._sessions.lead()
         try:
             with trio.move_on_after(CLIENTS_FIRST_S):
-                await self.consensus.proposals.all_answered()
+                await self.consensus.proposals.wait_until_all_decided()
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(report_store_changes, self.store, self.events, leadership.term)
                 nursery.start_soon(self.lost.watch)

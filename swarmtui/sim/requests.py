@@ -99,7 +99,7 @@ class Requests:
 
     def flush(self) -> None:
         """Pass all queued proposals to the core."""
-        if self.proposals.has_pending:
+        if self.proposals.has_unflushed:
             self.proposals.flush()
 
     def accepted(self, effect: Accepted) -> None:

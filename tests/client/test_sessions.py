@@ -204,10 +204,10 @@ def test_lowest_is_always_the_lowest_unanswered_serial(steps: list[bool], random
     for begins in steps:
         if begins or not open_serials:
             given_out += 1
-            assert session.next() == given_out
+            assert session.next_serial() == given_out
             open_serials.add(given_out)
         else:
             serial = random.choice(sorted(open_serials))
             open_serials.discard(serial)
-            session.answered(serial)
+            session.mark_answered(serial)
         assert session.lowest == min(open_serials, default=given_out + 1)

@@ -10,7 +10,7 @@ import trio
 import swarmtui
 from swarmtui.client.changes import change_spec
 from swarmtui.client.errors import Conflict
-from swarmtui.client.requests.writes import error_of
+from swarmtui.client.requests.writes import outcome_to_error
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
 from swarmtui.objects.updates import with_spec
 from swarmtui.wire.node_calls import Fate, Propose
@@ -107,7 +107,7 @@ class SingleManagerClient:
     async def transact(self, transaction):
         (outcome,) = (await self._cluster.ask(self._manager, Propose.of(transaction))).outcomes
         if outcome.fate is not Fate.DONE:
-            raise error_of(outcome)
+            raise outcome_to_error(outcome)
 
 
 def change_concurrently(real: RealCluster, *changes) -> int:

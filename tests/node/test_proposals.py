@@ -40,9 +40,9 @@ async def test_nothing_is_acknowledged_before_the_disk_has_it(sole_leader):
     assert outcomes[0].fate is Fate.DONE
 
 
-async def test_all_answered_waits_for_the_last_pending_write(sole_leader):
+async def test_wait_until_all_decided_waits_for_the_last_pending_write(sole_leader):
     consensus, disk = sole_leader
-    await consensus.proposals.all_answered()  # returns at once
+    await consensus.proposals.wait_until_all_decided()  # returns at once
     disk.held = True
     answered = trio.Event()
 
@@ -54,11 +54,11 @@ async def test_all_answered_waits_for_the_last_pending_write(sole_leader):
         nursery.start_soon(write)
         await trio.testing.wait_all_tasks_blocked()
         with trio.move_on_after(0.01) as waited:
-            await consensus.proposals.all_answered()
+            await consensus.proposals.wait_until_all_decided()
         assert waited.cancelled_caught
         disk.release()
         with trio.fail_after(5):
-            await consensus.proposals.all_answered()
+            await consensus.proposals.wait_until_all_decided()
     assert answered.is_set()
 
 

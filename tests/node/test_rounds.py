@@ -172,7 +172,7 @@ async def test_writes_after_an_idle_period_are_not_mistaken_for_a_gap(nursery, a
     consensus.core.feed = watched
     transactions = [encode(Transaction((Put(key, b"v", None),))) for key in ("second", "third")]
     consensus.proposals.begin(Bundle.of(transactions), consensus.core.term, leader.outcomes.extend)
-    assert consensus.proposals.has_pending
+    assert consensus.proposals.has_unflushed
     consensus._tick()
     await trio.testing.wait_all_tasks_blocked()
     assert [outcome.fate for outcome in leader.outcomes] == [Fate.DONE] * 3

@@ -76,7 +76,7 @@ async def test_the_loop_blocks_on_the_disk_only_with_at_most_one_pending_call(so
     assert set(actions[: actions.index("a")]) == {True}  # one call, although it has two transactions
     assert set(actions[actions.index("a") + 1 :]) == {False, "b", "c"}
     disk.release()
-    await consensus.proposals.all_answered()
+    await consensus.proposals.wait_until_all_decided()
     consensus.step()
     assert actions[-1] is True
 

@@ -29,7 +29,7 @@ LEADER_LOST_S = 0.3  # for this long after the leader dies, writes go to any man
 ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
 """Refusals from a manager that may be partitioned, so that another manager is worth trying."""
 
-FAULT_RULE = "fault"  # the handler crashed or its response was too large, so the write is not retried
+HANDLER_FAILED_RULE = "fault"  # the handler crashed or its response was too large, so the write is not retried
 NOT_ACCEPTED = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
 
 
@@ -44,8 +44,8 @@ class _Search:
 class LeaderFinder:
     """Tracks the leader and sends Propose calls to it."""
 
-    def __init__(self, cluster: Connections) -> None:
-        self._cluster = cluster
+    def __init__(self, connections: Connections) -> None:
+        self._connections = connections
         self._checked_at = float("-inf")  # when the leader was last checked
         self._leader_lost_at = float("-inf")  # when the leader's connection broke during a write
         self._lost_leader_id = ""  # that leader's ID
@@ -58,17 +58,17 @@ class LeaderFinder:
         is called with a manager's name before the call is sent to it.
         """
         refused: tuple[Outcome, ...] = ()
-        deadline = self._cluster.clock.now() + call.timeout_s
+        deadline = self._connections.clock.now() + call.timeout_s
         if (leader := self._fresh_leader()) is not None:
             outcomes = await self._call(leader, call, on_send)
             if outcomes is not None and not _should_try_elsewhere(outcomes):
                 return outcomes
-            refused, self._cluster.leader = outcomes or (), ""
-            if self._cluster.clock.now() >= deadline:
+            refused, self._connections.leader = outcomes or (), ""
+            if self._connections.clock.now() >= deadline:
                 return refused or (NOT_ACCEPTED,) * call.count
         for _ in range(SEARCHES_MAX):
             managers, reachable_counts = await self._rank_managers(deadline, refused=bool(refused))
-            call = attrs.evolve(call, timeout_s=max(0.0, deadline - self._cluster.clock.now()))
+            call = attrs.evolve(call, timeout_s=max(0.0, deadline - self._connections.clock.now()))
             if refused and max(reachable_counts.values(), default=0) < refused[0].needed:
                 return refused  # no other manager can reach a quorum either
             for manager in managers:
@@ -77,10 +77,10 @@ class LeaderFinder:
                     continue
                 if not _should_try_elsewhere(outcomes):
                     return outcomes
-                refused, self._cluster.leader = outcomes, ""
+                refused, self._connections.leader = outcomes, ""
                 break
             else:
-                raise self._cluster.unreachable_error(len(managers))
+                raise self._connections.unreachable_error(len(managers))
         return refused
 
     async def _connect_and_call(
@@ -90,7 +90,7 @@ class LeaderFinder:
         if self._has_just_lost_leader():
             call = attrs.evolve(call, lost=self._lost_leader_id)
         try:
-            caller = await self._cluster.link(manager).caller(DIAL_TIMEOUT_S)
+            caller = await self._connections.link(manager).caller(DIAL_TIMEOUT_S)
         except NotReached:
             return None
         return await self._call(caller, call, on_send)
@@ -100,7 +100,7 @@ class LeaderFinder:
         on_send(caller.connection.identity.name)
         try:
             answer: Answer | CallFailed = await caller.call(
-                call, call.timeout_s * self._cluster.clock.factor + ANSWER_GRACE_S
+                call, call.timeout_s * self._connections.clock.factor + ANSWER_GRACE_S
             )
         except CallFailed as error:
             answer = error
@@ -116,12 +116,12 @@ class LeaderFinder:
             return None
         if isinstance(answer, CallRefused):
             if answer.rule in FAILED_RULES:
-                return _unknown_outcomes(manager, str(answer), call, FAULT_RULE)
+                return _unknown_outcomes(manager, str(answer), call, HANDLER_FAILED_RULE)
             if answer.rule == NOT_A_MANAGER:
                 return None  # the manager has just been demoted
             raise Refused(answer.rule, answer.reason)
         if isinstance(answer, CallFailed):
-            self._cluster.leader = ""  # the manager may be paused or partitioned, so search before the next write
+            self._connections.leader = ""  # the manager may be paused or partitioned, so search before the next write
             if caller.connection.ended is not None:  # the manager has probably died
                 self._leader_lost_at, self._lost_leader_id = trio.current_time(), peer.node_id
             return _unknown_outcomes(manager, str(answer), call)
@@ -129,7 +129,7 @@ class LeaderFinder:
 
     def _fresh_leader(self) -> Caller | None:
         """Return the connection to the leader, if the leader was confirmed recently enough to need no check."""
-        link = self._cluster.find_link(self._cluster.leader)  # None if it has left the cluster
+        link = self._connections.find_link(self._connections.leader)  # None if it has left the cluster
         if link is None:
             return None
         now = trio.current_time()
@@ -142,18 +142,19 @@ class LeaderFinder:
         The leader comes first, then the best-connected managers. `refused` means that a manager has already refused
         this call. Raises NoHost or NoQuorum if no manager is connected by the deadline.
         """
-        cluster = self._cluster
+        connections = self._connections
         if await self._confirm_leader():
-            return cluster.managers(), {}
+            return connections.managers(), {}
         if not refused and self._has_just_lost_leader():
-            return cluster.managers(), {}  # connected managers come first
+            return connections.managers(), {}  # connected managers come first
         reachable_counts = await self.search()
         if not self._is_connected():
-            if not await cluster.reach_any(deadline - self._cluster.clock.now()):
-                raise cluster.unreachable_error(len(cluster.manifest.managers))
+            if not await connections.reach_any(deadline - self._connections.clock.now()):
+                raise connections.unreachable_error(len(connections.manifest.managers))
             reachable_counts = await self.search()
         order = sorted(
-            cluster.managers(), key=lambda node: (node.name != cluster.leader, -reachable_counts.get(node.name, -1))
+            connections.managers(),
+            key=lambda node: (node.name != connections.leader, -reachable_counts.get(node.name, -1)),
         )
         return order, reachable_counts
 
@@ -163,27 +164,27 @@ class LeaderFinder:
         return is_recent and self._is_connected()
 
     def _is_connected(self) -> bool:
-        return any(self._cluster.link(node.name).connected for node in self._cluster.manifest.managers)
+        return any(self._connections.link(node.name).connected for node in self._connections.manifest.managers)
 
     async def search(self) -> dict[str, int]:
-        """Query the managers, update `cluster.leader`, and return how many voters each manager can reach.
+        """Query the managers, update `connections.leader`, and return how many voters each manager can reach.
 
         Concurrent callers share one search.
         """
         search = self._search
         if search is None:
             search = _Search()
-            self._cluster.nursery.start_soon(self._run_search, search)  # raises if the client is closed
+            self._connections.nursery.start_soon(self._run_search, search)  # raises if the client is closed
             self._search = search
         await search.done.wait()
         return search.reachable_counts
 
     async def _run_search(self, search: _Search) -> None:
-        cluster = self._cluster
+        connections = self._connections
         try:
-            reports = await cluster.reports(for_writing=True)
+            reports = await connections.reports(for_writing=True)
             search.reachable_counts = {report.name: len(report.heard) for report in reports}
-            cluster.leader = next((report.name for report in reports if report.holds_quorum), "")
+            connections.leader = next((report.name for report in reports if report.holds_quorum), "")
             self._checked_at = trio.current_time()
         finally:
             self._search = None
@@ -191,13 +192,13 @@ class LeaderFinder:
 
     async def _confirm_leader(self) -> bool:
         """Whether the known leader still leads, querying it unless it was confirmed recently."""
-        leader = self._cluster.leader
+        leader = self._connections.leader
         if self._fresh_leader() is not None:
             return True
-        if not leader or not self._cluster.link(leader).connected:
+        if not leader or not self._connections.link(leader).connected:
             return False
         now = trio.current_time()
-        report = await self._cluster.report(leader)
+        report = await self._connections.report(leader)
         self._checked_at = now
         return report is not None and report.holds_quorum
 

@@ -22,16 +22,16 @@ class Session:
         self._answered: set[int] = set()  # the answered serials above `lowest`
 
     @property
-    def full(self) -> bool:
+    def needs_replacing(self) -> bool:
         """Whether the next write needs a new session."""
         return self.is_expired or self._serial - self.lowest >= IN_FLIGHT_MAX
 
-    def next(self) -> int:
-        """Return the serial for a new request. `answered` must be called for it eventually, or the session fills up."""
+    def next_serial(self) -> int:
+        """Return the serial for a new request. Pass it to `mark_answered` eventually, or the session fills up."""
         self._serial += 1
         return self._serial
 
-    def answered(self, serial: int) -> None:
+    def mark_answered(self, serial: int) -> None:
         """Record that a request will not be sent again, because it is decided or abandoned."""
         answered = self._answered
         if serial != self.lowest:

@@ -34,8 +34,8 @@ class Attempt:
 
 
 class Watchdog:
-    def __init__(self, cluster: Connections, finder: LeaderFinder) -> None:
-        self._cluster = cluster
+    def __init__(self, connections: Connections, finder: LeaderFinder) -> None:
+        self._connections = connections
         self._finder = finder
         self._attempts: set[Attempt] = set()
         self._is_running = False
@@ -44,9 +44,9 @@ class Watchdog:
     def watch(self) -> Iterator[Attempt]:
         """Run the block as one attempt, and cancel it if it is late and the leader has changed."""
         now = trio.current_time()
-        attempt = Attempt(self._cluster.term_seen, now, now + LATE_AFTER_S)
+        attempt = Attempt(self._connections.term_seen, now, now + LATE_AFTER_S)
         if not self._is_running:
-            self._cluster.nursery.start_soon(self._run)
+            self._connections.nursery.start_soon(self._run)
             self._is_running = True
         self._attempts.add(attempt)
         try:
@@ -64,12 +64,12 @@ class Watchdog:
                 await self._finder.search()
             for attempt in late:
                 attempt.check_at = trio.current_time() + POLL_INTERVAL_S
-                if self._cluster.term_seen > attempt.term or self._is_stranded(attempt):
-                    self._cluster.suspect(attempt.manager)
+                if self._connections.term_seen > attempt.term or self._is_stranded(attempt):
+                    self._connections.suspect(attempt.manager)
                     attempt.scope.cancel()
         self._is_running = False
 
     def _is_stranded(self, attempt: Attempt) -> bool:
         """Whether the attempt went to a manager that has been silent since, while another manager leads."""
-        leader, manager = self._cluster.leader, attempt.manager
-        return leader not in ("", manager) and manager != "" and self._cluster.heard_at(manager) < attempt.sent_at
+        leader, manager = self._connections.leader, attempt.manager
+        return leader not in ("", manager) and manager != "" and self._connections.heard_at(manager) < attempt.sent_at

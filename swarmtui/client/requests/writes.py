@@ -18,7 +18,7 @@ import trio
 
 from swarmtui.client.errors import ClientError, Conflict, NoLeader, NoQuorum, Refused, Unknown
 from swarmtui.client.requests.coalescing import Coalescer
-from swarmtui.client.requests.leader_finder import FAULT_RULE, LeaderFinder
+from swarmtui.client.requests.leader_finder import HANDLER_FAILED_RULE, LeaderFinder
 from swarmtui.client.requests.sessions import Session
 from swarmtui.client.requests.write_watchdog import Watchdog
 from swarmtui.client.routing.connections import Connections
@@ -58,16 +58,16 @@ class _Write:
     def assign_serial(self) -> None:
         """Take the session's next serial and encode the request. Raises MalformedObject."""
         session = self.session
-        self.serial = session.next()
+        self.serial = session.next_serial()
         try:
             self.encoded = encode_request(self.transaction, session.id, self.serial, session.lowest, session.since)
         except MalformedObject:
-            session.answered(self.serial)
+            session.mark_answered(self.serial)
             raise
 
     def finish(self, outcome: Outcome | ClientError | None) -> None:
         """Record the final outcome and wake the caller. The write is never sent again."""
-        self.session.answered(self.serial)
+        self.session.mark_answered(self.serial)
         self.outcome = outcome
         self.finished.set()
 
@@ -82,20 +82,20 @@ class _Write:
 class Writes:
     """Delivers the writes of one `Cluster`."""
 
-    def __init__(self, cluster: Connections, finder: LeaderFinder) -> None:
-        self._cluster = cluster
+    def __init__(self, connections: Connections, finder: LeaderFinder) -> None:
+        self._connections = connections
         self._finder = finder
         self._session: Session | None = None
         self._submitting = 0  # tasks that are in `submit`
-        self._coalescer = Coalescer(cluster.nursery, self._deliver_batch, BATCH_MAX)
-        self._watchdog = Watchdog(cluster, finder)
+        self._coalescer = Coalescer(connections.nursery, self._deliver_batch, BATCH_MAX)
+        self._watchdog = Watchdog(connections, finder)
 
     # ---- submitting ----
 
     async def submit(self, transaction: Transaction | OnePut, timeout_s: float) -> Result:
         """Write one transaction and return its result. Raises a ClientError unless it was applied."""
         if not isinstance(transaction, OnePut):
-            self._cluster.versions.check(transaction)
+            self._connections.versions.check(transaction)
         await self._prepare()
         write = self._new_write(transaction, timeout_s)
         self._submitting += 1
@@ -113,13 +113,13 @@ class Writes:
             self._submitting -= 1
         outcome = write.final_outcome()
         if outcome.fate is not Fate.DONE:
-            raise error_of(outcome)
+            raise outcome_to_error(outcome)
         assert outcome.result is not None
         return outcome.result
 
     async def submit_all(self, transactions: Sequence[Transaction], timeout_s: float) -> tuple[Outcome, ...]:
         """Write the transactions in one call and return their outcomes. Raises a ClientError if they cannot be sent."""
-        self._cluster.versions.check(tuple(transactions))
+        self._connections.versions.check(tuple(transactions))
         await self._prepare()
         writes = [self._new_write(transaction, timeout_s) for transaction in transactions]
         if writes:
@@ -128,7 +128,7 @@ class Writes:
 
     async def _prepare(self) -> None:
         """Learn a recent log index, which a new session needs, and check for cancellation before a serial is taken."""
-        if not self._cluster.index_seen:
+        if not self._connections.index_seen:
             await self._finder.search()
         await trio.lowlevel.checkpoint_if_cancelled()
 
@@ -143,8 +143,8 @@ class Writes:
 
     def _current_session(self) -> Session:
         """Return the session for the next write. A new session costs no call: its first request opens it."""
-        if self._session is None or self._session.full:
-            self._session = Session(max(1, self._cluster.index_seen))
+        if self._session is None or self._session.needs_replacing:
+            self._session = Session(max(1, self._connections.index_seen))
         return self._session
 
     # ---- delivering ----
@@ -156,13 +156,13 @@ class Writes:
                 write.finish(None)
         calls = list(_split_into_calls([write for write in batch if not write.is_abandoned]))
         for writes in calls[1:]:
-            self._cluster.nursery.start_soon(self._deliver, writes)
+            self._connections.nursery.start_soon(self._deliver, writes)
         if calls:
             await self._deliver(calls[0])
 
     async def _deliver(self, writes: list[_Write]) -> None:
         """Send writes that have the same timeout, and retry until each is finished."""
-        clock = self._cluster.clock
+        clock = self._connections.clock
         deadline = clock.now() + writes[0].timeout_s
         delay_s = 0.0
         try:
@@ -199,14 +199,14 @@ class Writes:
         """Record the outcome of one attempt, and finish the write unless it must be sent again."""
         result = outcome.result
         if result is not None:
-            self._cluster.index_seen = max(self._cluster.index_seen, result.index)
+            self._connections.index_seen = max(self._connections.index_seen, result.index)
             if result.verdict is Verdict.EXPIRED:
                 self._renew_session(write, outcome, result.text)
             else:
                 write.finish(outcome)
         elif outcome.fate is Fate.UNKNOWN:
             write.last_unknown = outcome
-            if outcome.rule == FAULT_RULE:
+            if outcome.rule == HANDLER_FAILED_RULE:
                 write.finish(outcome)
         else:
             write.last_refusal = outcome
@@ -220,7 +220,7 @@ class Writes:
             write.finish(attrs.evolve(unknown, reason=f"{unknown.reason}; retried, but {explanation}"))
             return
         write.last_refusal = refusal
-        write.session.answered(write.serial)
+        write.session.mark_answered(write.serial)
         write.session = self._current_session()
         write.assign_serial()
 
@@ -239,7 +239,7 @@ def _split_into_calls(writes: list[_Write]) -> Iterator[list[_Write]]:
         yield group
 
 
-def error_of(outcome: Outcome) -> ClientError:
+def outcome_to_error(outcome: Outcome) -> ClientError:
     """Return the error to raise for a write that was refused or whose outcome is unknown."""
     if outcome.fate is Fate.UNKNOWN:
         return Unknown(f"outcome unknown: {outcome.reason}")

@@ -80,7 +80,7 @@ def _wait_until_healthy(slots: Slots, task: Task, delay_s: float = 0.0) -> Step 
 def _begin_move(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: str, node_hint: str = "") -> Step:
     old = slot.runnable[-1]
     start_first = order is UpdateOrder.START_FIRST and not why_stop_first(slots.service.spec)
-    new = attrs.evolve(slots.next_task(slot, at_once=start_first), node_hint=node_hint)
+    new = attrs.evolve(slots.next_task(slot, start_first=start_first), node_hint=node_hint)
     text = f"{old.name} is being replaced: {subject} is {cause}" + (
         "; the new task starts first" if start_first else ""
     )

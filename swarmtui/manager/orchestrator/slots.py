@@ -165,7 +165,7 @@ class Slots:
                 continue
             task_node = self.node(task.node_id)
             delay = 0.0 if self._was_throttled(task) else delay_s(cause, task, task_node, self.service, self.cluster)
-            operations.append(Create(self.next_task(slot, delay_s=delay, beside=keeps_one)))
+            operations.append(Create(self.next_task(slot, delay_s=delay, overlaps=keeps_one)))
             narrations.append(self._narrate_restart(task, cause, slot, delay))
             replaced = True
         return Step(tuple(operations), tuple(narrations), deadline)
@@ -193,16 +193,16 @@ class Slots:
         since = self._ended_since.setdefault(task.id, self.moment.now)
         return since + delay_s(cause, task, self.node(task.node_id), self.service, self.cluster)
 
-    def next_task(self, slot: Slot, *, delay_s: float = 0.0, at_once: bool = False, beside: bool = False) -> Task:
+    def next_task(self, slot: Slot, *, delay_s: float = 0.0, start_first: bool = False, overlaps: bool = False) -> Task:
         """Build the slot's next task.
 
         Its desired state is RUNNING if it has no delay, predecessor or dependency to wait for. Otherwise it is READY,
-        and `released_tasks` starts it later. `at_once` skips the wait for the predecessor (start-first). `beside` marks
-        a retry while the old task still runs.
+        and `released_tasks` starts it later. `start_first` skips the wait for the predecessor. `overlaps` marks a retry
+        while the old task still runs.
         """
         others_stopped = all(is_stopped(task, is_down(self.node(task.node_id))) for task in slot.all_tasks)
-        free = not self.service.spec.depends_on and (at_once or (others_stopped and not delay_s))
-        desired = TaskState.RUNNING if free else TaskState.READY
+        can_start = not self.service.spec.depends_on and (start_first or (others_stopped and not delay_s))
+        desired = TaskState.RUNNING if can_start else TaskState.READY
         task = new_task(
             self.service,
             self._new_id(),
@@ -212,7 +212,7 @@ class Slots:
             desired=desired,
             wall=self.moment.wall,
         )
-        task = attrs.evolve(task, data_owner=DataOwner.ANYONE if at_once or beside else self._data_owner)
+        task = attrs.evolve(task, data_owner=DataOwner.ANYONE if start_first or overlaps else self._data_owner)
         by_update = bool(slot.tasks) and self._is_replaced_by_update(slot.tasks[-1])
         if self.skips_monitoring or not (by_update or self._is_updating):
             return task

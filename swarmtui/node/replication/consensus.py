@@ -76,7 +76,7 @@ class Consensus:
         self.core = core
         self.store = store
         self._raft_events = RaftEvents(core, store, events)
-        self._gap_s = election_timeout_s
+        self._suspend_threshold_s = election_timeout_s
         self._wakeup = Wakeup()
         self._to_apply: deque[Entry] = deque()
         self.transactions_applied = 0  # since this process started
@@ -227,7 +227,7 @@ class Consensus:
 
     def _deadline(self) -> float:
         due = math.inf if (deadline := self.core.deadline) is None else deadline
-        if self.proposals.has_pending and not self._is_writing and self._waits_for_round:
+        if self.proposals.has_unflushed and not self._is_writing and self._waits_for_round:
             due = min(due, self._batch_until)
         return due
 
@@ -235,7 +235,7 @@ class Consensus:
         now, due = NODE_CLOCK.now(), self._deadline()
         if now < due:
             return  # the deadline has moved since the timer was set
-        if now - due > self._gap_s:
+        if now - due > self._suspend_threshold_s:
             self.core.feed(Gap(), now)  # this machine slept, so the peers' silence means nothing
         self.core.feed(Tick(), now)  # one tick fires every timer that is due
 
@@ -254,7 +254,7 @@ class Consensus:
             raise
 
     def _step(self, wiring: Wiring) -> None:
-        if self.proposals.has_pending and not self._is_writing and not self._waits_for_round:
+        if self.proposals.has_unflushed and not self._is_writing and not self._waits_for_round:
             self.proposals.flush()
             self._batch_until = self.core.now + BATCH_WAIT_MAX_S
         effects = self._drain()

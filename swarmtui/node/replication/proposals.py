@@ -125,7 +125,7 @@ class Proposals:
         return len(self._calls)
 
     @property
-    def has_pending(self) -> bool:
+    def has_unflushed(self) -> bool:
         """Whether there is something to flush."""
         return bool(self._open)
 
@@ -135,7 +135,7 @@ class Proposals:
         pending = sum([entry.count for open_entries in self._open.values() for entry in open_entries])
         return pending >= min(FULL_ROUND_TRANSACTIONS, self._count - pending)
 
-    async def all_answered(self) -> None:
+    async def wait_until_all_decided(self) -> None:
         """Wait until every call is decided."""
         while self._count:
             await self._all_decided.wait()

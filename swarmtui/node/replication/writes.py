@@ -60,7 +60,7 @@ class Writes:
         reason = ""
         while True:
             left_s = deadline - NODE_CLOCK.now()
-            await self._wait_out_lost_leader(call)
+            await self._wait_if_leader_reported_dead(call)
             outcomes = await self._attempt(call, left_s)
             if isinstance(outcomes, tuple):
                 return Proposed(outcomes)
@@ -72,7 +72,7 @@ class Writes:
             ):
                 await self._consensus.leadership_changed()
 
-    async def _wait_out_lost_leader(self, call: Propose) -> None:
+    async def _wait_if_leader_reported_dead(self, call: Propose) -> None:
         """If the client saw the leader die before this node did, wait briefly for the leader to change."""
         if call.lost and call.lost != self._node_id:
             with trio.move_on_after(LOST_LEADER_S):
