@@ -181,9 +181,9 @@ MUTATIONS = (
         rule="a claimed count never exceeds what the input can hold",
         file="swarmtui/objects/transactions.py",
         old="""    if count > min(TRANSACTIONS_MAX, len(array) - _ARRAY_HEAD.size):
-        raise""",
+        expected =""",
         new="""    if False:
-        raise""",
+        expected =""",
         tests=("tests/objects/test_transactions.py",),
     ),
     Mutation(
