@@ -32,7 +32,7 @@ def browser():
 
 
 @pytest.fixture
-def main_screen(tmp_path):
+def cluster(tmp_path):
     real = RealCluster(tmp_path)
     yield real
     ended(real)
