@@ -30,6 +30,7 @@ from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire import host_calls
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import HOST_ID, Credentials
+from swarmtui.wire.host_calls import HostReport, PowerAction
 from swarmtui.wire.node_calls import Done, Observe
 
 REPORT_TIMEOUT_S = 1.0  # the host answers from memory
@@ -43,9 +44,7 @@ class HostClient:
     the cluster is not running."""
 
     _read_names: Callable[[], Awaitable[Names]]  # set by `ReplicatedState`, which is created after this client
-    _apply_to_tasks: Callable[
-        [Names, ServiceTarget | TaskTarget, host_calls.PowerAction], Awaitable[None]
-    ]  # set by `Cluster`
+    _apply_to_tasks: Callable[[Names, ServiceTarget | TaskTarget, PowerAction], Awaitable[None]]  # set by `Cluster`
 
     def __init__(
         self, directory: Path, credentials: Credentials, nursery: trio.Nursery, manifest: Callable[[], Manifest]
@@ -65,15 +64,13 @@ class HostClient:
             raise NoHost(f"the cluster in {self._directory.parent} is not running; start it with swarmtui up")
         return info
 
-    async def report(self, timeout_s: float = REPORT_TIMEOUT_S) -> host_calls.HostReport:
+    async def report(self, timeout_s: float = REPORT_TIMEOUT_S) -> HostReport:
         """Return the state of the host and its nodes. Raises NoHost or NotReached."""
         answer = await self.ask(host_calls.GetHost(), timeout_s)
-        assert isinstance(answer, host_calls.HostReport)
+        assert isinstance(answer, HostReport)
         return answer
 
-    async def power(
-        self, node: str, action: host_calls.PowerAction, for_s: float | None = None, *, order: str = ""
-    ) -> str:
+    async def power(self, node: str, action: PowerAction, for_s: float | None = None, *, order: str = "") -> str:
         """Kill, stop, start, restart, pause or resume a node, service or task, named as for the commands: `n1`,
         `leader`, `web`, `web.2`. Does not wait for new tasks. `for_s` applies only to nodes. The console shows calls
         with the same `order` as one incident."""
