@@ -104,7 +104,7 @@ class Changes:
 
 
 def with_digest_label(spec: ServiceSpec) -> ServiceSpec:
-    return _with_digest_of(spec, spec)
+    return _with_file_digest(spec, spec)
 
 
 def is_applied(file: ServiceSpec, stored: ServiceSpec) -> bool:
@@ -112,7 +112,7 @@ def is_applied(file: ServiceSpec, stored: ServiceSpec) -> bool:
     return stored.labels.get(FILE_LABEL) == with_digest_label(file).labels[FILE_LABEL]
 
 
-def _with_digest_of(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
+def _with_file_digest(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
     text = json.dumps(fields_for_digest(without_record_ids(file)), sort_keys=True)
     digest = hashlib.sha256(text.encode()).hexdigest()[:DIGEST_LENGTH]
     return attrs.evolve(spec, labels={**spec.labels, FILE_LABEL: digest})
@@ -153,15 +153,15 @@ def plan_change(
         reverted_keys = tuple(key for key in differences(current, file) if key in changed)
     else:
         spec, reverted_keys = merge_specs(_last_applied_spec(service, file), file, current)
-    reviving = tuple(ended) if ended and _needs_no_update(service, ended) else ()
+    reviving = tuple(ended) if ended and _can_start_without_update(service, ended) else ()
     is_forced = ended is not None and not reviving
-    wanted = _with_digest_of(file, with_forced_update(spec) if is_forced else spec)
+    wanted = _with_file_digest(file, with_forced_update(spec) if is_forced else spec)
     if wanted == service.spec and service.file_spec == file and not reviving and not service.left_out:
         return None
     return Change(wanted, file, service, reverted_keys, reviving)
 
 
-def _needs_no_update(service: Service, own: Sequence[Task]) -> bool:
+def _can_start_without_update(service: Service, own: Sequence[Task]) -> bool:
     """Whether the service can start again without a forced update.
 
     It can if some replicas must keep running, or if an earlier `up` skipped it and all its tasks have ended.
@@ -174,7 +174,7 @@ def _needs_no_update(service: Service, own: Sequence[Task]) -> bool:
     return some_wanted
 
 
-def differing_services(wanted: Mapping[str, ServiceSpec], services: Iterable[Service]) -> list[str]:
+def describe_service_differences(wanted: Mapping[str, ServiceSpec], services: Iterable[Service]) -> list[str]:
     """Return a note for each service that differs from the file, with the command that reverts it."""
     lines = []
     for service in services:
@@ -309,12 +309,12 @@ async def apply_services(
         changes = plan_changes(wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack)
         if changes == refused_for:
             break  # the cluster has not changed, so a retry would be rejected too
-        refused = await _write_all(context, changes.write)
+        refused = await _write_changes(context, changes.write)
         if not refused:
             break
         refused_for = changes
     refused += changes.refused
-    for text in differing_services(wanted, (await fetch(context, "service")).services) if not refused else ():
+    for text in describe_service_differences(wanted, (await fetch(context, "service")).services) if not refused else ():
         context.out.show(Note(text))
     for name in sorted(kept.intersection(wanted) - {change.file.name for change in changes.write}):
         context.out.show(Note(f"{name} has already completed; to run it again: swarmtui start {name}"))
@@ -329,7 +329,7 @@ async def apply_services(
     return len(refused)
 
 
-async def _write_all(context: Context, changes: Sequence[Change]) -> list[str]:
+async def _write_changes(context: Context, changes: Sequence[Change]) -> list[str]:
     """Write the changes and return the errors.
 
     If a port is published, first try a single transaction, so that no task starts before the other services' addresses
@@ -337,13 +337,13 @@ async def _write_all(context: Context, changes: Sequence[Change]) -> list[str]:
     """
     groups = group_by_shared_ports(changes)
     if len(groups) > 1 and any(change.ports for change in changes):
-        refused = await _write(context, [change for group in groups for change in group])
+        refused = await _write_transaction(context, [change for group in groups for change in group])
         if not refused:
             return []
-    return [text for group in groups for text in await _write(context, group)]
+    return [text for group in groups for text in await _write_transaction(context, group)]
 
 
-async def _write(context: Context, group: Sequence[Change]) -> list[str]:
+async def _write_transaction(context: Context, group: Sequence[Change]) -> list[str]:
     """Write the changes in one transaction. If it is rejected, return an error message for each service."""
     try:
         await context.cluster.transact(Transaction(tuple(change.operation for change in group)))
@@ -361,7 +361,7 @@ async def _write(context: Context, group: Sequence[Change]) -> list[str]:
     return []
 
 
-def differing_settings(file: ClusterFile, manifest: Manifest) -> list[str]:
+def describe_setting_differences(file: ClusterFile, manifest: Manifest) -> list[str]:
     """Return an error message if the file changes settings that are fixed when a cluster is created."""
     fixed = (
         ("name", file.name, manifest.name),
@@ -381,7 +381,7 @@ def differing_settings(file: ClusterFile, manifest: Manifest) -> list[str]:
     return [f"the file's {', '.join(different)} {verb} from the cluster's; {RECREATE_ADVICE}"]
 
 
-def differing_nodes(file: ClusterFile, manifest: Manifest, nodes: Sequence[Node]) -> list[str]:
+def describe_node_differences(file: ClusterFile, manifest: Manifest, nodes: Sequence[Node]) -> list[str]:
     """Return a note for each difference between the file's nodes and the cluster's, with the command that resolves it.
 
     These are not errors, because nodes are added and removed by commands, which do not update the file.

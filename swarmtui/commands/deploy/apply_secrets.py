@@ -49,7 +49,7 @@ def read_value(source: ValueSource) -> Iterator[bytearray]:
     what = f"{source.kind} {source.key}"
     if source.file:
         try:
-            value = _read(Path(source.file), BYTES_MAX[source.kind] + 1)
+            value = _read_erasable(Path(source.file), BYTES_MAX[source.kind] + 1)
         except OSError as error:
             raise CommandFailed(f"{what}: cannot read {source.file}: {error.strerror or error}") from None
     elif source.content is None:
@@ -62,7 +62,7 @@ def read_value(source: ValueSource) -> Iterator[bytearray]:
         value[:] = bytes(len(value))
 
 
-def _read(path: Path, limit: int) -> bytearray:
+def _read_erasable(path: Path, limit: int) -> bytearray:
     """Read up to `limit` bytes. For a regular file, leave no copy in memory that cannot be zeroed."""
     if not path.is_file():
         return bytearray(read_user_file(path))

@@ -121,7 +121,7 @@ def read_project_files(
     sources = [
         attrs.evolve(one, file=one.file and str(directory / os.path.expanduser(one.file))) for one in file.sources
     ]
-    file = _with_source_modes(attrs.evolve(file, sources=tuple(sources), compose_project=naming.compose_project))
+    file = _with_default_file_modes(attrs.evolve(file, sources=tuple(sources), compose_project=naming.compose_project))
     file = _with_mounted_directories(file, directory)
     notes = (*texts.notes, *naming.notes, *file.notes, *_unknown_profiles(choice, file))
     return _select_services(attrs.evolve(file, notes=notes), choice)
@@ -157,9 +157,9 @@ def refusal(error: InvalidClusterFile, source: str) -> CommandFailed:
     return WrongUsage(str(error)) if error.key.startswith("--") else CommandFailed(f"{source}{error}")
 
 
-def _with_source_modes(file: ClusterFile) -> ClusterFile:
+def _with_default_file_modes(file: ClusterFile) -> ClusterFile:
     """Default the `mode` of each secret and config to its source file's mode, as in Compose."""
-    modes = {(source.kind, source.name): _mode_of(source) for source in file.sources if not source.external}
+    modes = {(source.kind, source.name): _mount_mode(source) for source in file.sources if not source.external}
 
     def with_mode(kind: str, reference: FileReference) -> FileReference:
         if reference.mode is not None:
@@ -173,7 +173,7 @@ def _with_source_modes(file: ClusterFile) -> ClusterFile:
     return attrs.evolve(file, services=services)
 
 
-def _mode_of(source: ValueSource) -> int | None:
+def _mount_mode(source: ValueSource) -> int | None:
     """Return the mode to mount the file with, or None for a private secret, whose mode the node chooses."""
     try:
         mode = os.stat(source.file).st_mode if source.file else stat.S_IROTH

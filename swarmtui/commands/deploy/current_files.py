@@ -23,7 +23,9 @@ async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec
     """Store the changed files and return the spec with their new values. Raises CommandFailed on a read error."""
     used = {(kind, reference.name) for kind, reference in references_of(spec)}
     sources = {
-        (one.kind, one.name): one for one in _sources(context, spec) if one.file and (one.kind, one.name) in used
+        (one.kind, one.name): one
+        for one in _project_sources(context, spec)
+        if one.file and (one.kind, one.name) in used
     }
     for source in sources.values():
         with read_value(source) as value:
@@ -36,7 +38,7 @@ async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec
     return (await reference_binder(context.cluster))(with_references(spec, unbind))
 
 
-def _sources(context: Context, spec: ServiceSpec) -> tuple[ValueSource, ...]:
+def _project_sources(context: Context, spec: ServiceSpec) -> tuple[ValueSource, ...]:
     """Return the project's secret and config sources. Read errors are ignored, so that `restart` still works."""
     place = attrs.evolve(context.place, selector=str(context.cluster.directory))
     try:

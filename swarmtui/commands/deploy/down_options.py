@@ -22,7 +22,7 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.util.errors import ExpectedError
 
 
-def _project(context: Context, arguments: Arguments, directory: Path) -> ClusterFile:
+def _read_cluster_project(context: Context, arguments: Arguments, directory: Path) -> ClusterFile:
     place = attrs.evolve(context.place, selector=str(directory))
     return read_project(attrs.evolve(context, place=place), UpOptions.from_arguments(arguments))[0]
 
@@ -36,7 +36,7 @@ async def before_shutdown(context: Context, arguments: Arguments, directory: Pat
                 await _stop_services(connected, timeout_s)
             if arguments.flag("remove_orphans"):
                 await remove_orphans(
-                    connected, _project(context, arguments, directory), UpOptions.from_arguments(arguments)
+                    connected, _read_cluster_project(context, arguments, directory), UpOptions.from_arguments(arguments)
                 )
     except ExpectedError as error:
         context.out.show(Note(f"{str(error) or 'some services did not stop'}; shutting down anyway"))
@@ -54,6 +54,6 @@ async def _stop_services(context: Context, timeout_s: float) -> None:
 
 
 async def remove_images(context: Context, arguments: Arguments, directory: Path) -> None:
-    file = _project(context, arguments, directory)
+    file = _read_cluster_project(context, arguments, directory)
     images = used_images(file) if arguments.text("rmi") == "all" else local_images(file)
     await run_for_images(context, "rmi", images - await missing_images(context, images), quiet=False, may_fail=True)

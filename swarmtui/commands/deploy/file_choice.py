@@ -31,7 +31,7 @@ def plan_with_chosen_files(context: Context, options: UpOptions) -> UpPlan:
         return plan
     kept, defaults = describe_files(selection.files, start), describe_files(selection.defaults, start)
     difference = f"this cluster keeps the files of an earlier up, {kept}, instead of the default, {defaults}"
-    if _are_defaults_another_project(context, options, plan):
+    if _defaults_are_another_project(context, options, plan):
         way_back = "that has another project name; to switch, first delete this cluster's data: swarmtui down --volumes"
         context.out.show(Note(f"{difference}; {way_back}"))
     elif context.confirm is None:
@@ -43,7 +43,7 @@ def plan_with_chosen_files(context: Context, options: UpOptions) -> UpPlan:
     return plan
 
 
-def _are_defaults_another_project(context: Context, options: UpOptions, plan: UpPlan) -> bool:
+def _defaults_are_another_project(context: Context, options: UpOptions, plan: UpPlan) -> bool:
     assert plan.selection is not None
     try:
         return is_second_project(context, options, attrs.evolve(plan.selection, files=plan.selection.defaults))

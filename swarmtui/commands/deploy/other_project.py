@@ -28,7 +28,7 @@ def is_other_project(context: Context, options: UpOptions, directory: Path) -> b
     place, manifest, wanted = context.place, context.machine.manifest(directory), project_options(context, options)
     if not wanted.paths and (place.selector or wanted.name or not manifest.compose_project):
         return False
-    own = _own_file(directory, manifest)
+    own = _cluster_project_file(directory, manifest)
     is_named = bool(wanted.paths or place.environment.get(COMPOSE_FILE))
     named = select(context, Scope.FILES, wanted) if is_named else Selection(directory, (own,))
     try:
@@ -60,13 +60,13 @@ def is_second_project(context: Context, options: UpOptions, selection: Selection
     manifest = context.machine.manifest(selection.directory)
     if not manifest.compose_project or read_kept_files(selection.directory, manifest).is_from_run:
         return False
-    own = _own_file(selection.directory, manifest)
+    own = _cluster_project_file(selection.directory, manifest)
     if not own.is_file() or own.resolve() in map(Path.resolve, selection.files):
         return False
     return _has_other_name(context, options, selection, manifest)
 
 
-def _own_file(directory: Path, manifest: Manifest) -> Path:
+def _cluster_project_file(directory: Path, manifest: Manifest) -> Path:
     return directory.parent / next(iter(read_kept_files(directory, manifest).names), "")
 
 

@@ -91,7 +91,7 @@ def plan_up(context: Context, options: UpOptions) -> UpPlan:
     """Find, read and validate the project that the options select. Nothing is written."""
     if options.restore is not None:
         return _plan_restore(context, options, options.restore)
-    plan = _plan(context, options)
+    plan = _plan_selected_project(context, options)
     if options.names and not plan.paths:
         raise CommandFailed(f"no such service: {options.names[0]}; {NO_PROJECT}")
     _require_utf8_path(plan.base)
@@ -146,8 +146,8 @@ def _plan_restore(context: Context, options: UpOptions, backup_path: str) -> UpP
         raise WrongUsage("--cluster selects an existing cluster and cannot be combined with --restore")
     has_files = bool(select(context, Scope.FILES, project_options(context, options)).files)
     backup = context.machine.read_backup((start / backup_path).expanduser())
-    if has_files or _has_counts(options):
-        plan = _plan(context, options)
+    if has_files or _has_node_counts(options):
+        plan = _plan_selected_project(context, options)
     else:
         file = context.machine.file_of_backup(backup)
         plan = UpPlan(start, file, (), f"{NO_PROJECT}: using the backup's nodes and settings")
@@ -157,13 +157,13 @@ def _plan_restore(context: Context, options: UpOptions, backup_path: str) -> UpP
     return attrs.evolve(plan, backup=backup)
 
 
-def _has_counts(options: UpOptions) -> bool:
+def _has_node_counts(options: UpOptions) -> bool:
     return options.managers is not None or options.workers is not None
 
 
-def _plan(context: Context, options: UpOptions) -> UpPlan:
+def _plan_selected_project(context: Context, options: UpOptions) -> UpPlan:
     wanted = project_options(context, options)
-    is_new = _has_counts(options) and context.place.selector is None
+    is_new = _has_node_counts(options) and context.place.selector is None
     selection = select(context, Scope.FILES if is_new else Scope.PROJECT, wanted)
     base = selection.base
     if is_new:
@@ -171,7 +171,7 @@ def _plan(context: Context, options: UpOptions) -> UpPlan:
     if selection.files:
         return _plan_from_files(context, options, selection)
     if selection.is_packaged:
-        return _plan_packaged(context, base)
+        return _plan_default_cluster(context, base)
     if is_new:
         try:
             name = wanted.name or _default_name(context, base)
@@ -216,7 +216,7 @@ def short_path(path: Path, start: Path) -> str:
     return path.name if path.parent == start.resolve() else str(path)
 
 
-def _plan_packaged(context: Context, base: Path) -> UpPlan:
+def _plan_default_cluster(context: Context, base: Path) -> UpPlan:
     try:
         text = context.machine.default_text()
         file = parse_cluster_file(text, environment=context.place.environment, name=DEFAULT_NAME)

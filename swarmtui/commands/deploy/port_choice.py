@@ -40,7 +40,7 @@ async def with_chosen_ports(context: Context, wanted: Mapping[str, ServiceSpec])
     existing = (await fetch(context, "service", consistent=True)).services
     published = (await context.cluster.host.report()).published
     lost = {one.port for one in published if one.trouble and not one.listening}
-    chosen, notes = choose_ports(wanted, existing, lost, _probe, random.randrange(PROCESS_PORTS_SPREAD))
+    chosen, notes = choose_ports(wanted, existing, lost, _try_bind, random.randrange(PROCESS_PORTS_SPREAD))
     for text in notes:
         context.out.show(Note(text))
     return chosen
@@ -55,22 +55,24 @@ def choose_ports(
     program. The search for a process's `0:auto` skips the first `skip` ports, so that clusters that start at the same
     moment choose different ones.
     """
-    taken = {_key(port) for port in _ports(wanted.values()) if not port.published_range}
+    taken = {_port_key(port) for port in _ports(wanted.values()) if not port.published_range}
     taken |= {(fixed_target_port(port), port.protocol) for port in _ports(wanted.values())}
     taken |= {(number, "tcp") for number in lost}
-    in_cluster = {_key(port) for port in _ports(service.spec for service in existing)}
+    in_cluster = {_port_key(port) for port in _ports(service.spec for service in existing)}
     before = {service.name: (service.file_spec or service.spec).endpoint_spec.ports for service in existing}
     chosen, notes = {}, []
     for name, spec in wanted.items():
         ports = []
         for port in spec.endpoint_spec.ports:
             if port.published_range:
-                kept = (old for old in before.get(name, ()) if old == _published_at(port, old.published_port))
-                free = (one for one in _candidates(port, skip) if _key(one) not in in_cluster and not probe(one))
-                usable = (one for one in itertools.chain(kept, free) if _key(one) not in taken)
+                kept = (old for old in before.get(name, ()) if old == _with_published_port(port, old.published_port))
+                free = (
+                    one for one in _candidate_ports(port, skip) if _port_key(one) not in in_cluster and not probe(one)
+                )
+                usable = (one for one in itertools.chain(kept, free) if _port_key(one) not in taken)
                 # If the whole range is taken, its first port is reported like any other port in use.
-                choice = next(usable, _published_at(port, port.published_port))
-                taken.add(_key(choice))
+                choice = next(usable, _with_published_port(port, port.published_port))
+                taken.add(_port_key(choice))
                 if choice.published_range or not port.target_port:
                     target = f"port {port.target_port}" if port.target_port else "$PORT"
                     notes.append(f"{name}: {target} is published at {choice.published_port}")
@@ -89,15 +91,15 @@ def choose_ports(
     return chosen, notes
 
 
-def _candidates(port: PortConfig, skip: int) -> Iterable[PortConfig]:
+def _candidate_ports(port: PortConfig, skip: int) -> Iterable[PortConfig]:
     preferred = [port.published_port] if port.published_range == ANY_PORT else []
     first, last = EPHEMERAL_PORTS if preferred else port.published_range
     if port.published_range == EPHEMERAL_PORTS and port.publish_mode is PublishMode.UNSET:
         first += skip
-    return (_published_at(port, number) for number in itertools.chain(preferred, range(first, last + 1)))
+    return (_with_published_port(port, number) for number in itertools.chain(preferred, range(first, last + 1)))
 
 
-def _published_at(port: PortConfig, number: int) -> PortConfig:
+def _with_published_port(port: PortConfig, number: int) -> PortConfig:
     """Publish the port at `number`. If that is the preferred number, drop the range, as 0.5.0 did."""
     if number == port.published_port:
         return attrs.evolve(port, published_range=())
@@ -108,7 +110,7 @@ def _ports(specs: Iterable[ServiceSpec]) -> list[PortConfig]:
     return [port for spec in specs for port in spec.endpoint_spec.ports]
 
 
-def _key(port: PortConfig) -> tuple[int, str]:
+def _port_key(port: PortConfig) -> tuple[int, str]:
     return port.published_port, port.protocol
 
 
@@ -116,7 +118,7 @@ def _is_privileged(port: PortConfig) -> bool:
     return port.publish_mode is PublishMode.INGRESS and port.published_port <= PRIVILEGED_PORT_MAX
 
 
-def _probe(port: PortConfig) -> int:
+def _try_bind(port: PortConfig) -> int:
     error = bind_error(port.address or loopback.IPV4, port.published_port, port.protocol)
     # The engine binds host-mode ports, and it has privileges and perhaps addresses that this process lacks.
     return 0 if port.publish_mode is PublishMode.HOST and error != errno.EADDRINUSE else error

@@ -24,19 +24,19 @@ async def show_config(context: Context, arguments: Arguments) -> None:
     plan = plan_up(context, UpOptions.from_arguments(arguments))
     if plan.file is None or not plan.paths:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
-    _refuse_own_output(plan.paths[0])
+    _refuse_redirect_to_input(plan.paths[0])
     if plan.introduction and not arguments.flag("quiet"):
         context.out.show(Note(plan.introduction))
     for note in plan.file.notes:
         context.out.show(Note(note))
-    if (names := _requested_list(plan.file, arguments)) is not None:
+    if (names := _requested_names(plan.file, arguments)) is not None:
         for name in names:
             context.out.show(Line(name))
     elif not arguments.flag("quiet"):
         context.out.show(Document(effective_tables(plan.file), text=as_toml(plan.file).rstrip("\n"), escapable=True))
 
 
-def _requested_list(file: ClusterFile, arguments: Arguments) -> list[str] | None:
+def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | None:
     containers = [one.task_template.container_spec for one in file.services.values() if one.task_template.is_container]
     volumes = {mount.source for one in containers for mount in one.mounts if mount.type is MountType.VOLUME}
     lists = {
@@ -48,7 +48,7 @@ def _requested_list(file: ClusterFile, arguments: Arguments) -> list[str] | None
     return next((names for option, names in lists.items() if arguments.flag(option)), None)
 
 
-def _refuse_own_output(path: Path) -> None:
+def _refuse_redirect_to_input(path: Path) -> None:
     """Raise CommandFailed for `config > cluster.toml`: the empty file that the shell created hides the real project."""
     try:
         is_output = os.path.samestat(os.fstat(STANDARD_OUTPUT), path.stat())

@@ -30,7 +30,7 @@ async def restart_service(context: Context, name: str, *, has_new_image: bool) -
     return await change_service(context.cluster, find_service(name, (await fetch(context, "service")).services), change)
 
 
-async def current_spec(context: Context, service: Service) -> ServiceSpec:
+async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
     """Return the spec to start or restart with. Compose containers get their current secrets and configs."""
     if not follows_compose(service.spec.task_template) or not any(references_of(service.spec)):
         return service.spec
@@ -53,8 +53,8 @@ class Restarts:
     async def request(self, service: Service) -> None:
         from swarmtui.client.changes import change_service
 
-        await self._refuse_to_spread_update(service)
-        spec = await current_spec(self._context, service)
+        await self._refuse_if_update_paused(service)
+        spec = await spec_for_restart(self._context, service)
 
         def change(now: Service) -> Service:
             return restarted(now, spec if now.spec == service.spec else None)
@@ -68,7 +68,7 @@ class Restarts:
             services = (await fetch(self._context, "service")).services
             await wait_for_services(self._context, _restarted_dependents(self._written, services))
 
-    async def _refuse_to_spread_update(self, service: Service) -> None:
+    async def _refuse_if_update_paused(self, service: Service) -> None:
         """Raise CommandFailed if an update is paused halfway: a restart would give every task the failed spec."""
         if service.restarted or phase_of(service) not in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
             return

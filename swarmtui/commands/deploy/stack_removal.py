@@ -28,7 +28,7 @@ def empty_stack_error(stack: str) -> CommandFailed:
 
 
 async def remove_stacks(context: Context, stacks: Sequence[str], *, detach: bool) -> None:
-    await for_each(context, stacks, partial(_remove, context, detach=detach))
+    await for_each(context, stacks, partial(_remove_stack, context, detach=detach))
 
 
 async def remove_services(context: Context, services: Iterable[Service]) -> None:
@@ -44,7 +44,7 @@ async def remove_services(context: Context, services: Iterable[Service]) -> None
         context.out.show(Line(f"removed {service.name}"))
 
 
-async def _remove(context: Context, stack: str, *, detach: bool) -> None:
+async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
     services = stack_services(stack, (await fetch(context, "service", consistent=True)).services)
     values = [
         (kind, one.name)

@@ -30,11 +30,11 @@ async def describe_unsaved(context: Context, directory: Path) -> str:
     records = await _read_records(context, directory)
     if records is None:
         return "cannot read the cluster's state; any keys, secrets and services in it will be deleted"
-    parts = unsaved(records, _project_file(context, directory))
+    parts = describe_unsaved_records(records, _project_file(context, directory))
     return f"data to be deleted that is not in the project's files: {'; '.join(parts)}" if parts else ""
 
 
-def unsaved(records: Sequence[object], file: ClusterFile | None) -> list[str]:
+def describe_unsaved_records(records: Sequence[object], file: ClusterFile | None) -> list[str]:
     """Return a phrase like `2 keys (a, b)` for each kind of unsaved record. Leased keys are skipped, as they expire."""
     services = {*file.services, *file.others} if file else set()
     values = {(one.kind, one.name) for one in (file.sources if file else ()) if _is_readable(one)}
@@ -48,10 +48,10 @@ def unsaved(records: Sequence[object], file: ClusterFile | None) -> list[str]:
                 found[record.TABLE].add(record.name)
             case Service() if record.name not in services or _is_changed_by_hand(record):
                 found[record.TABLE].add(record.name)
-    return [f"{counted(len(names), kind)} ({_first_names(names)})" for kind, names in found.items() if names]
+    return [f"{counted(len(names), kind)} ({_abbreviate_names(names)})" for kind, names in found.items() if names]
 
 
-def _first_names(names: set[str]) -> str:
+def _abbreviate_names(names: set[str]) -> str:
     return ", ".join(sorted(names)[:NAMES_MAX]) + (", ..." if len(names) > NAMES_MAX else "")
 
 

@@ -52,19 +52,19 @@ def list_volumes(directory: Path) -> list[Volume]:
         paths = sorted(path for path in entries if path.is_dir() and not path.is_symlink())
     except OSError:
         return []
-    return [_measure(path) for path in paths]
+    return [_measure_volume(path) for path in paths]
 
 
-def _measure(path: Path) -> Volume:
+def _measure_volume(path: Path) -> Volume:
     total = 0
-    for count, size in enumerate(_sizes(path)):
+    for count, size in enumerate(_file_sizes(path)):
         if count >= FILES_MAX:
             return Volume(path.name, total, is_lower_bound=True)
         total += size
     return Volume(path.name, total)
 
 
-def _sizes(path: Path) -> Iterator[int]:
+def _file_sizes(path: Path) -> Iterator[int]:
     """Yield the size of each file below `path`, skipping files that vanish meanwhile."""
     for root, _, names in os.walk(path):
         for name in names:

@@ -36,7 +36,7 @@ class Change:
     attributes: Mapping[str, str]
 
 
-def _is_about(kind: str) -> Match[Change]:
+def _object_filter(kind: str) -> Match[Change]:
     return lambda change, word: change.kind == kind and (change.id.startswith(word) or change.name.startswith(word))
 
 
@@ -45,7 +45,7 @@ FILTERS: Mapping[str, Match[Change]] = {
     "event": lambda change, action: change.action == action,
     "scope": lambda change, scope: scope == "swarm",
     "label": lambda change, label: label_matches(change.attributes, label),
-    **{kind: _is_about(kind) for kind in (*TABLES, *OTHER_TYPES)},
+    **{kind: _object_filter(kind) for kind in (*TABLES, *OTHER_TYPES)},
 }
 
 
@@ -89,16 +89,16 @@ class Tracker:
         if step.more or step.index < self._index:  # the new manager may be behind
             return []
         before, self._reported, self._index = self._reported, dict(self._current), step.index
-        found = [change for id, record in self._current.items() for change in _changes(before.get(id), record)]
-        found += [_change(record, "remove", now) for id, record in before.items() if id not in self._current]
+        found = [change for id, record in self._current.items() for change in _diff_record(before.get(id), record)]
+        found += [_make_change(record, "remove", now) for id, record in before.items() if id not in self._current]
         return sorted(found, key=lambda change: change.time)
 
 
-def _changes(before: Watched | None, record: Watched) -> Iterator[Change]:
+def _diff_record(before: Watched | None, record: Watched) -> Iterator[Change]:
     if before is None:
-        yield _change(record, "create", record.created_at)
+        yield _make_change(record, "create", record.created_at)
         if record.updated_at != record.created_at:
-            yield _change(record, "update", record.updated_at)
+            yield _make_change(record, "update", record.updated_at)
     elif before.version != record.version:
         old, new = _reported_values(before), _reported_values(record)
         changed = {
@@ -107,7 +107,7 @@ def _changes(before: Watched | None, record: Watched) -> Iterator[Change]:
             for side, value in (("old", old[key]), ("new", new[key]))
             if old[key] != new[key] and value is not None
         }
-        yield _change(record, "update", record.updated_at, changed)
+        yield _make_change(record, "update", record.updated_at, changed)
 
 
 def _reported_values(record: Watched) -> Mapping[str, object]:
@@ -122,7 +122,7 @@ def _reported_values(record: Watched) -> Mapping[str, object]:
     return {}
 
 
-def _change(record: Watched, action: str, time: float, attributes: Mapping[str, str] = {}) -> Change:
+def _make_change(record: Watched, action: str, time: float, attributes: Mapping[str, str] = {}) -> Change:
     return Change(record.TABLE, record.id, record.name, action, time, {"name": record.name, **attributes})
 
 

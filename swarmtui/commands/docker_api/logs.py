@@ -23,16 +23,18 @@ STDOUT, STDERR, SERVER_ERROR = 1, 2, 3
 async def service_logs(context: Context, request: Request) -> Stream:
     service = find("service", request.name, (await read(context, "service")).services)
     lines = _LogBuffer(context, request, service.id, service.spec.task_template.container_spec.tty)
-    return _stream(lines, Kind.SERVICE, service.id)
+    return _log_response(lines, Kind.SERVICE, service.id)
 
 
 async def task_logs(context: Context, request: Request) -> Stream:
     task = find("task", request.name, (await read(context, "task")).tasks)
-    return _stream(_LogBuffer(context, request, task.service_id, task.spec.container_spec.tty), Kind.TASK, task.id)
+    return _log_response(
+        _LogBuffer(context, request, task.service_id, task.spec.container_spec.tty), Kind.TASK, task.id
+    )
 
 
-def _stream(lines: _LogBuffer, kind: Kind, id: str) -> Stream:
-    arguments = _arguments(lines.request)
+def _log_response(lines: _LogBuffer, kind: Kind, id: str) -> Stream:
+    arguments = _log_arguments(lines.request)
 
     async def write(send: Send) -> None:
         await send(b"")
@@ -45,7 +47,7 @@ def _stream(lines: _LogBuffer, kind: Kind, id: str) -> Stream:
     return Stream(f"application/vnd.docker.{'raw' if lines.is_terminal else 'multiplexed'}-stream", write)
 
 
-def _arguments(request: Request) -> Arguments:
+def _log_arguments(request: Request) -> Arguments:
     if not (request.flag("stdout") or request.flag("stderr")):
         raise ApiError("choose at least one of stdout and stderr")
     since, tail = request.time("since"), request.query.get("tail", "all")
@@ -83,7 +85,7 @@ class _LogBuffer:
         for line in self._unfinished.values():
             self._add_line(line)
         if self.reading.cancelled_caught:
-            self._add(SERVER_ERROR, b"the logs are incomplete, because the client read them too slowly\n")
+            self._add_frame(SERVER_ERROR, b"the logs are incomplete, because the client read them too slowly\n")
         self._is_finished = True
         self._changed.set()
 
@@ -100,9 +102,9 @@ class _LogBuffer:
             node = self.context.cluster.manifest.node(line.value["node"])
             ids = {"node": node.id if node else "", "service": self.service_id, "task": line.value["task_id"]}
             head += ",".join(f"com.docker.swarm.{kind}.id={id}" for kind, id in ids.items()) + " "
-        self._add(STDERR if line.to_error else STDOUT, head.encode() + (line.data or f"{line.text}\n".encode()))
+        self._add_frame(STDERR if line.to_error else STDOUT, head.encode() + (line.data or f"{line.text}\n".encode()))
 
-    def _add(self, stream: int, data: bytes) -> None:
+    def _add_frame(self, stream: int, data: bytes) -> None:
         self._unsent += data if self.is_terminal else struct.pack(">BxxxI", stream, len(data)) + data
         self._changed.set()
         if len(self._unsent) > UNSENT_BYTES_MAX:

@@ -28,16 +28,16 @@ async def list_all(context: Context, request: Request) -> Response:
 
 
 async def inspect(context: Context, request: Request) -> Response:
-    return Response(_node_json(await _find(context, request), await context.cluster.status()))
+    return Response(_node_json(await _find_requested_node(context, request), await context.cluster.status()))
 
 
 async def update(context: Context, request: Request) -> Response:
-    node, nodes = await _find(context, request), context.cluster.nodes
+    node, nodes = await _find_requested_node(context, request), context.cluster.nodes
     check_version(request, node)
     before, posted = node.spec, _posted_spec(request, node)
     if posted.role is not before.role:  # change the role first, because that may be refused
         await (nodes.promote if posted.role is NodeRole.MANAGER else nodes.demote)(node.id)
-        node = await _find(context, request)
+        node = await _find_requested_node(context, request)
     spec = node.spec
     if posted.labels != before.labels:
         spec = attrs.evolve(spec, labels=posted.labels)
@@ -50,7 +50,7 @@ async def update(context: Context, request: Request) -> Response:
 
 
 async def remove(context: Context, request: Request) -> Response:
-    await context.cluster.nodes.remove((await _find(context, request)).id, force=request.flag("force"))
+    await context.cluster.nodes.remove((await _find_requested_node(context, request)).id, force=request.flag("force"))
     return Response()
 
 
@@ -58,7 +58,7 @@ def host_of(node: Node) -> str:
     return node.status.address.rpartition(":")[0].strip("[]")
 
 
-async def _find(context: Context, request: Request) -> Node:
+async def _find_requested_node(context: Context, request: Request) -> Node:
     return find("node", request.name, (await read(context, "node")).nodes)
 
 

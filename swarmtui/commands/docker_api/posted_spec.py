@@ -56,7 +56,7 @@ def read_spec(
     if not program.image:
         raise ApiError("ContainerSpec: image reference must be provided")
     if is_container:
-        program = _with_networks(_container(program, fields["TaskTemplate"]), networks, manifest)
+        program = _with_networks(_complete_container_spec(program, fields["TaskTemplate"]), networks, manifest)
     else:  # A process has one argument list. An SDK posts a new Command together with the old Args.
         args = () if program.command and program.args == old_args else program.args
         program = attrs.evolve(program, command=(), args=program.command + args)
@@ -65,7 +65,7 @@ def read_spec(
     if fields.get("EndpointSpec", {}).get("Mode", "vip") != "vip":
         ignored.append("EndpointSpec.Mode")
     template = attrs.evolve(spec.task_template, container_spec=program, runtime=runtime)
-    ports = tuple(_port(port, is_container) for port in spec.endpoint_spec.ports)
+    ports = tuple(_with_publish_mode(port, is_container) for port in spec.endpoint_spec.ports)
     return attrs.evolve(spec, task_template=template, endpoint_spec=EndpointSpec(ports)), ignored
 
 
@@ -77,18 +77,18 @@ def _with_task_networks(body: Json) -> Json:
     return body
 
 
-def _container(spec: ContainerSpec, task: Json) -> ContainerSpec:
+def _complete_container_spec(spec: ContainerSpec, task: Json) -> ContainerSpec:
     fields = task["ContainerSpec"]
     logging = {LOG_OPTIONS[name]: value for name, value in task.get("LogDriver", {}).items() if value}
     return attrs.evolve(
         spec,
         stop_signal=fields.get("StopSignal", ""),  # empty means the image's stop signal
-        mounts=tuple(map(_mount, spec.mounts, fields.get("Mounts", ()))),
+        mounts=tuple(map(_with_mount_options, spec.mounts, fields.get("Mounts", ()))),
         engine_options={**spec.engine_options, **logging},
     )
 
 
-def _mount(mount: Mount, fields: Json) -> Mount:
+def _with_mount_options(mount: Mount, fields: Json) -> Mount:
     group = f"{mount.type.title()}Options"
     options = {f"{group}.{name}": value for name, value in fields.get(group, {}).items() if value}
     options.pop("VolumeOptions.DriverConfig", None)  # `mount` already holds the driver
@@ -107,7 +107,7 @@ def _with_networks(spec: ContainerSpec, networks: Sequence[Network], manifest: M
     return attrs.evolve(spec, networks=tuple(attachments), network_mode=mode)
 
 
-def _port(port: PortConfig, is_container: bool) -> PortConfig:
+def _with_publish_mode(port: PortConfig, is_container: bool) -> PortConfig:
     """Set the publish mode: the host process forwards TCP ports, and the container engine publishes UDP ports."""
     mode = PublishMode.INGRESS if port.protocol == "tcp" else PublishMode.HOST
     choices = () if port.published_port else EPHEMERAL_PORTS

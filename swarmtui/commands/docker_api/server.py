@@ -50,9 +50,9 @@ class Connection:
                 try:
                     request = await self._receive_request()
                 except ApiError as error:
-                    await self._refuse(error)
+                    await self._reject_request(error)
                     return
-                await self._handle(request)
+                await self._handle_request(request)
                 if self._http.our_state is not h11.DONE:
                     return
                 self._http.start_next_cycle()
@@ -91,14 +91,14 @@ class Connection:
             raise ApiError(f"malformed HTTP request: {error}", error.error_status_hint) from None
         return event
 
-    async def _refuse(self, error: ApiError) -> None:
+    async def _reject_request(self, error: ApiError) -> None:
         """Send the error, then discard input briefly. Otherwise a client that is still sending gets a broken pipe."""
         with trio.move_on_after(LINGER_S):
             await self._send_error(error, ("Connection", "close"))
             while await self._stream.receive_some():
                 pass
 
-    async def _handle(self, request: Request) -> None:
+    async def _handle_request(self, request: Request) -> None:
         try:
             response = await self._answer(request)
             await (self._send_stream(response) if isinstance(response, Stream) else self._send_response(response))
@@ -116,13 +116,13 @@ class Connection:
         body, content_type = response.body, "text/plain"
         if not isinstance(body, bytes):
             body, content_type = msgspec.json.encode(body) + b"\n", "application/json"
-        head = self._head(response.status, content_type, ("Content-Length", str(len(body))), *headers)
+        head = self._response_head(response.status, content_type, ("Content-Length", str(len(body))), *headers)
         await self._send(head, h11.Data(b"" if self._is_head else body), h11.EndOfMessage())
 
     async def _send_stream(self, response: Stream) -> None:
         async def send(data: bytes) -> None:
             if self._http.our_state is h11.SEND_RESPONSE:
-                await self._send(self._head(HTTPStatus.OK, response.content_type, ("Connection", "close")))
+                await self._send(self._response_head(HTTPStatus.OK, response.content_type, ("Connection", "close")))
             if data:
                 await self._send(h11.Data(data))
 
@@ -144,7 +144,7 @@ class Connection:
         except trio.BrokenResourceError:
             raise _Disconnected from None
 
-    def _head(self, status: int, content_type: str, *headers: tuple[str, str]) -> h11.Response:
+    def _response_head(self, status: int, content_type: str, *headers: tuple[str, str]) -> h11.Response:
         fields = [("Api-Version", self._api_version), *HEADERS, ("Content-Type", content_type), *headers]
         return h11.Response(status_code=status, reason=HTTPStatus(status).phrase, headers=fields)
 

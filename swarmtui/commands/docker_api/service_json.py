@@ -28,14 +28,14 @@ def service_json(service: Service, manifest: Manifest) -> Json:
         status = job_status_of(service)
         iteration = status.iteration + is_run_requested(service)
         shown["JobStatus"] = {"JobIteration": {"Index": iteration}, "LastExecution": engine_time(status.started_at)}
-    if reason := why_idle(service):
+    if reason := idle_reason(service):
         # Without this status, the docker command would wait for tasks that are not going to start.
         time = shown["UpdatedAt"]
         shown["UpdateStatus"] = {"State": "completed", "StartedAt": time, "CompletedAt": time, "Message": reason}
     return shown
 
 
-def why_idle(service: Service) -> str:
+def idle_reason(service: Service) -> str:
     if service.stopped:
         return f"{service.name} is stopped; start it with: swarmtui start {service.name}"
     if service.schedule and not is_run_requested(service) and not job_status_of(service).is_running:

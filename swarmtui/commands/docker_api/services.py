@@ -13,7 +13,7 @@ from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Respo
 from swarmtui.commands.docker_api.networks import all_networks
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, runtime_of
 from swarmtui.commands.docker_api.reads import check_version, find, read, select
-from swarmtui.commands.docker_api.service_json import counts_json, service_json, spec_json, why_idle
+from swarmtui.commands.docker_api.service_json import counts_json, idle_reason, service_json, spec_json
 from swarmtui.commands.docker_api.spec_patch import patched
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import SERVICE_FILTERS
@@ -68,7 +68,7 @@ async def update(context: Context, request: Request) -> Response:
     if follows_compose(spec.task_template) and is_forced:
         request_recreate(context.cluster.directory, service.name)
     service = await change_service(context.cluster, service, lambda now: _with_spec(now, spec), require_same_spec=True)
-    if reason := why_idle(service):
+    if reason := idle_reason(service):
         warnings.append(reason)
     return Response({"Warnings": warnings or None})
 

@@ -23,7 +23,7 @@ async def list_all(context: Context, request: Request) -> Response:
     filters = [(key, find(key, word, named[key]).id if key in named else word) for key, word in request.filters()]
     service_ids = [word for key, word in filters if key == "service"]
     tasks = (await read(context, "task", service_id=service_ids[0] if len(service_ids) == 1 else "")).tasks
-    found = select(tasks, filters, _filters(tables))
+    found = select(tasks, filters, _task_filters(tables))
     return Response([_task_json(task, context.cluster.manifest) for task in found])
 
 
@@ -32,7 +32,7 @@ async def inspect(context: Context, request: Request) -> Response:
     return Response(_task_json(task, context.cluster.manifest))
 
 
-def _filters(tables: Tables) -> Mapping[str, Match[Task]]:
+def _task_filters(tables: Tables) -> Mapping[str, Match[Task]]:
     services, nodes = {one.id: one for one in tables.services}, {one.id: one for one in tables.nodes}
 
     def has_label(task: Task, wanted: str) -> bool:
@@ -45,7 +45,9 @@ def _filters(tables: Tables) -> Mapping[str, Match[Task]]:
 
     return {
         **task_filters({}, tables.node_names),
-        "name": lambda task, name: f"{task.service_name}.{_slot(task) or task.node_id}.{task.id}".startswith(name),
+        "name": lambda task, name: f"{task.service_name}.{_docker_slot(task) or task.node_id}.{task.id}".startswith(
+            name
+        ),
         "service": lambda task, id: task.service_id == id,
         "desired-state": lambda task, state: _desired_state(task) == state,
         "runtime": lambda task, runtime: runtime in ("", "container"),
@@ -54,7 +56,7 @@ def _filters(tables: Tables) -> Mapping[str, Match[Task]]:
     }
 
 
-def _slot(task: Task) -> int:
+def _docker_slot(task: Task) -> int:
     """Return the slot as Docker numbers it. Job slots start at 0, and the CLI's progress display waits for slot 0."""
     return task.slot - 1 if task.slot and task.job_iteration else task.slot
 
@@ -68,4 +70,4 @@ def _task_json(task: Task, manifest: Manifest) -> Json:
     shown = {key: value for key, value in to_engine(task).items() if key not in ("Name", "Slot")}
     shown |= {"Spec": template_json(task.spec, manifest), "DesiredState": _desired_state(task)}
     shown["Status"]["PortStatus"] = {}  # Docker lists only host-mode ports here, and swarmtui has none
-    return shown | ({"Slot": slot} if (slot := _slot(task)) else {})
+    return shown | ({"Slot": slot} if (slot := _docker_slot(task)) else {})

@@ -11,7 +11,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.util.screen_text import one_line
 
 
-def quorum_unchanged(view: View) -> list[str]:
+def describe_unchanged_quorum(view: View) -> list[str]:
     return [f"quorum is not affected: {describe_quorum(view)}"]
 
 
@@ -19,7 +19,7 @@ def needs_confirmation(context: Context, arguments: Arguments) -> bool:
     return context.confirm is not None and not arguments.flag(YES.name)
 
 
-def announcement(context: Context, action: str, details: Sequence[str]) -> str:
+def format_announcement(context: Context, action: str, details: Sequence[str]) -> str:
     lines = (f"Docker swarm {context.swarm.context}: {action}", *details)
     return "\n  ".join(one_line(line) for line in lines if line)
 
@@ -29,7 +29,7 @@ async def confirm(
     arguments: Arguments,
     action: str,
     details: Sequence[str] = (),
-    effects: Callable[[View], Sequence[str]] = quorum_unchanged,
+    effects: Callable[[View], Sequence[str]] = describe_unchanged_quorum,
 ) -> None:
     """Ask for confirmation, and again if the `effects` changed meanwhile. Raises CommandFailed if the user declines.
 
@@ -40,8 +40,8 @@ async def confirm(
     interrupted, context.interrupted = context.interrupted, "nothing was changed"
     agreed = ""
     while True:
-        view = await read_view(context.swarm, tasks=effects is not quorum_unchanged)
-        question = announcement(context, action, [*details, *effects(view)])
+        view = await read_view(context.swarm, tasks=effects is not describe_unchanged_quorum)
+        question = format_announcement(context, action, [*details, *effects(view)])
         if question == agreed:
             break
         if not context.confirm(f"{question}\nContinue?"):
@@ -50,15 +50,15 @@ async def confirm(
     context.interrupted = interrupted
 
 
-def with_effect(effect: QuorumEffect, arguments: Arguments) -> Callable[[View], list[str]]:
+def make_effects_callback(effect: QuorumEffect, arguments: Arguments) -> Callable[[View], list[str]]:
     """Return an `effects` callback for a change that may stop a service but does not affect the managers."""
 
     def effects(view: View) -> list[str]:
-        return [stopped_services(effect(view, arguments)), *quorum_unchanged(view)]
+        return [describe_stopped_services(effect(view, arguments)), *describe_unchanged_quorum(view)]
 
     return effects
 
 
-def stopped_services(effect: Effect) -> str:
+def describe_stopped_services(effect: Effect) -> str:
     """Name the services that the change stops. Task counts are omitted, because they change between prompts."""
     return f"this stops every running task of {', '.join(effect.last_replicas)}" if effect.last_replicas else ""

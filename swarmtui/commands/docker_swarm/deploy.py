@@ -12,7 +12,7 @@ from typing import Any
 import attrs
 
 from swarmtui.commands.deploy.stack_files import Translated, translate_project
-from swarmtui.commands.docker_swarm.confirmation import announcement, confirm, needs_confirmation
+from swarmtui.commands.docker_swarm.confirmation import confirm, format_announcement, needs_confirmation
 from swarmtui.commands.docker_swarm.deploy_checks import (
     check_networks,
     check_restrictions,
@@ -65,7 +65,7 @@ class _Deploy:
 async def deploy(context: Context, arguments: Arguments) -> None:
     context.interrupted = "nothing was changed"
     project, reader = translate_project(context, arguments, to_deploy=True), ValueReader()
-    ready = await _prepare(context, arguments, project, reader, shown=())
+    ready = await _prepare_deploy(context, arguments, project, reader, shown=())
     stack = ready.plan.stack
     if arguments.flag("dry_run"):
         context.out.show(Document(ready.report.json(), text=_diff_text(context, ready)))
@@ -82,7 +82,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     await set_labels(context.swarm, ready.values.relabelled)
     context.interrupted = f"stack {stack} may be partly deployed; deploy it again to finish"
     try:
-        await _execute(context, arguments, ready)
+        await _execute_deploy(context, arguments, ready)
     except (CommandFailed, SwarmError) as error:
         raise FailedWith(f"{error}; {context.interrupted}", error.exit_code) from None
     if not arguments.flag("detach"):
@@ -93,7 +93,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
 
 
 def _diff_text(context: Context, ready: _Deploy) -> str:
-    return announcement(context, f"deploy stack {ready.plan.stack}", ready.report.lines())
+    return format_announcement(context, f"deploy stack {ready.plan.stack}", ready.report.lines())
 
 
 async def _confirm_diff(
@@ -103,13 +103,13 @@ async def _confirm_diff(
     while True:
         agreed = ready.report.lines()
         await confirm(context, arguments, f"deploy stack {ready.plan.stack}", agreed)
-        ready = await _prepare(context, arguments, project, reader, shown=ready.plan.warnings)
+        ready = await _prepare_deploy(context, arguments, project, reader, shown=ready.plan.warnings)
         if ready.report.lines() == agreed:
             return ready
         context.out.show(Note("the diff has changed in the meantime"))
 
 
-async def _prepare(
+async def _prepare_deploy(
     context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown: Sequence[str]
 ) -> _Deploy:
     """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
@@ -123,7 +123,7 @@ async def _prepare(
                 swarm, plan, values.new, registries, _docker_arguments(arguments, plan), file
             )
             plan.warnings += _docker_warnings(preview)
-            report = await _report(context, project, plan, preview, services)
+            report = await _build_report(context, project, plan, preview, services)
             check_subpaths(plan, preview.specs, report.services)
             check_networks(plan, preview.created)
             plan.warnings += [text for diff in report.services for text in volume_warnings(diff)]
@@ -176,7 +176,7 @@ async def _make_plan(
     return plan, values
 
 
-async def _report(
+async def _build_report(
     context: Context, project: Translated, plan: Plan, preview: Preview, services: Mapping[str, Any]
 ) -> Report:
     specs = [preview.specs[name] for name in sorted(preview.specs)]
@@ -220,7 +220,7 @@ def _docker_warnings(preview: Preview) -> list[str]:
     return list(filter(None, _REDUNDANT_WARNINGS.sub("", preview.stderr).splitlines()))
 
 
-async def _execute(context: Context, arguments: Arguments, ready: _Deploy) -> None:
+async def _execute_deploy(context: Context, arguments: Arguments, ready: _Deploy) -> None:
     plan, quiet = ready.plan, arguments.flag("quiet")
     for value in ready.values.new:
         words = (value.kind, "create", *value.options, "--", value.name, "-")

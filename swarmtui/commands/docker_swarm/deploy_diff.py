@@ -54,10 +54,12 @@ async def read_deployed(swarm: DockerSwarm, services: Mapping[str, Json], networ
     targets = {*networks, *(network["Target"] for one in templates for network in one.get("Networks", ()))}
     form = StoredForm(version_numbers(swarm.api_version), await swarm.network_names(targets))
     nodes = await swarm.nodes() if tasks else ()
-    return Deployed(services, by_service, await _outdated(swarm, services, tasks), {one.id: one for one in nodes}, form)
+    return Deployed(
+        services, by_service, await _outdated_task_ids(swarm, services, tasks), {one.id: one for one in nodes}, form
+    )
 
 
-async def _outdated(swarm: DockerSwarm, services: Mapping[str, Json], tasks: Sequence[Json]) -> set[str]:
+async def _outdated_task_ids(swarm: DockerSwarm, services: Mapping[str, Json], tasks: Sequence[Json]) -> set[str]:
     ids = [one["ID"] for one in services.values() if (one.get("UpdateStatus") or {}).get("State") in UNFINISHED_UPDATES]
     if not ids:
         return set()

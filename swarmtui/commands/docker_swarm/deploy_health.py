@@ -59,7 +59,7 @@ def has_ended(task: Mapping[str, Any]) -> bool:
 
 
 @attrs.frozen
-class _Count:
+class _TaskCounts:
     """The task counts of one poll. `obstacle` is why the service is stuck, if no task is starting or stopping."""
 
     ready: frozenset[str]
@@ -70,7 +70,7 @@ class _Count:
     obstacle: str
 
 
-def _count(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Count:
+def _count_tasks(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _TaskCounts:
     ((mode, sizes),) = service["Spec"]["Mode"].items()
     is_job = mode.endswith("Job")
     restarts = (service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}).get("Condition") or "any"
@@ -92,7 +92,7 @@ def _count(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Count:
     has_old_tasks = any(task.state == "running" and not task.is_current for task in tasks)
     has_no_node = mode.startswith("Global") and not wanted
     obstacles += ["no node is eligible"] if has_no_node else []
-    return _Count(
+    return _TaskCounts(
         ready,
         wanted,
         is_reached=len(running) == len(live) <= wanted <= len(ready) and not activity and not has_no_node,
@@ -111,12 +111,12 @@ class ServiceHealth:
         self._seen_exits = set(old_exits)
         self._exits = Counter[str]()  # by slot; counted here because Docker deletes old tasks
         self._last_exit_at, self._last_error = -math.inf, ""
-        self._count: _Count | None = None
+        self._counts: _TaskCounts | None = None
         self._unchanged_since = 0.0
 
     def restart_timers(self) -> None:
         """Restart the timers after an outage, because time without a leader says nothing about the service."""
-        self._count = None
+        self._counts = None
 
     def observe(
         self, service: Mapping[str, Any], tasks: Sequence[TaskReport], now: float, others_healthy_at: float = -math.inf
@@ -128,17 +128,17 @@ class ServiceHealth:
         """
         if job := service.get("JobStatus"):
             tasks = [task for task in tasks if task.job_iteration == job["JobIteration"].get("Index", 0)]
-        count = _count(service, tasks)
-        if count != self._count:
-            self._count, self._unchanged_since = count, now
+        count = _count_tasks(service, tasks)
+        if count != self._counts:
+            self._counts, self._unchanged_since = count, now
         self._record_exits(tasks, count, now)
-        mark, reason = self._evaluate(service, count, now - self._unchanged_since, others_healthy_at)
+        mark, reason = self._evaluate_health(service, count, now - self._unchanged_since, others_healthy_at)
         if mark is SlotMark.RUNNING and self.healthy_at is None:
             self.healthy_at = now
         text = f"{len(count.ready)}/{count.wanted} {count.word}" + (f"; {reason}" if reason else "")
         return SlotProgress(self.name, mark, text)
 
-    def _record_exits(self, tasks: Sequence[TaskReport], count: _Count, now: float) -> None:
+    def _record_exits(self, tasks: Sequence[TaskReport], count: _TaskCounts, now: float) -> None:
         for task in tasks:
             is_restarted = task.state == "complete" and task.is_current and task.id not in count.ready
             if (task.state in _FAILED or is_restarted) and task.id not in self._seen_exits:
@@ -146,8 +146,8 @@ class ServiceHealth:
                 self._exits[task.slot] += task.is_current
                 self._last_exit_at, self._last_error = now, task.error or "exit code 0"
 
-    def _evaluate(
-        self, service: Mapping[str, Any], count: _Count, unchanged_s: float, others_healthy_at: float
+    def _evaluate_health(
+        self, service: Mapping[str, Any], count: _TaskCounts, unchanged_s: float, others_healthy_at: float
     ) -> tuple[SlotMark, str]:
         update = service.get("UpdateStatus") or {}
         state, error = update.get("State"), f": {self._last_error}" if self._last_error else ""
@@ -159,7 +159,7 @@ class ServiceHealth:
             return SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING, count.obstacle
         if state == "rollback_started":
             return SlotMark.MOVING, f"rolling back{error}"
-        if count.is_reached and unchanged_s >= _steady_s(service):
+        if count.is_reached and unchanged_s >= _stability_period_s(service):
             return (SlotMark.MOVING, "update in progress") if state == "updating" else (SlotMark.RUNNING, "")
         if max(self._exits.values(), default=0) >= CRASH_LOOP_EXITS and self._last_exit_at > others_healthy_at:
             return SlotMark.FAILED, f"keeps failing{error}"
@@ -167,6 +167,6 @@ class ServiceHealth:
         return SlotMark.MOVING, activity + (f"; last exit{error}" if error else "")
 
 
-def _steady_s(service: Mapping[str, Any]) -> float:
+def _stability_period_s(service: Mapping[str, Any]) -> float:
     monitor_ns: int = (service["Spec"].get("UpdateConfig") or {}).get("Monitor", 0)
     return min(max(monitor_ns / 1e9, STEADY_MIN_S), STEADY_MAX_S) if monitor_ns else STEADY_MAX_S

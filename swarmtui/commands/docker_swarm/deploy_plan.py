@@ -80,7 +80,7 @@ def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
             plan.errors.append(f"{key}: invalid service name {name!r}: {rule}")
         plan.warnings += [f"{key}: {text}" for text in _mount_warnings(plan, service, deployed.get(name))]
     _check_ports(plan)
-    _check_external(plan)
+    _check_external_objects(plan)
 
 
 def _check_mode(plan: Plan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
@@ -142,7 +142,7 @@ def _port_numbers(published: str) -> range:
     return range(int(ends[0]), int(ends[-1]) + 1) if is_valid else range(0)
 
 
-def _check_external(plan: Plan) -> None:
+def _check_external_objects(plan: Plan) -> None:
     for kind in ("network", "secret", "config"):
         for key, declared in plan.tables.get(f"{kind}s", {}).items():
             name = external_name(key, declared)

@@ -91,7 +91,7 @@ class _Recorder:
             case "GET", "distribution", *image, "json":
                 return Response(await self._registries.look_up("/".join(image)))
             case "GET", "networks", *name:
-                return Response(await self._read("/".join(["/networks", *name]), request.query))
+                return Response(await self._answer_read("/".join(["/networks", *name]), request.query))
             case "POST", "services", *_:
                 spec = request.json()
                 self.preview.specs[spec["Name"]] = spec
@@ -105,7 +105,7 @@ class _Recorder:
                 return Response({})
         raise ApiError(f"{request.path} was not found", HTTPStatus.NOT_FOUND)
 
-    async def _read(self, path: str, query: Mapping[str, str]) -> Any:
+    async def _answer_read(self, path: str, query: Mapping[str, str]) -> Any:
         try:
             return await self._swarm.get(path, query)
         except SwarmError as error:

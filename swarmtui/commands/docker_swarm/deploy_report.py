@@ -37,14 +37,14 @@ class Report:
     def lines(self) -> list[str]:
         lines = [f"read {', '.join(self.files)}", *self.changes]
         for service in self.services:
-            lines += [_heading(service), *(f"  {line}" for line in self._details(service))]
+            lines += [_heading(service), *(f"  {line}" for line in self._detail_lines(service))]
         return lines + ([ROLLBACK_NOTE] if any(service.replacement for service in self.services) else [])
 
     def json(self) -> dict[str, Any]:
         services = [
             {
                 "Name": service.name,
-                "Action": _action(service),
+                "Action": _action_name(service),
                 "Replaces": service.replacement or Replacement.NONE,
                 "Fields": [{"Field": one.name, "Old": one.old, "New": one.new} for one in service.fields],
                 "Conversions": list(self.conversions.get(service.name, ())),
@@ -53,13 +53,13 @@ class Report:
         ]
         return {"Stack": self.stack, "Files": list(self.files), "Changes": list(self.changes), "Services": services}
 
-    def _details(self, service: ServiceDiff) -> Iterator[str]:
+    def _detail_lines(self, service: ServiceDiff) -> Iterator[str]:
         for one in service.fields:
             yield one.text if service.replacement else f"{one.name}: {value_text(one.field, one.new)}"
         yield from self.conversions.get(service.name, ())
 
 
-def _action(service: ServiceDiff) -> str:
+def _action_name(service: ServiceDiff) -> str:
     if service.replacement is None:
         return "create"
     return "update" if service.fields or service.replacement is not Replacement.NONE else "keep"
@@ -67,4 +67,4 @@ def _action(service: ServiceDiff) -> str:
 
 def _heading(service: ServiceDiff) -> str:
     effect = f": {REPLACEMENT_TEXTS[service.replacement]}" if service.replacement else ""
-    return f"{_action(service)} service {service.name}{effect}"
+    return f"{_action_name(service)} service {service.name}{effect}"

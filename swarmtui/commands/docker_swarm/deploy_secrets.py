@@ -61,7 +61,7 @@ class Values:
 
 
 @attrs.frozen
-class _Wanted:
+class _DeclaredValue:
     """A declared secret or config. `base` is its unversioned name, and `labels` exclude the digest label."""
 
     kind: str
@@ -99,7 +99,7 @@ class ValueReader:
 
     def read(self, source: ValueSource) -> bytes:
         if (key := (source.kind, source.key)) not in self._values:
-            self._values[key] = _read(source)
+            self._values[key] = _read_source(source)
         return self._values[key]
 
 
@@ -111,30 +111,30 @@ def plan_values(
     names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same value
     for source in sources:
         with collect_rejection(plan.errors):
-            wanted = _wanted(plan, source, reader.read(source), cluster_id)
+            wanted = _declared_value(plan, source, reader.read(source), cluster_id)
             identity = (wanted.kind, wanted.base, wanted.data)
             if identity not in names:
-                if stored := next(filter(wanted.may_equal, _versions(plan, wanted)), None):
-                    relabelled += _reuse(plan, wanted, stored)
+                if stored := next(filter(wanted.may_equal, _reusable_versions(plan, wanted)), None):
+                    relabelled += _plan_reuse(plan, wanted, stored)
                 else:
-                    missing.append(_create(plan, wanted))
+                    missing.append(_plan_new_value(plan, wanted))
                 names[identity] = stored["Spec"]["Name"] if stored else missing[-1].name
-            _refer_to(plan, source, names[identity])
+            _declare_as_external(plan, source, names[identity])
     if prune:
-        _prune(plan)
+        _plan_pruning(plan)
     return Values(missing, relabelled)
 
 
-def _wanted(plan: Plan, source: ValueSource, data: bytes, cluster_id: str) -> _Wanted:
+def _declared_value(plan: Plan, source: ValueSource, data: bytes, cluster_id: str) -> _DeclaredValue:
     declared = plan.tables[f"{source.kind}s"][source.key]
     base = source.name if source.is_named else plan.name_of(source.key)
     labels = {**as_pairs(declared.get("labels", {})), STACK_LABEL: plan.stack}
-    return _Wanted(source.kind, base, data, labels, declared.get("template_driver", ""), cluster_id)
+    return _DeclaredValue(source.kind, base, data, labels, declared.get("template_driver", ""), cluster_id)
 
 
-def _versions(plan: Plan, wanted: _Wanted) -> list[Mapping[str, Any]]:
+def _reusable_versions(plan: Plan, wanted: _DeclaredValue) -> list[Mapping[str, Any]]:
     """Return the stored values that may be reused. Values already used by the stack come first."""
-    used, own = _names_used(plan.in_stack("services"), wanted.kind, "Spec"), plan.in_stack(f"{wanted.kind}s")
+    used, own = _referenced_names(plan.in_stack("services"), wanted.kind, "Spec"), plan.in_stack(f"{wanted.kind}s")
     versions = {
         name: one
         for name, one in plan.existing[f"{wanted.kind}s"].items()
@@ -145,15 +145,15 @@ def _versions(plan: Plan, wanted: _Wanted) -> list[Mapping[str, Any]]:
     return [versions[name] for name in sorted(versions, key=lambda name: name not in used)]
 
 
-def _create(plan: Plan, wanted: _Wanted) -> NewValue:
-    name = _free_name(wanted.base, plan.existing[f"{wanted.kind}s"])
+def _plan_new_value(plan: Plan, wanted: _DeclaredValue) -> NewValue:
+    name = _next_version_name(wanted.base, plan.existing[f"{wanted.kind}s"])
     effect = " with a new value; tasks that use it are replaced" if name != wanted.base else ""
     plan.changes.append(f"create {wanted.kind} {name}{effect}")
     options = (*wanted.options(wanted.labels), f"--label={DIGEST_LABEL}={wanted.digest(wanted.labels)}")
     return NewValue(wanted.kind, name, options, wanted.data)
 
 
-def _reuse(plan: Plan, wanted: _Wanted, stored: Mapping[str, Any]) -> list[NewLabels]:
+def _plan_reuse(plan: Plan, wanted: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
     kind, name, old = wanted.kind, stored["Spec"]["Name"], labels_of(stored)
     is_compared = kind == CONFIG or DIGEST_LABEL in old
     labels = dict(wanted.labels if name in plan.in_stack(f"{kind}s") else old)  # another stack may share it
@@ -165,12 +165,12 @@ def _reuse(plan: Plan, wanted: _Wanted, stored: Mapping[str, Any]) -> list[NewLa
         )
     elif labels != old:
         plan.changes.append(f"update the labels of {kind} {name}")
-    if name not in _names_used(plan.existing["services"], kind, "Spec"):
+    if name not in _referenced_names(plan.existing["services"], kind, "Spec"):
         plan.changes.append(f"reuse {kind} {name}")
     return [NewLabels(kind, stored, labels, None if is_compared else wanted.data)] if labels != old else []
 
 
-def _refer_to(plan: Plan, source: ValueSource, name: str) -> None:
+def _declare_as_external(plan: Plan, source: ValueSource, name: str) -> None:
     declared = plan.tables[f"{source.kind}s"]
     declared[source.key] = {"external": True, "name": name}
     for service in plan.tables["services"].values() if source.kind == CONFIG else ():
@@ -198,7 +198,7 @@ async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
         raise CommandFailed(f"{problem}; deploy again to store the new value and replace the tasks that use it")
 
 
-def _read(source: ValueSource) -> bytes:
+def _read_source(source: ValueSource) -> bytes:
     with read_value(source) as value:
         if not 0 < len(value) < BYTES_MAX[source.kind]:
             limit = f"at least 1 byte and less than {BYTES_MAX[source.kind] // 1024} KiB"
@@ -211,7 +211,7 @@ def _digest(data: bytes, salt: Sequence[str]) -> str:
     return Scrypt(json.dumps(salt).encode(), length=16, n=2**14, r=8, p=1).derive(data).hex()
 
 
-def _free_name(base: str, existing: Mapping[str, Any]) -> str:
+def _next_version_name(base: str, existing: Mapping[str, Any]) -> str:
     """Return the name of the next version. Names of pruned versions are not reused."""
     suffixes = (name.removeprefix(f"{base}.v") for name in existing if name.startswith(f"{base}.v"))
     highest = max((int(suffix) for suffix in suffixes if suffix.isdecimal()), default=int(base in existing))
@@ -221,16 +221,16 @@ def _free_name(base: str, existing: Mapping[str, Any]) -> str:
     return name
 
 
-def _names_used(services: Mapping[str, Any], kind: str, *specs: str) -> set[str]:
+def _referenced_names(services: Mapping[str, Any], kind: str, *specs: str) -> set[str]:
     versions = (service.get(spec, {}) for service, spec in itertools.product(services.values(), specs))
     containers = (version.get("TaskTemplate", {}).get("ContainerSpec", {}) for version in versions)
     return {reference[f"{kind.title()}Name"] for one in containers for reference in one.get(f"{kind.title()}s", ())}
 
 
-def _prune(plan: Plan) -> None:
+def _plan_pruning(plan: Plan) -> None:
     """Plan to remove the values of earlier deploys that no service uses or could roll back to."""
     for kind in KINDS:
-        needed = _names_used(plan.existing["services"], kind, "Spec", "PreviousSpec")
+        needed = _referenced_names(plan.existing["services"], kind, "Spec", "PreviousSpec")
         needed |= {external_name(key, one) for key, one in plan.tables.get(f"{kind}s", {}).items()}
         for name, one in plan.in_stack(f"{kind}s").items():
             if DIGEST_LABEL in labels_of(one) and name not in needed:

@@ -37,7 +37,7 @@ class StackWatch:
     async def wait(self, names: Collection[str], limit_s: float) -> None:
         """Wait until the services are healthy, or raise CommandFailed. Raises TryLater if the swarm is unreachable."""
         with trio.move_on_after(limit_s) as timeout:
-            await self._follow([ServiceHealth(name, self._old_exits) for name in names])
+            await self._poll_until_settled([ServiceHealth(name, self._old_exits) for name in names])
         see = f"see: swarmtui stack ps --no-trunc {self._stack}"
         if self._outage:
             raise TryLater(f"stack {self._stack} was deployed, but its state is unknown: {self._outage}")
@@ -50,11 +50,11 @@ class StackWatch:
             raise CommandFailed(f"the deploy of stack {self._stack} failed; {see}")
         self._out.show(Line(f"stack {self._stack} is healthy"))
 
-    async def _follow(self, services: Sequence[ServiceHealth]) -> None:
+    async def _poll_until_settled(self, services: Sequence[ServiceHealth]) -> None:
         answered_at = trio.current_time()
         while trio.current_time() - answered_at < OUTAGE_MAX_S:
             try:
-                states = await self._poll(services)
+                states = await self._poll_services(services)
             except SwarmError as error:
                 if not self._outage:
                     self._out.show(Note(f"{error}; still waiting"))
@@ -73,7 +73,7 @@ class StackWatch:
                     return
             await trio.sleep(POLL_S)
 
-    async def _poll(self, services: Sequence[ServiceHealth]) -> list[SlotProgress]:
+    async def _poll_services(self, services: Sequence[ServiceHealth]) -> list[SlotProgress]:
         # Services are read last: after a rollback the old tasks are up to date again, and only the service shows why.
         tasks = await self._swarm.get("/tasks", filters(label=self._label))
         up_to_date = await self._swarm.get(

@@ -8,7 +8,7 @@ from contextlib import AsyncExitStack
 
 import attrs
 
-from swarmtui.commands.docker_swarm.docker_cli import docker_line
+from swarmtui.commands.docker_swarm.docker_cli import docker_command_line
 from swarmtui.commands.docker_swarm.reader import SwarmReader
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Risk
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
@@ -78,16 +78,16 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
 def with_context(text: str, name: str) -> str:
     """Add `--docker NAME`, and `--write` if needed, to the commands in a message, so that they can be pasted."""
 
-    def completed(hint: re.Match[str]) -> str:
+    def add_flags(hint: re.Match[str]) -> str:
         return f"{hint[0]}--docker {shlex.quote(name)} " + ("--write " if _CHANGE.match(text, hint.end()) else "")
 
-    return _HINT.sub(completed, text)
+    return _HINT.sub(add_flags, text)
 
 
 def _unavailable_message(words: str, name: str) -> str:
     text = f"{words} is not available on a Docker swarm"
     if words in IN_DOCKER:
-        return f"{words} is not available with --docker; use: {docker_line(name, words)}"
+        return f"{words} is not available with --docker; use: {docker_command_line(name, words)}"
     if words in ON_THE_NODE:
         return f"{text}; run docker {words} on the task's node, which you can find with: swarmtui ps"
     return f"{text}; use: swarmtui {ALTERNATIVES[words]}" if words in ALTERNATIVES else text

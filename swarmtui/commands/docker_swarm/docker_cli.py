@@ -14,7 +14,7 @@ from swarmtui.commands.machine import docker_command
 from swarmtui.docker_swarm.redaction import redacted_error
 
 
-def docker_line(context_name: str, words: str) -> str:
+def docker_command_line(context_name: str, words: str) -> str:
     return f"docker --context {shlex.quote(context_name)} {words}"
 
 

@@ -35,13 +35,13 @@ async def show(context: Context, arguments: Arguments) -> None:
         context.out.show(Note("Docker keeps only recent events of services and nodes, and none of tasks"))
         for number, event in enumerate(await context.swarm.past_events(span.since or 1.0, min(now, end)), 1):
             if event.get("Type") in EVENT_KINDS:
-                show_event(_event(Fields(event), context.swarm.context, number))
+                show_event(_convert_event(Fields(event), context.swarm.context, number))
     if end > now:
         with trio.move_on_after(end - now):
-            await _follow(context, show_event)
+            await _follow_events(context, show_event)
 
 
-async def _follow(context: Context, show_event: Callable[[Event], None]) -> None:
+async def _follow_events(context: Context, show_event: Callable[[Event], None]) -> None:
     state: Link | None = None
 
     def report(update: Update) -> None:
@@ -55,7 +55,7 @@ async def _follow(context: Context, show_event: Callable[[Event], None]) -> None
     await Poller(context.swarm).run(report)
 
 
-def _event(event: Fields, source: str, number: int) -> Event:
+def _convert_event(event: Fields, source: str, number: int) -> Event:
     """Convert a Docker event to ours, with a text such as `service web updated: replicas 2 -> 5`."""
     kind, actor = event.text("Type"), event["Actor"]
     attributes = actor["Attributes"]

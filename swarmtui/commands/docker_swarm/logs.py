@@ -33,14 +33,14 @@ SILENCE_S = 10.0  # Docker keeps the stream open while it waits for a node that 
 
 
 async def show(context: Context, arguments: Arguments) -> None:
-    await _show(context, arguments, arguments.texts("targets"), EVERY_KIND, split_streams=False)
+    await _show_logs(context, arguments, arguments.texts("targets"), EVERY_KIND, split_streams=False)
 
 
 async def show_service(context: Context, arguments: Arguments) -> None:
-    await _show(context, arguments, (arguments.text("service"),), (Kind.TASK, Kind.SERVICE), split_streams=True)
+    await _show_logs(context, arguments, (arguments.text("service"),), (Kind.TASK, Kind.SERVICE), split_streams=True)
 
 
-async def _show(
+async def _show_logs(
     context: Context, arguments: Arguments, words: Sequence[str], kinds: Collection[Kind], *, split_streams: bool
 ) -> None:
     request = LogRequest.of(arguments, context.wall(), split_streams)
@@ -73,21 +73,21 @@ class _LogReader:
     async def read(self, services: Sequence[Service]) -> None:
         by_id = {service.id: service for service in services}
         try:
-            await for_each(self._context, list(by_id), lambda id: self._read_one(by_id[id]))
+            await for_each(self._context, list(by_id), lambda id: self._read_service(by_id[id]))
         finally:
-            self._flush()
+            self._print_buffered()
 
-    async def _read_one(self, service: Service) -> None:
+    async def _read_service(self, service: Service) -> None:
         last: defaultdict[str, deque[tuple[Source, OutputLine]]] = defaultdict(lambda: deque(maxlen=self._request.tail))
         swarm = self._context.swarm
         with trio.move_on_after(SILENCE_S) as silence:
             async with open_logs(swarm, "service", service.id, tail=self._tail, since=self._since) as lines:
                 async for line in lines:
                     silence.deadline = math.inf  # printing may block, as in a pipe to a pager
-                    if found := await self._accept(service, line):
+                    if found := await self._convert_line(service, line):
                         (last[found[0].task.id] if self._request.tails_before_until else self._held).append(found)
                     if len(self._held) >= SORTED_LINES_MAX:
-                        self._flush()
+                        self._print_buffered()
                     silence.deadline = trio.current_time() + SILENCE_S
         self._held += (found for kept in last.values() for found in kept)
         if silence.cancelled_caught:
@@ -95,7 +95,7 @@ class _LogReader:
                 Note(f"{service.name}: Docker sent nothing for {SILENCE_S:g} s, so lines may be missing")
             )
 
-    def _flush(self) -> None:
+    def _print_buffered(self) -> None:
         held, self._held = self._held, []
         for source, line in sorted(held, key=lambda found: found[1].time):
             self._printer.show(source, line)
@@ -109,12 +109,12 @@ class _LogReader:
                 printing.start_soon(live.run)
                 async with trio.open_nursery() as nursery:
                     for service in services:
-                        nursery.start_soon(self._follow_one, service, live)
+                        nursery.start_soon(self._follow_service, service, live)
                 printing.cancel_scope.cancel()
 
-    async def _follow_one(self, service: Service, live: LiveMerger) -> None:
+    async def _follow_service(self, service: Service, live: LiveMerger) -> None:
         async def report(line: LogLine | LogGap) -> None:
-            if found := await self._accept(service, line):
+            if found := await self._convert_line(service, line):
                 live.hold(found[0], [found[1]])
 
         # Docker reports missing nodes only when a stream ends.
@@ -124,7 +124,7 @@ class _LogReader:
         await follow_logs(self._context.swarm, "service", service.id, report, tail=self._tail, since=self._since)
         self._context.out.show(Note(f"{service.name} was removed"))
 
-    async def _accept(self, service: Service, line: LogLine | LogGap) -> tuple[Source, OutputLine] | None:
+    async def _convert_line(self, service: Service, line: LogLine | LogGap) -> tuple[Source, OutputLine] | None:
         """Return the line with its source, or None if it is filtered out. A gap is shown as a note."""
         if isinstance(line, LogGap):
             nodes = ", ".join(sorted({self._node_names.get(id, id) for id in line.node_ids}))
@@ -134,11 +134,11 @@ class _LogReader:
         if line.time not in self._request.span or not self._targets & {service.id, line.node_id, line.task_id}:
             return None
         if line.task_id not in self._tasks:
-            await self._look_up(service, line)
+            await self._fetch_task(service, line)
         source = make_source(self._tasks[line.task_id], self._node_names, self._arguments)
         return source, OutputLine(line.time, "stdout" if line.stream == STDOUT else "stderr", line.text)
 
-    async def _look_up(self, service: Service, line: LogLine) -> None:
+    async def _fetch_task(self, service: Service, line: LogLine) -> None:
         """Fetch the line's task. If Docker has deleted it, name it after its node, as its slot is unknown."""
         self._tasks[line.task_id] = Task(
             id=line.task_id,

@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 import trio
 
-from swarmtui.commands.docker_swarm.confirmation import confirm, quorum_unchanged
+from swarmtui.commands.docker_swarm.confirmation import confirm, describe_unchanged_quorum
 from swarmtui.commands.docker_swarm.patching import with_labels, write
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until
@@ -42,19 +42,19 @@ Values = Mapping[Field, str]
 async def drain(context: Context, arguments: Arguments) -> None:
     if arguments.get(node_options.DRAIN_ORDER) is UpdateOrder.START_FIRST:
         raise CommandFailed("--order start-first is not available on a Docker swarm, where a drain stops tasks first")
-    await _change(context, arguments, "drain", {AVAILABILITY: Availability.DRAIN})
+    await _change_nodes(context, arguments, "drain", {AVAILABILITY: Availability.DRAIN})
 
 
 async def activate(context: Context, arguments: Arguments) -> None:
-    await _change(context, arguments, "activate", {AVAILABILITY: Availability.ACTIVE})
+    await _change_nodes(context, arguments, "activate", {AVAILABILITY: Availability.ACTIVE})
 
 
 async def promote(context: Context, arguments: Arguments) -> None:
-    await _change(context, arguments, "promote", {ROLE: NodeRole.MANAGER}, promoted_text)
+    await _change_nodes(context, arguments, "promote", {ROLE: NodeRole.MANAGER}, promoted_text)
 
 
 async def demote(context: Context, arguments: Arguments) -> None:
-    await _change(context, arguments, "demote", {ROLE: NodeRole.WORKER}, demoted_text)
+    await _change_nodes(context, arguments, "demote", {ROLE: NodeRole.WORKER}, demoted_text)
 
 
 async def update(context: Context, arguments: Arguments) -> None:
@@ -62,10 +62,10 @@ async def update(context: Context, arguments: Arguments) -> None:
         raise CommandFailed("--address is not available on a Docker swarm, where a node must leave and join again")
     given = {ROLE: arguments.get(node_options.ROLE), AVAILABILITY: arguments.get(node_options.AVAILABILITY)}
     values: Values = {field: value for field, value in given.items() if value}
-    await _change(context, arguments, "update", values)
+    await _change_nodes(context, arguments, "update", values)
 
 
-async def _change(
+async def _change_nodes(
     context: Context,
     arguments: Arguments,
     verb: str,
@@ -90,7 +90,9 @@ async def _change(
             details.append(
                 f"the context {context.swarm.context} will stop working, because it points to a demoted node"
             )
-        await confirm(context, arguments, f"{verb} {', '.join(names)}", details, partial(_effects, values, names))
+        await confirm(
+            context, arguments, f"{verb} {', '.join(names)}", details, partial(_describe_effects, values, names)
+        )
 
     async def change_one(name: str) -> None:
         change = changes[name]
@@ -114,7 +116,7 @@ def _check_role(values: Values, names: Sequence[str], view: View) -> None:
             raise CommandFailed(f"cannot promote {node.name} while its status is {node.status.state}")
 
 
-def _effects(values: Values, names: Sequence[str], view: View) -> list[str]:
+def _describe_effects(values: Values, names: Sequence[str], view: View) -> list[str]:
     _check_role(values, names, view)  # a manager may have failed during the prompt
     lines = []
     if values.get(AVAILABILITY) is Availability.DRAIN:
@@ -123,7 +125,7 @@ def _effects(values: Values, names: Sequence[str], view: View) -> list[str]:
         text := (predict_promotion if values[ROLE] is NodeRole.MANAGER else predict_demotion)(view, names).text
     ):
         return [*lines, text]
-    return [*lines, *quorum_unchanged(view)]
+    return [*lines, *describe_unchanged_quorum(view)]
 
 
 def _drain_effects(view: View, names: Sequence[str]) -> list[str]:

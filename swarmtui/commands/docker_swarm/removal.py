@@ -45,7 +45,7 @@ async def remove_services(context: Context, arguments: Arguments) -> None:
 
 async def remove_stacks(context: Context, arguments: Arguments) -> None:
     """Remove exactly the objects that the confirmation prompt listed."""
-    stacks = {stack: await _contents(context, stack) for stack in arguments.texts("stacks")}
+    stacks = {stack: await _fetch_stack_contents(context, stack) for stack in arguments.texts("stacks")}
     details = [f"{kind}s: {', '.join(ids)}" for contents in stacks.values() for kind, ids in contents.items() if ids]
     await confirm(context, arguments, f"remove stack {', '.join(stacks)}", [*details, PERMANENT])
 
@@ -55,14 +55,14 @@ async def remove_stacks(context: Context, arguments: Arguments) -> None:
     await for_each(context, list(stacks), remove)
 
 
-async def _list(context: Context, kind: str, stack: str) -> Any:
+async def _list_stack_objects(context: Context, kind: str, stack: str) -> Any:
     return await context.swarm.get(f"/{kind}s", filters(label=[f"{STACK_LABEL}={stack}"])) or []
 
 
-async def _contents(context: Context, stack: str) -> Contents:
+async def _fetch_stack_contents(context: Context, stack: str) -> Contents:
     contents = {}
     for kind in KINDS:
-        found = await _list(context, kind, stack)
+        found = await _list_stack_objects(context, kind, stack)
         contents[kind] = dict(sorted((one.get("Spec", one)["Name"], one.get("ID") or one["Id"]) for one in found))
     if not any(contents.values()):
         raise empty_stack_error(stack)
@@ -73,7 +73,7 @@ async def _remove_stack(context: Context, stack: str, contents: Contents, *, det
     refused: list[str] = []
     for kind, ids in contents.items():
         if kind == "network" and not detach and not refused:  # Docker keeps a network that a task still uses
-            await _wait(context, stack, partial(_have_stopped, context, stack))
+            await _wait_with_timeout(context, stack, partial(_tasks_have_stopped, context, stack))
         for name, id in ids.items():
             try:
                 await context.swarm.delete(f"/{kind}s/{id}")
@@ -86,19 +86,19 @@ async def _remove_stack(context: Context, stack: str, contents: Contents, *, det
         raise CommandFailed("; ".join(refused))
 
     async def networks_are_gone() -> bool:
-        return not await _list(context, "network", stack)
+        return not await _list_stack_objects(context, "network", stack)
 
     if not detach:  # a deployment would reuse a network that is about to disappear
-        await _wait(context, stack, networks_are_gone)
+        await _wait_with_timeout(context, stack, networks_are_gone)
 
 
-async def _have_stopped(context: Context, stack: str) -> bool:
+async def _tasks_have_stopped(context: Context, stack: str) -> bool:
     """Whether the stack's tasks are gone. Tasks on nodes that are down are ignored: they never report a stop."""
     down = down_nodes((await fetch(context, "node")).nodes)
-    return all(task.get("NodeID") in down for task in await _list(context, "task", stack))
+    return all(task.get("NodeID") in down for task in await _list_stack_objects(context, "task", stack))
 
 
-async def _wait(context: Context, stack: str, condition: Callable[[], Awaitable[bool]]) -> None:
+async def _wait_with_timeout(context: Context, stack: str, condition: Callable[[], Awaitable[bool]]) -> None:
     with trio.move_on_after(STOP_TIMEOUT_S):
         return await wait_until(context, condition)
     raise CommandFailed(f"timed out waiting for {stack} to stop; try again with: swarmtui stack rm {stack}")

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.commands.docker_swarm.confirmation import confirm, with_effect
+from swarmtui.commands.docker_swarm.confirmation import confirm, make_effects_callback
 from swarmtui.commands.docker_swarm.deploy_images import find_login
-from swarmtui.commands.docker_swarm.docker_cli import docker_line, run_docker
+from swarmtui.commands.docker_swarm.docker_cli import docker_command_line, run_docker
 from swarmtui.commands.docker_swarm.patching import with_labels, write
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until_converged
@@ -39,12 +39,17 @@ async def scale(context: Context, arguments: Arguments) -> None:
     services = (await fetch(context, "service")).services
     counts = dict(arguments.repeated(SCALES))
     changes = {
-        word: _scaled(await _begin_change(context, find_service(word, services)), counts[word]) for word in counts
+        word: _with_replicas(await _begin_change(context, find_service(word, services)), counts[word])
+        for word in counts
     }
     if needed := [change for change in changes.values() if change.is_needed]:
         steps = (f"{one.name} from {one.before(key)} to {new}" for one in needed for key, new in one.values.items())
         await confirm(
-            context, arguments, f"scale {', '.join(steps)}", _warnings(needed), with_effect(scale_effect, arguments)
+            context,
+            arguments,
+            f"scale {', '.join(steps)}",
+            _side_effect_warnings(needed),
+            make_effects_callback(scale_effect, arguments),
         )
     scaled: list[str] = []
 
@@ -68,8 +73,8 @@ async def restart(context: Context, arguments: Arguments) -> None:
         target = resolve(word, view)
         if not isinstance(target, ServiceTarget):
             raise CommandFailed(f"only services can be restarted on a Docker swarm; {target.name} is a {target.kind}")
-        changes[target.name] = _forced(await _begin_change(context, target.service))
-    details = ["every task is replaced in a rolling update", *_warnings(list(changes.values()))]
+        changes[target.name] = _with_forced_update(await _begin_change(context, target.service))
+    details = ["every task is replaced in a rolling update", *_side_effect_warnings(list(changes.values()))]
     await confirm(context, arguments, f"restart {', '.join(changes)}", details)
 
     async def restart_one(name: str) -> None:
@@ -85,7 +90,9 @@ async def rollback(context: Context, arguments: Arguments) -> None:
     if not change.seen.get("PreviousSpec"):
         raise CommandFailed(f"service {service.name} has no previous spec to roll back to")
     details = change.describe() or ["the previous spec is the same as the current one"]
-    await confirm(context, arguments, f"roll back {service.name}", details, with_effect(rollback_effect, arguments))
+    await confirm(
+        context, arguments, f"roll back {service.name}", details, make_effects_callback(rollback_effect, arguments)
+    )
     await write(context, change)
     context.out.show(Line(arguments.text("service")))
     for line in () if arguments.flag("quiet") else details:
@@ -101,21 +108,23 @@ async def update(context: Context, arguments: Arguments) -> None:
     options = changed_options(arguments)
     if others := [name for name in options if name not in PATCHED | HANDED_OVER]:
         flag = _flag("args" if others[0] == "command" else others[0])
-        instead = docker_line(context.swarm.context, f"service update {flag}")
+        instead = docker_command_line(context.swarm.context, f"service update {flag}")
         raise CommandFailed(f"service update {flag} is not available with --docker; use: {instead}")
     service = await _find_named_service(context, arguments)
     change = with_labels(await _begin_change(context, service), arguments)
     if (replicas := arguments.get(REPLICAS)) is not None:
-        change = _scaled(change, replicas)
+        change = _with_replicas(change, replicas)
     if arguments.flag("force"):
-        change = _forced(change)
+        change = _with_forced_update(change)
     handed_over = _docker_options(arguments, [name for name in options if name in HANDED_OVER], hide_values=True)
     is_needed = bool(handed_over) or change.is_needed or _is_paused(change)
     if is_needed:
         if handed_over and (warning := await context.swarm.client_warning()):
             context.out.show(Note(warning))
-        details = [*change.describe(), *handed_over, *_warnings([change])]
-        await confirm(context, arguments, f"update {service.name}", details, with_effect(update_effect, arguments))
+        details = [*change.describe(), *handed_over, *_side_effect_warnings([change])]
+        await confirm(
+            context, arguments, f"update {service.name}", details, make_effects_callback(update_effect, arguments)
+        )
         if handed_over:
             words = _docker_options(arguments, options)
             if (image := arguments.text("image")) and (await find_login(image, context.place.environment)).header:
@@ -155,14 +164,14 @@ async def _begin_change(context: Context, service: Service) -> Change:
     return await begin_change(context.swarm, Service.TABLE, service.id, service.name)
 
 
-def _scaled(change: Change, replicas: int) -> Change:
+def _with_replicas(change: Change, replicas: int) -> Change:
     for field in REPLICA_FIELDS:
         if change.before(field[:-1]) is not None:
             return change.setting({field: replicas})
     raise CommandFailed(f"{change.name}: scale can only be used with replicated mode; it runs one task on every node")
 
 
-def _forced(change: Change) -> Change:
+def _with_forced_update(change: Change) -> Change:
     return change.setting({FORCE_UPDATE: (change.before(FORCE_UPDATE) or 0) + 1})
 
 
@@ -170,7 +179,7 @@ def _is_paused(change: Change) -> bool:
     return (change.seen.get("UpdateStatus") or {}).get("State") in ("paused", "rollback_paused")
 
 
-def _warnings(changes: Sequence[Change]) -> list[str]:
+def _side_effect_warnings(changes: Sequence[Change]) -> list[str]:
     """Return warnings about the side effects of writing to these services."""
     lines = []
     for change in changes:

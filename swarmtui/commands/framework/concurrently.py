@@ -12,10 +12,10 @@ async def gather(*calls: Callable[[], Awaitable[Any]]) -> list[Any]:
     """Run the calls concurrently and return their results in order. The first error cancels the rest and is raised."""
     results: list[Any] = [None] * len(calls)
 
-    async def keep(position: int, call: Callable[[], Awaitable[Any]]) -> None:
+    async def store_result(position: int, call: Callable[[], Awaitable[Any]]) -> None:
         results[position] = await call()
 
     async with open_unwrapping_nursery() as nursery:
         for position, call in enumerate(calls):
-            nursery.start_soon(keep, position, call)
+            nursery.start_soon(store_result, position, call)
     return results

@@ -62,12 +62,12 @@ def short_id(id: str, no_trunc: bool = False) -> str:
 def format_ports(endpoint: EndpointSpec, default_address: str = "*") -> str:
     """Format ports as `*:8080->80/tcp` (`auto/tcp` if each task has its own), and 3 or more in a row as a range."""
 
-    def run_of(item: tuple[int, PortConfig]) -> tuple[str, str, int, int]:
+    def range_key(item: tuple[int, PortConfig]) -> tuple[str, str, int, int]:
         position, port = item
         return port.address, port.protocol, port.published_port - position, port.target_port - position
 
     words = []
-    for (address, protocol, _, _), run in itertools.groupby(enumerate(endpoint.ports), run_of):
+    for (address, protocol, _, _), run in itertools.groupby(enumerate(endpoint.ports), range_key):
         pairs = [(str(port.published_port), str(port.target_port or "auto")) for _, port in run]
         if len(pairs) > 2:
             pairs = [(f"{pairs[0][0]}-{pairs[-1][0]}", f"{pairs[0][1]}-{pairs[-1][1]}")]

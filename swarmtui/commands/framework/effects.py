@@ -78,12 +78,12 @@ class Effect:
 def predict_node_loss(
     view: View, names: Collection[str], task_ids: Collection[str] = (), *, pauses: bool = False
 ) -> Effect:
-    up = _voters_up(view)
+    up = _live_voters(view)
     lost = [name for name in names if name in up]
-    before = _count_reachable(view)
+    before = _count_reachable_managers(view)
     largest_before = _largest_connected_group(up, view.cuts)
     after = max(0, before - largest_before + _largest_connected_group(up.difference(lost), view.cuts))
-    on_nodes = _tasks_on(view, names)
+    on_nodes = _tasks_on_nodes(view, names)
     endings = _services_losing_all_tasks(view, on_nodes | set(task_ids))
     if pauses:  # the managers do not replace a paused task on a healthy node
         moved = _services_losing_all_tasks(view, on_nodes)
@@ -110,12 +110,12 @@ def predict_demotion(view: View, names: Collection[str]) -> Effect:
     lost = sorted(voters & set(names))
     if not lost:
         return Effect()
-    up = _voters_up(view) - set(lost)
+    up = _live_voters(view) - set(lost)
     after, needed = len(voters) - len(lost), majority(len(voters) - len(lost))
     if len(up) < needed:
         text = f"{after} managers would be left, {needed} needed, {len(up)} reachable: no quorum"
         return Effect(text, loses_quorum=True)
-    spare = _describe_spare(len(up) - needed)
+    spare = _describe_spare_managers(len(up) - needed)
     leads = f"{view.status.leader} is the leader and transfers leadership; " if view.status.leader in lost else ""
     return Effect(f"{leads}managers {len(voters)} -> {after}; {needed} needed: {spare}")
 
@@ -126,14 +126,14 @@ def predict_promotion(view: View, names: Collection[str]) -> Effect:
     if not new:
         return Effect()
     after = len(voters | new)
-    spare = _describe_spare(len(_voters_up(view) | new) - majority(after))
+    spare = _describe_spare_managers(len(_live_voters(view) | new) - majority(after))
     return Effect(f"managers {len(voters)} -> {after}; {majority(after)} needed: {spare}")
 
 
 def predict_node_removal(view: View, names: Collection[str]) -> Effect:
     """Predict the effect of removing these nodes from the swarm: managers are demoted, and all their tasks end."""
     effect = predict_demotion(view, names)
-    endings = _services_losing_all_tasks(view, _tasks_on(view, names))
+    endings = _services_losing_all_tasks(view, _tasks_on_nodes(view, names))
     joined = "; ".join(filter(None, [effect.text, _describe_endings(endings)]))
     return attrs.evolve(effect, text=joined, endings=endings)
 
@@ -143,7 +143,7 @@ def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
 
     Unlisted nodes join the last group or, if there is only one group, form a second one.
     """
-    up = _voters_up(view)
+    up = _live_voters(view)
     sides = [set(group) for group in groups]
     rest = {node.name for node in view.status.nodes}.difference(*sides)
     if len(sides) == 1:
@@ -151,16 +151,16 @@ def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
     else:
         sides[-1] |= rest
     largest = max(sides, key=lambda side: _largest_connected_group(side & up, view.cuts))
-    before = _count_reachable(view)
+    before = _count_reachable_managers(view)
     after = min(before, _largest_connected_group(largest & up, view.cuts))
     return _build_effect(view, before, after, sorted(up - largest), "it is healed", ())
 
 
 def predict_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
     """Predict the effect of cutting these links. A one-way cut counts fully: it drops the request or the response."""
-    up = _voters_up(view)
+    up = _live_voters(view)
     cut = frozenset(map(frozenset, pairs))
-    before = _count_reachable(view)
+    before = _count_reachable_managers(view)
     after = min(before, _largest_connected_group(up, view.cuts | cut))
     touched = sorted(name for pair in cut for name in pair if name in up)
     return _build_effect(view, before, after, touched, "it is healed", ())
@@ -173,7 +173,7 @@ def predict_drain(view: View, names: Collection[str]) -> Effect:
     placements = {service.name: service.spec.task_template.placement for service in view.services}
     endings = tuple(
         attrs.evolve(ending, comes_back=False)
-        for ending in _services_losing_all_tasks(view, _tasks_on(view, names), of_any_mode=True)
+        for ending in _services_losing_all_tasks(view, _tasks_on_nodes(view, names), of_any_mode=True)
         if not any(satisfies(node, placements[ending.service]) for node in others)
     )
     down = f"{', '.join(ending.service for ending in endings)} will stay down" if endings else ""
@@ -214,17 +214,17 @@ def _build_effect(
     loses = after < quorum.needed
     if before != after or sentences:
         sentences.append(f"reachable voters {before} of {quorum.voters} -> {after} of {quorum.voters}")
-        outcome = f"writes stop until {until}" if loses else _describe_spare(after - quorum.needed)
+        outcome = f"writes stop until {until}" if loses else _describe_spare_managers(after - quorum.needed)
         sentences.append(f"{quorum.needed} needed: {outcome}")
     text = "; ".join(filter(None, [*sentences, _describe_endings(endings)]))
     change = Voters(before, after, quorum.voters, quorum.needed) if before != after else None
     return Effect(text, loses and (before != after or bool(voters)), endings, change)
 
 
-def _count_reachable(view: View) -> int:
+def _count_reachable_managers(view: View) -> int:
     """Count the managers that a write can reach. The count in `status` also includes partitioned managers."""
     reachable = view.status.quorum.reachable
-    return min(reachable, _largest_connected_group(_voters_up(view), view.cuts)) if view.cuts else reachable
+    return min(reachable, _largest_connected_group(_live_voters(view), view.cuts)) if view.cuts else reachable
 
 
 def _largest_connected_group(names: Collection[str], cuts: Collection[frozenset[str]]) -> int:
@@ -240,15 +240,15 @@ def _describe_endings(endings: Sequence[Ending]) -> str:
     return f"{names} {'loses its' if len(endings) == 1 else 'lose their'} last running task{until}"
 
 
-def _describe_spare(spare: int) -> str:
+def _describe_spare_managers(spare: int) -> str:
     return f"{spare} more may fail" if spare else "one more failure stops writes"
 
 
-def _voters_up(view: View) -> set[str]:
+def _live_voters(view: View) -> set[str]:
     return {node.name for node in view.status.nodes if node.role == "manager" and node.state in LIVE_MANAGER_STATES}
 
 
-def _tasks_on(view: View, names: Collection[str]) -> set[str]:
+def _tasks_on_nodes(view: View, names: Collection[str]) -> set[str]:
     ids = {node.id for node in view.status.nodes if node.name in names}
     return {task.id for task in view.tasks if task.node_id in ids}
 

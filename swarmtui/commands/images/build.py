@@ -53,8 +53,8 @@ async def with_built_images(
     services = dict(file.services)
     used = {image_of(spec) for spec in services.values()}
     bases = {base for name in services.keys() & file.builds.keys() for base in file.builds[name].bases}
-    used |= {tagged(file.builds[base].image) for base in bases if base in file.builds}
-    own = {tagged(build.image) for name, build in file.builds.items() if name in services}
+    used |= {with_default_tag(file.builds[base].image) for base in bases if base in file.builds}
+    own = {with_default_tag(build.image) for name, build in file.builds.items() if name in services}
     after = {name: list(names) for name, names in dependency_graph(services.values()).items()}
     for name, one in file.builds.items():
         after.setdefault(name, []).extend(one.bases)
@@ -62,13 +62,13 @@ async def with_built_images(
     builds = {
         name: build
         for name in chain.from_iterable(order)
-        if (build := file.builds.get(name)) and (name in services or tagged(build.image) in used - own)
+        if (build := file.builds.get(name)) and (name in services or with_default_tag(build.image) in used - own)
     }
     images = {
         name: "" if rebuild or name in always else await image_id(context.place.environment, build.image)
         for name, build in builds.items()
     }
-    _refuse_without_dockerfile({name: build for name, build in builds.items() if not images[name]}, directory)
+    _require_dockerfiles({name: build for name, build in builds.items() if not images[name]}, directory)
     for name, build in builds.items():
         image = images[name]
         if not image:
@@ -76,20 +76,20 @@ async def with_built_images(
             await build_image(context, name, build, directory, flags)
             image = await image_id(context.place.environment, build.image)
         for user, spec in file.services.items():  # a worker often names the image that the web service builds
-            if image_of(spec) == tagged(build.image):
-                services[user] = _with_label(spec, image)
+            if image_of(spec) == with_default_tag(build.image):
+                services[user] = _with_built_image_label(spec, image)
     return attrs.evolve(file, services=services)
 
 
 def image_of(spec: ServiceSpec) -> str:
-    return tagged(spec.task_template.container_spec.image) if spec.task_template.is_container else ""
+    return with_default_tag(spec.task_template.container_spec.image) if spec.task_template.is_container else ""
 
 
-def tagged(image: str) -> str:
+def with_default_tag(image: str) -> str:
     return image if ":" in posixpath.basename(image) else f"{image}:latest"
 
 
-def _refuse_without_dockerfile(builds: Mapping[str, Build], directory: Path) -> None:
+def _require_dockerfiles(builds: Mapping[str, Build], directory: Path) -> None:
     """Raise CommandFailed naming every missing Dockerfile, before any time is spent on building."""
     missing = []
     for name, build in builds.items():
@@ -159,7 +159,7 @@ async def _has_buildkit(shell: Mapping[str, str]) -> bool:
     return is_allowed and "buildx" in await docker_output(shell, "buildx", "version")
 
 
-def _with_label(spec: ServiceSpec, image: str) -> ServiceSpec:
+def _with_built_image_label(spec: ServiceSpec, image: str) -> ServiceSpec:
     container = spec.task_template.container_spec
     labels = {**container.labels, BUILT_LABEL: image}
     template = attrs.evolve(spec.task_template, container_spec=attrs.evolve(container, labels=labels))

@@ -40,13 +40,13 @@ class BuildContext:
     def ignore_lines(self) -> list[str]:
         """Return the lines of the ignore file that BuildKit would use."""
         own = Path(f"{self.dockerfile}{IGNORE_FILE}")
-        return _lines(own if own.exists() else self.top / IGNORE_FILE)
+        return _read_lines(own if own.exists() else self.top / IGNORE_FILE)
 
     def copy_dockerfile(self, scratch: Path) -> Path:
         """Copy the Dockerfile to `scratch` for BuildKit, with an ignore file that also excludes `.swarmtui/`."""
         copy = scratch / self.dockerfile.name
         shutil.copyfile(self.dockerfile, copy)
-        _write(Path(f"{copy}{IGNORE_FILE}"), [*self.ignore_lines(), f"**/{DIRECTORY_NAME}"])
+        _write_lines(Path(f"{copy}{IGNORE_FILE}"), [*self.ignore_lines(), f"**/{DIRECTORY_NAME}"])
         return copy
 
     def pack(self, archive: Path) -> str:
@@ -55,7 +55,7 @@ class BuildContext:
         The Dockerfile and the ignore file are always included: the builder needs them, and drops them itself if they
         are ignored.
         """
-        lines, dockerfile = _lines(self.top / IGNORE_FILE), self.dockerfile.resolve()
+        lines, dockerfile = _read_lines(self.top / IGNORE_FILE), self.dockerfile.resolve()
         files = {name: self.top / name for name in self._walk("", DockerIgnore(lines))}
         if lines:
             files[IGNORE_FILE] = (self.top / IGNORE_FILE).resolve()
@@ -63,11 +63,11 @@ class BuildContext:
             inside = dockerfile.relative_to(self.top).as_posix()
         else:
             inside, files[IGNORE_FILE] = OUTSIDE_NAME, archive.with_name(IGNORE_FILE)
-            _write(files[IGNORE_FILE], [*(lines or [IGNORE_FILE]), OUTSIDE_NAME])
+            _write_lines(files[IGNORE_FILE], [*(lines or [IGNORE_FILE]), OUTSIDE_NAME])
         # Docker detects an archive from its first kilobyte, which a PAX header would fill completely.
         with tarfile.open(archive, "w", format=tarfile.GNU_FORMAT) as tar:
             for name, path in {**files, inside: dockerfile}.items():
-                tar.add(path, name, recursive=False, filter=_as_root)
+                tar.add(path, name, recursive=False, filter=_with_root_owner)
         return inside
 
     def _walk(self, below: str, ignore: DockerIgnore) -> Iterator[str]:
@@ -81,14 +81,14 @@ class BuildContext:
                 yield from self._walk(f"{name}/", ignore)
 
 
-def _as_root(entry: tarfile.TarInfo) -> tarfile.TarInfo:
+def _with_root_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:
     entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "", ""
     return entry
 
 
-def _lines(file: Path) -> list[str]:
+def _read_lines(file: Path) -> list[str]:
     return file.read_text("utf-8-sig", "surrogateescape").splitlines() if file.exists() else []
 
 
-def _write(file: Path, lines: list[str]) -> None:
+def _write_lines(file: Path, lines: list[str]) -> None:
     file.write_text("".join(f"{line}\n" for line in lines), "utf-8", "surrogateescape")

@@ -8,7 +8,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build import with_built_images
-from swarmtui.commands.images.pull_policy import due_images
+from swarmtui.commands.images.pull_policy import images_due_for_pull
 from swarmtui.commands.images.transfer import built_images, local_images, missing_images, pull_images, used_images
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.project.cluster_file import ClusterFile
@@ -20,7 +20,7 @@ async def provide_images(
     built = built_images(file)
     if options.pull:
         await pull_images(context, file, used_images(file) - built, options.pull, quiet=options.quiet_pull)
-    elif due := await due_images(context, file) - local_images(file):
+    elif due := await images_due_for_pull(context, file) - local_images(file):
         await pull_images(context, file, due - built, "always", quiet=options.quiet_pull)
         await pull_images(context, file, due & built, "always", quiet=options.quiet_pull, may_fail=True)
     if options.no_build:

@@ -20,15 +20,15 @@ def interval_s(policy: str) -> int | None:
     return sum(int(count) * _UNITS_S[unit] for count, unit in parts) if parts else None
 
 
-def never_pulled(file: ClusterFile) -> set[str]:
+def never_pulled_images(file: ClusterFile) -> set[str]:
     return {image for image, policy in _policies(file) if policy in ("never", "build")}
 
 
-async def due_images(context: Context, file: ClusterFile) -> set[str]:
+async def images_due_for_pull(context: Context, file: ClusterFile) -> set[str]:
     due = set()
     for image, policy in _policies(file):
         limit_s = interval_s(policy)
-        if limit_s == 0 or (limit_s and await _is_older(context, image, limit_s)):
+        if limit_s == 0 or (limit_s and await _is_image_older_than(context, image, limit_s)):
             due.add(image)
     return due
 
@@ -37,7 +37,7 @@ def _policies(file: ClusterFile) -> set[tuple[str, str]]:
     return {(image_of(spec), spec.task_template.container_spec.pull_policy) for spec in file.services.values()}
 
 
-async def _is_older(context: Context, image: str, limit_s: int) -> bool:
+async def _is_image_older_than(context: Context, image: str, limit_s: int) -> bool:
     """Whether the image was last tagged at least `limit_s` ago, as Compose checks. An unknown age counts as old."""
     words = ("image", "inspect", "--format", "{{json .Metadata.LastTagTime}}", "--", image)
     try:

@@ -9,7 +9,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.images.build import ERROR_OUTPUT, image_of, tagged
+from swarmtui.commands.images.build import ERROR_OUTPUT, image_of, with_default_tag
 from swarmtui.commands.machine.docker_command import docker_for_shell, image_id, run_docker
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import default_image
@@ -20,13 +20,15 @@ def used_images(file: ClusterFile) -> set[str]:
 
 
 def built_images(file: ClusterFile) -> set[str]:
-    return {tagged(build.image) for build in file.builds.values()} & used_images(file)
+    return {with_default_tag(build.image) for build in file.builds.values()} & used_images(file)
 
 
 def local_images(file: ClusterFile) -> set[str]:
     """Return the built images that have no explicit name in the file and are therefore in no registry."""
     projects = (file.name, file.compose_project or file.name)
-    return {tagged(default_image(project, name)) for project in projects for name in file.builds} & built_images(file)
+    return {
+        with_default_tag(default_image(project, name)) for project in projects for name in file.builds
+    } & built_images(file)
 
 
 async def missing_images(context: Context, images: Iterable[str]) -> set[str]:

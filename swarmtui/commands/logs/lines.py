@@ -76,7 +76,7 @@ class LinePrinter:
         self.any = True
         key = (source.task.id, line.stream)
         _, before = self._unfinished.pop(key, (source, None))
-        whole = line if before is None else _joined(before, line)
+        whole = line if before is None else _join_parts(before, line)
         is_partial = line.partial and len(whole.text) < JOINED_CHARACTERS_MAX
         if is_partial:
             self._unfinished[key] = (source, whole)
@@ -105,7 +105,7 @@ class LinePrinter:
         self._unfinished.clear()
 
 
-def _joined(before: OutputLine, line: OutputLine) -> OutputLine:
+def _join_parts(before: OutputLine, line: OutputLine) -> OutputLine:
     raw = before.written + line.written if before.raw or line.raw else b""
     return attrs.evolve(line, text=before.text + line.text, raw=raw)
 

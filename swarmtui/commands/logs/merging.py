@@ -71,7 +71,7 @@ class PastMerger:
         backlog.lines.extend(lines)
         if backlog.lines and source.task.id in self._awaited:
             del self._awaited[source.task.id]
-            self._enqueue(backlog)
+            self._enqueue_backlog(backlog)
             self._changed.set()
         while len(backlog.lines) > HELD_LINES_MAX and self.is_merging(source):
             backlog.room = trio.Event()
@@ -83,7 +83,7 @@ class PastMerger:
         if backlog is not None:
             backlog.complete = True
             if self._awaited.pop(source.task.id, None):
-                self._drop(backlog)
+                self._drop_backlog(backlog)
                 self._changed.set()
 
     async def wait_until_shown(self) -> None:
@@ -103,7 +103,7 @@ class PastMerger:
             if timeout.cancelled_caught:
                 for backlog in silent or list(self._awaited.values()):
                     left_out.append(backlog.source)
-                    self._drop(backlog)
+                    self._drop_backlog(backlog)
         self._shown.set()
         return left_out
 
@@ -118,16 +118,16 @@ class PastMerger:
         if len(backlog.lines) <= HELD_LINES_MAX // 2:
             backlog.room.set()
         if backlog.lines:
-            self._enqueue(backlog)
+            self._enqueue_backlog(backlog)
         elif backlog.complete:
-            self._drop(backlog)
+            self._drop_backlog(backlog)
         else:
             self._awaited[backlog.source.task.id] = backlog
 
-    def _enqueue(self, backlog: _Backlog) -> None:
+    def _enqueue_backlog(self, backlog: _Backlog) -> None:
         heapq.heappush(self._ready, (backlog.next_time(), next(self._numbers), backlog))
 
-    def _drop(self, backlog: _Backlog) -> None:
+    def _drop_backlog(self, backlog: _Backlog) -> None:
         self._backlogs.pop(backlog.source.task.id, None)
         self._awaited.pop(backlog.source.task.id, None)
         backlog.room.set()

@@ -38,7 +38,7 @@ def resolve_sources(
     """
     names = {node.id: node.name for node in view.status.nodes}
     if not words:
-        return as_sources(view.tasks, names, arguments, since)
+        return sources_for_tasks(view.tasks, names, arguments, since)
     wanted: list[Task] = []
     named: list[Task] = []
     for word in with_stacks_expanded(words, view, kinds):
@@ -46,8 +46,8 @@ def resolve_sources(
         wanted += tasks_of(view, target)
         if isinstance(target, TaskTarget):
             named.append(target.task)
-    found = {source.task.id: source for source in as_sources(wanted, names, arguments, since)}
-    found |= {source.task.id: source for source in as_sources(named, names, arguments)}
+    found = {source.task.id: source for source in sources_for_tasks(wanted, names, arguments, since)}
+    found |= {source.task.id: source for source in sources_for_tasks(named, names, arguments)}
     return sorted(found.values(), key=_age_key)
 
 
@@ -70,7 +70,7 @@ def _age_key(source: Source) -> tuple[int, str]:
     return source.task.spec_version, source.task.id
 
 
-def as_sources(
+def sources_for_tasks(
     tasks: Iterable[Task], names: Mapping[str, str], arguments: Arguments, since: float = 0.0
 ) -> list[Source]:
     """Return the tasks that have run at any time after `since`, oldest first. `names` maps node IDs to names."""

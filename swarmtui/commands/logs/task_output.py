@@ -21,7 +21,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import TAIL, LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import LiveMerger, PastMerger, Show
 from swarmtui.commands.logs.place import ReadPosition
-from swarmtui.commands.logs.sources import Source, as_sources, resolve_sources
+from swarmtui.commands.logs.sources import Source, resolve_sources, sources_for_tasks
 from swarmtui.commands.options.compose import NO_COLOR
 from swarmtui.commands.query.listing_options import NO_RESOLVE
 from swarmtui.commands.query.targets import EVERY_KIND, Kind
@@ -79,13 +79,13 @@ async def show_logs(
 
     if request.follow:
         view = await fetch_view(context, "node", "service", "task")
-        await _follow(context, request, view, find(view), find, lines)
+        await _follow_logs(context, request, view, find(view), find, lines)
     elif words:
         await _show_from_nodes(context, request, find(await fetch_view(context, "node", "service", "task")), lines.show)
     else:  # without targets to resolve, skip the status, which polls every node
         tables = await fetch(context, "node", "task")
         await _show_from_nodes(
-            context, request, as_sources(tables.tasks, tables.node_names, arguments, started_at), lines.show
+            context, request, sources_for_tasks(tables.tasks, tables.node_names, arguments, started_at), lines.show
         )
     lines.finish()
     if started_at and request.tail and not lines.any:
@@ -146,7 +146,7 @@ async def _show_once(
         nursery.cancel_scope.cancel()
 
 
-async def _follow(
+async def _follow_logs(
     context: Context,
     request: LogRequest,
     view: View,
@@ -221,17 +221,17 @@ class _MissingOutputNotes:
 
     async def report(self, source: Source, missing: str) -> None:
         if self._held is None or source.task.id in self._with_output:
-            await self._print([(source, missing)])
+            await self._print_notes([(source, missing)])
         else:
             self._held.append((source, missing))
 
     async def flush(self) -> None:
         held, self._held = self._held or (), None
-        await self._print(
+        await self._print_notes(
             [(source, missing) for source, missing in held if source.task.service_id not in self._with_output]
         )
 
-    async def _print(self, silent: Sequence[tuple[Source, str]]) -> None:
+    async def _print_notes(self, silent: Sequence[tuple[Source, str]]) -> None:
         errors = await self._fetch_task_errors(
             {source.task.service_id for source, _ in silent if not source.task.status.error}
         )

@@ -55,7 +55,7 @@ async def run_program(
     handled = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]
     with trio.open_signal_receiver(*handled) as signals:
         terminal = SavedTerminal()
-        program = _start(argv, environment, own_group, directory)
+        program = _start_program(argv, environment, own_group, directory)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_forward_signals, signals, program, own_group)
             if left_s is not None:
@@ -131,7 +131,7 @@ class _Program:
         return code if code >= 0 else SIGNALED - code
 
 
-def _start(argv: Sequence[str], environment: Mapping[str, str], own_group: bool, directory: str) -> _Program:
+def _start_program(argv: Sequence[str], environment: Mapping[str, str], own_group: bool, directory: str) -> _Program:
     name = os.path.join(directory, argv[0]) if "/" in argv[0] else argv[0]
     path = shutil.which(name, path=environment.get("PATH", os.defpath))
     if path is None:

@@ -53,7 +53,7 @@ async def container_usage(cluster: Cluster, tasks: Sequence[Task], nodes: Mappin
     used: dict[str, Usage] = {}
     limiter = trio.CapacityLimiter(CONCURRENT_REQUESTS_MAX)
 
-    async def ask(task: Task) -> None:
+    async def fetch_usage(task: Task) -> None:
         async with limiter:
             try:
                 found = await cluster.ask(nodes.get(task.node_id, ""), EnterTask(task.id, False))
@@ -64,5 +64,5 @@ async def container_usage(cluster: Cluster, tasks: Sequence[Task], nodes: Mappin
 
     async with trio.open_nursery() as nursery:
         for task in tasks:
-            nursery.start_soon(ask, task)
+            nursery.start_soon(fetch_usage, task)
     return used

@@ -29,7 +29,7 @@ async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo
         while True:
             info = running_host(directory)
             if info is not None:
-                _signal(info, signal.SIGCONT)
+                _signal_host(info, signal.SIGCONT)
                 return info
             if not is_held(directory):
                 return None
@@ -39,10 +39,10 @@ async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo
 
 def signal_shutdown(info: HostInfo) -> None:
     """Stop the host with SIGTERM. Unlike a request, this needs no free file descriptor or certificate."""
-    _signal(info, signal.SIGTERM)
+    _signal_host(info, signal.SIGTERM)
 
 
-def _signal(info: HostInfo, number: signal.Signals) -> None:
+def _signal_host(info: HostInfo, number: signal.Signals) -> None:
     process = info.process.find()
     if process is not None:
         processes.send(process, number)

@@ -53,11 +53,11 @@ async def _forward_signals(signals: AsyncIterator[int], engine: Engine, id: str,
                 break
             if number in TERMINATING:
                 kill_timer.deadline = min(kill_timer.deadline, trio.current_time() + grace_s)
-            await _send(engine, id, signal.Signals(number))
-    await _send(engine, id, signal.SIGKILL)
+            await _send_signal(engine, id, signal.Signals(number))
+    await _send_signal(engine, id, signal.SIGKILL)
 
 
-async def _send(engine: Engine, id: str, number: signal.Signals) -> None:
+async def _send_signal(engine: Engine, id: str, number: signal.Signals) -> None:
     with contextlib.suppress(EngineRefused):  # the container has just exited
         await engine.signal(id, number.name)
 

@@ -48,14 +48,14 @@ async def save_run(context: Context, directory: Path) -> None:
                 status, records, host = await cluster.status_with_sources()
             if records is None or host is None:
                 return  # the cluster was stopped while starting, so nothing has run
-            _write(directory, SavedRun(host.started_at, status, records))
+            _write_saved_run(directory, SavedRun(host.started_at, status, records))
             return
     except ExpectedError as error:
         why = str(error)
     context.out.show(Note(f"logs and containers will not be kept: {why}"))
 
 
-def _write(directory: Path, saved: SavedRun) -> None:
+def _write_saved_run(directory: Path, saved: SavedRun) -> None:
     try:
         replace_file(directory / EXITED_NAME, encode(saved), durable=False)
     except OSError as error:
@@ -98,7 +98,7 @@ class LastRun:
         records = self._saved.records
         kept = tuple(one for one in records.records if not (isinstance(one, Task) and one.service_id in service_ids))
         self._saved = attrs.evolve(self._saved, records=attrs.evolve(records, records=kept))
-        _write(self.directory, self._saved)
+        _write_saved_run(self.directory, self._saved)
 
     def _final_status(self, task: Task) -> TaskStatus:
         if task.status.state.is_terminal:

@@ -20,18 +20,20 @@ from swarmtui.wire.task_calls import TaskSurroundings
 async def stopped_container(directory: Path, cluster_id: str, task: Task) -> AsyncIterator[TaskSurroundings]:
     """Yield the stopped container of the task's slot, ready for `docker cp`. Raises CommandFailed if it was removed."""
     for address in node_engines(directory):
-        async with _engine(address) as engine:
+        async with _connect_engine(address) as engine:
             found = await engine.containers({CLUSTER: cluster_id, SLOT: slot_key(task)})
             mounts = (await engine.inspect(found[0])).get("Mounts") or () if found else ()
         if found:
-            with _placeholder_sources(directory, (Path(one["Source"]) for one in mounts if one.get("Type") == "bind")):
+            with _placeholder_mount_sources(
+                directory, (Path(one["Source"]) for one in mounts if one.get("Type") == "bind")
+            ):
                 yield TaskSurroundings(engine=address, container=found[0])
             return
     raise CommandFailed(f"{task.name} is not running, and its container was removed")
 
 
 @contextmanager
-def _placeholder_sources(directory: Path, sources: Iterable[Path]) -> Iterator[None]:
+def _placeholder_mount_sources(directory: Path, sources: Iterable[Path]) -> Iterator[None]:
     """Temporarily create the missing mount sources inside the cluster directory.
 
     A task's secrets are deleted when it ends, and the engine refuses to copy while the source of a mount is missing.
@@ -41,11 +43,11 @@ def _placeholder_sources(directory: Path, sources: Iterable[Path]) -> Iterator[N
             with suppress(OSError):  # the engine's error will name the path
                 for missing in (one for one in (*reversed(path.parents), path) if not one.exists()):
                     missing.touch() if missing == path else missing.mkdir()
-                    created.callback(_remove, missing)
+                    created.callback(_remove_path, missing)
         yield
 
 
-def _remove(path: Path) -> None:
+def _remove_path(path: Path) -> None:
     with suppress(OSError):
         path.rmdir() if path.is_dir() else path.unlink()
 
@@ -54,14 +56,14 @@ async def remove_stopped_containers(directory: Path, cluster_id: str, services: 
     """Remove the services' stopped containers. Raises CommandFailed if the engine is unreachable."""
     names = set(services)
     for address in node_engines(directory):
-        async with _engine(address) as engine:
+        async with _connect_engine(address) as engine:
             for container in await engine.list_containers({CLUSTER: cluster_id}):
                 if container["Labels"].get(SLOT) and container["Labels"].get(SERVICE) in names:
                     await engine.remove(container["Id"])
 
 
 @asynccontextmanager
-async def _engine(address: str) -> AsyncIterator[Engine]:
+async def _connect_engine(address: str) -> AsyncIterator[Engine]:
     try:
         async with engine_at(address) as engine:
             yield engine

@@ -30,7 +30,7 @@ JOB: tuple[Parameter, ...] = (
 )
 
 
-def created_mode(arguments: Arguments) -> ServiceMode:
+def new_service_mode(arguments: Arguments) -> ServiceMode:
     """Return the mode of a new service, before --replicas and the job options are applied. Raises WrongUsage."""
     if arguments.get(SCHEDULE) == "":
         raise WrongUsage('--schedule is empty: expected a schedule such as "0 3 * * *"')

@@ -16,7 +16,7 @@ import attrs
 from swarmtui.commands.framework.command import Arguments, Parameter, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.options.health import HEALTH, with_health
-from swarmtui.commands.options.mode import JOB, MODE, created_mode, with_job_options
+from swarmtui.commands.options.mode import JOB, MODE, new_service_mode, with_job_options
 from swarmtui.commands.options.scale import REPLICAS
 from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_files
 from swarmtui.commands.options.update import POLICIES, with_policies
@@ -236,7 +236,7 @@ def build_spec(
                 tty=arguments.flag("tty"),
             )
         ),
-        mode=created_mode(arguments),
+        mode=new_service_mode(arguments),
     )
     spec = _with_common_options(spec, arguments)
     constraints, preferences = arguments.texts("constraint"), arguments.texts("placement_pref")
@@ -264,8 +264,8 @@ def updated_spec(spec: Spec, arguments: Arguments, surroundings: ServiceInputs =
     placement = spec.task_template.placement
     placement = attrs.evolve(
         placement,
-        constraints=_add_and_remove(placement.constraints, arguments, "constraint"),
-        preferences=_add_and_remove(placement.preferences, arguments, "placement_pref"),
+        constraints=_edit_list(placement.constraints, arguments, "constraint"),
+        preferences=_edit_list(placement.preferences, arguments, "placement_pref"),
     )
     force_update = spec.task_template.force_update + arguments.flag("force")
     template = attrs.evolve(spec.task_template, container_spec=changed, placement=placement, force_update=force_update)
@@ -358,7 +358,7 @@ def _edited_ports(ports: Iterable[PortConfig], arguments: Arguments) -> tuple[Po
     return (*kept, *added)
 
 
-def _add_and_remove(values: Sequence[str], arguments: Arguments, name: str) -> tuple[str, ...]:
+def _edit_list(values: Sequence[str], arguments: Arguments, name: str) -> tuple[str, ...]:
     removed = arguments.texts(f"{name}_rm")
     for value in removed:
         if value not in values:

@@ -25,7 +25,7 @@ class UpProgress:
         self._cluster = ProgressLine(f"cluster {cluster_name}", SlotMark.MOVING, "starting")
         self._services: tuple[ProgressLine, ...] = ()
 
-    def waits_for_cluster(self, why: str) -> None:
+    def show_cluster_starting(self, why: str) -> None:
         self._cluster = attrs.evolve(self._cluster, mark=SlotMark.MOVING, state="starting", detail=why)
         self._show()
 

@@ -60,8 +60,8 @@ class DownProgress:
         self._show(is_down=True)
 
     def _show(self, is_down: bool) -> None:
-        lines = [_line(name, is_stopped=not tasks) for name, tasks in sorted(self._running.items())]
-        self._out.show(ProjectProgress("down", (*lines, _line(self._name, is_down)), done=is_down))
+        lines = [_progress_line(name, is_stopped=not tasks) for name, tasks in sorted(self._running.items())]
+        self._out.show(ProjectProgress("down", (*lines, _progress_line(self._name, is_down)), done=is_down))
 
 
 def _is_running(task: TaskDirectory) -> bool:
@@ -69,7 +69,7 @@ def _is_running(task: TaskDirectory) -> bool:
     return status is not None and not status.state.is_terminal
 
 
-def _line(name: str, is_stopped: bool) -> ProgressLine:
+def _progress_line(name: str, is_stopped: bool) -> ProgressLine:
     if is_stopped:
         return ProgressLine(name, SlotMark.RUNNING, "stopped")
     return ProgressLine(name, SlotMark.MOVING, "stopping")

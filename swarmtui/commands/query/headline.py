@@ -51,12 +51,12 @@ def headline(quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Rep
     if troubles and quorum.health.takes_writes:
         kind = troubles[0].kind
         names = {trouble.service for trouble in troubles if trouble.kind is kind}
-        return Headline(Cause.TROUBLE, kind.value.upper(), _subject(names))
+        return Headline(Cause.TROUBLE, kind.value.upper(), _name_or_count(names))
     if quorum.health is QuorumHealth.HEALTHY and (short := [one for one in replicas if one.is_short]):
         word = f"{short[0].running}/{short[0].wanted}" if len(short) == 1 else "INCOMPLETE"
-        return Headline(Cause.MISSING_TASKS, word, _subject([one.service for one in short]))
+        return Headline(Cause.MISSING_TASKS, word, _name_or_count([one.service for one in short]))
     return Headline(Cause.QUORUM, quorum.word)
 
 
-def _subject(names: Collection[str]) -> str:
+def _name_or_count(names: Collection[str]) -> str:
     return next(iter(names)) if len(names) == 1 else f"{len(names)} SERVICES"

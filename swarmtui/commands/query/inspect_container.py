@@ -14,7 +14,7 @@ from swarmtui.objects.specs import HOSTNAME_LABEL, ContainerSpec, Hook, Mount
 def container_fields(spec: ContainerSpec) -> dict[str, Any]:
     options = spec.engine_options
     hosts = (entry.partition(":") for entry in options.get("HostConfig.ExtraHosts", ()))
-    fields = _not_empty(
+    fields = _non_empty_fields(
         Command=list(spec.command),
         User=spec.user,
         Hostname=spec.labels.get(HOSTNAME_LABEL),
@@ -30,23 +30,25 @@ def container_fields(spec: ContainerSpec) -> dict[str, Any]:
 
 
 def _mount_json(mount: Mount) -> dict[str, Any]:
-    fields = _not_empty(
+    fields = _non_empty_fields(
         Type=mount.type.value,
         Source=mount.source,
         Target=mount.target,
         ReadOnly=mount.read_only,
         Mode=",".join(mount.flags),
         BindOptions=None if mount.create_source else {"CreateMountpoint": False},
-        VolumeOptions=_not_empty(DriverConfig=_not_empty(Name=mount.driver, Options=dict(mount.driver_opts))),
+        VolumeOptions=_non_empty_fields(
+            DriverConfig=_non_empty_fields(Name=mount.driver, Options=dict(mount.driver_opts))
+        ),
     )
     return with_options(fields, mount.engine_options)
 
 
 def _hook_json(hook: Hook) -> dict[str, Any]:
-    return _not_empty(
+    return _non_empty_fields(
         Command=list(hook.command), User=hook.user, Privileged=hook.privileged, Dir=hook.dir, Env=list(hook.env)
     )
 
 
-def _not_empty(**fields: Any) -> dict[str, Any]:
+def _non_empty_fields(**fields: Any) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if value}

@@ -67,7 +67,7 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     lines += [("NetworkMode", container.network_mode)] if container.network_mode else []
     ports = format_ports(spec.endpoint_spec) if on_docker else format_local_ports(spec)
     lines += [("Ports", ports)] if ports else []
-    return _aligned(lines)
+    return _align_columns(lines)
 
 
 def _container_lines(spec: ContainerSpec) -> list[tuple[str, str]]:
@@ -85,7 +85,7 @@ def _container_lines(spec: ContainerSpec) -> list[tuple[str, str]]:
 def pretty_value(value: Secret | Config) -> str:
     lines = [("ID", value.id), ("Name", value.name), *_label_lines(value.labels)]
     times = [("Created at", engine_time(value.created_at)), ("Updated at", engine_time(value.updated_at))]
-    text = _aligned([*lines, *times])
+    text = _align_columns([*lines, *times])
     return text if isinstance(value, Secret) else f"{text}\nData:\n{value.data.decode(errors='replace').rstrip()}"
 
 
@@ -108,7 +108,7 @@ def pretty_node(node: Node, manager_status: str) -> str:
     if description.limits_by:
         lines += [("Limits enforced by", ""), *((f" {name}", how) for name, how in description.limits_by.items())]
     lines += [("Engine Version", description.engine_version)]
-    return _aligned(lines)
+    return _align_columns(lines)
 
 
 def _label_lines(labels: Mapping[str, str]) -> list[tuple[str, str]]:
@@ -154,7 +154,7 @@ def _resource_lines(title: str, resources: Resources) -> list[tuple[str, str]]:
     return [(title, ", ".join(words))] if words else []
 
 
-def _aligned(lines: Iterable[tuple[str, str]]) -> str:
+def _align_columns(lines: Iterable[tuple[str, str]]) -> str:
     shown = [(f"{title}:", one_line(text)) for title, text in lines]
     width = max(len(title) for title, _ in shown) + 1
     return "\n".join(f"{title:<{width}}{text}".rstrip() for title, text in shown)

@@ -65,7 +65,7 @@ def format_status(
         lines += [f"NOTE: {node.name}: {node.why}" for node in status.nodes if node.why]
     hidden = RAFT_HEADINGS if is_plain else () if is_local else LOCAL_HEADINGS
     shown = [heading not in hidden for heading in HEADINGS]
-    rows = [list(compress(row, shown)) for row in (HEADINGS, *map(_row, status.nodes))]
+    rows = [list(compress(row, shown)) for row in (HEADINGS, *map(_node_row, status.nodes))]
     widths = [max(len(row[column]) for row in rows) for column in range(sum(shown))]
     lines.append("")
     lines += ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
@@ -107,7 +107,7 @@ def _describe_writes(status: ClusterStatus) -> str:
     return f"{quorum.may_fail} may fail" if quorum.may_fail else "one more failure stops writes"
 
 
-def _row(node: NodeStatus) -> tuple[str, ...]:
+def _node_row(node: NodeStatus) -> tuple[str, ...]:
     return (
         node.name,
         node.role,

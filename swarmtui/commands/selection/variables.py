@@ -34,11 +34,11 @@ class EnvFiles:
         The COMPOSE_* variables may be exported for other projects, so they do not affect a cluster.toml or a Procfile.
         """
         if self.names:
-            return self._read(self.names, "--env-file")
+            return self._read_files(self.names, "--env-file")
         if not is_compose:
             return None
-        if self._listed:
-            return self._read(self._listed, f"{ENV_FILES} file")
+        if self._names_from_environment:
+            return self._read_files(self._names_from_environment, f"{ENV_FILES} file")
         disable = self.shell.get(DISABLE_ENV_FILE, "")
         if disable.lower() not in (*_TRUE, *_FALSE):
             raise CommandFailed(f"{DISABLE_ENV_FILE} must be true or false, not {disable!r}")
@@ -46,13 +46,16 @@ class EnvFiles:
 
     def paths(self, *, is_compose: bool) -> list[Path]:
         """Return the env files that replace `.env`."""
-        return [self.start / os.path.expanduser(name) for name in self.names or (self._listed if is_compose else ())]
+        return [
+            self.start / os.path.expanduser(name)
+            for name in self.names or (self._names_from_environment if is_compose else ())
+        ]
 
     @property
-    def _listed(self) -> list[str]:
+    def _names_from_environment(self) -> list[str]:
         return [name for name in self.shell.get(ENV_FILES, "").split(",") if name]
 
-    def _read(self, names: Sequence[str], source: str) -> dict[str, str]:
+    def _read_files(self, names: Sequence[str], source: str) -> dict[str, str]:
         variables: dict[str, str] = {}
         for name in names:
             try:

@@ -38,10 +38,10 @@ class NodeValues:
                 for node in cluster.manifest.managers:
                     if self._log.requests and node.name not in self._polling:
                         self._polling.add(node.name)
-                        nursery.start_soon(self._poll, cluster, node.name, self._log.requests[-1].key)
+                        nursery.start_soon(self._poll_node, cluster, node.name, self._log.requests[-1].key)
                 await trio.sleep(POLL_S)
 
-    async def _poll(self, cluster: Cluster, node: str, key: str) -> None:
+    async def _poll_node(self, cluster: Cluster, node: str, key: str) -> None:
         value = NodeValue(self.get(node, key).text)
         with suppress(ClientError):
             response = await cluster.ask(node, GetKey(key, Consistency.STALE), RESPONSE_TIMEOUT_S)

@@ -42,11 +42,11 @@ def own_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator[Pa
     context = attrs.evolve(context, out=_Quiet())
     with temporary_directory(context, state_directory() / "lessons") as base:
         context.machine.create(lesson.cluster, base, ())
-        trio.run(_start, context, base / CLUSTER_DIRECTORY, lesson, player)
+        trio.run(_start_cluster, context, base / CLUSTER_DIRECTORY, lesson, player)
         yield base / CLUSTER_DIRECTORY
 
 
-async def _start(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
+async def _start_cluster(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
     file, first = lesson.cluster, lesson.cluster.managers[0].name
     ready = [Condition(f"{node.name}.status", "==", "ready") for node in file.nodes]
     running = [

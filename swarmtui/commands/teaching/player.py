@@ -63,7 +63,7 @@ class Player:
         self.doing = "checking the cluster"
         try:
             with cluster.clock.move_on_after(step.within_s):
-                figures = await self._require(step.requires, cluster)
+                figures = await self._assert_conditions(step.requires, cluster)
                 self._remembered |= {name: figures.get(figure, NONE) for name, figure in step.remember}
                 for command in step.run:
                     words = [fill_placeholders(word, {**figures, **self._remembered}) for word in shlex.split(command)]
@@ -71,13 +71,13 @@ class Player:
                     if why := await self._run_command(cluster, words, self.request_log):
                         raise CommandFailed(why)
                 if step.run or step.until:
-                    await self._wait(step, cluster)
+                    await self._wait_for_conditions(step, cluster)
                 return
         except (ClientError, CommandFailed) as error:
             raise CommandFailed(f"{self.doing}: {error}") from None
         raise CommandFailed(f"timed out after {step.within_s:g} s {self.doing}")
 
-    async def _wait(self, step: Step, cluster: Cluster) -> None:
+    async def _wait_for_conditions(self, step: Step, cluster: Cluster) -> None:
         while True:
             figures = await self.poll(cluster)
             unmet = next((condition for condition in step.until if not condition.holds(figures)), None)
@@ -86,7 +86,7 @@ class Player:
             self.doing = f"waiting for {unmet.describe(figures)}"
             await trio.sleep(POLL_INTERVAL_S)
 
-    async def _require(self, conditions: Sequence[Condition], cluster: Cluster) -> Figures:
+    async def _assert_conditions(self, conditions: Sequence[Condition], cluster: Cluster) -> Figures:
         for _ in range(REQUIRE_ATTEMPTS):
             figures = await self.poll(cluster)
             unmet = [condition for condition in conditions if not condition.holds(figures)]

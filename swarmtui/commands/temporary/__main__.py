@@ -39,7 +39,7 @@ def main() -> None:
     root = state_directory() / "temporary"
     try:
         with open_reservations(root) as reservations, temporary_directory(context, root) as base:
-            trio.run(_run_until_released, partial(_keep_cluster, context, request, base, reservations, reply))
+            trio.run(_run_until_released, partial(_start_and_keep_cluster, context, request, base, reservations, reply))
     except (CommandFailed, ClientError) as error:
         reply(StartReply(error=str(error)))
         sys.exit(1)
@@ -50,7 +50,7 @@ def _reply(descriptor: int, reply: StartReply) -> None:
         pipe.write(json.dumps(attrs.asdict(reply)).encode() + b"\n")
 
 
-async def _keep_cluster(
+async def _start_and_keep_cluster(
     context: Context, request: StartRequest, base: Path, reservations: Reservations, reply: Reply
 ) -> None:
     reply(StartReply(directory=str(await start_project(context, request, base, reservations))))

@@ -38,11 +38,11 @@ def temporary_directory(context: Context, root: Path) -> Iterator[Path]:
             stack.enter_context(_locked(base))
         except OSError as error:
             raise CommandFailed(f"cannot create a temporary cluster in {root}: {error.strerror}") from None
-        stack.callback(trio.run, _delete, context, base)
+        stack.callback(trio.run, _delete_cluster, context, base)
         # Delete abandoned clusters. A directory without a cluster is skipped: it may be new and about to be locked.
         for left in list(root.glob(f"*/{CLUSTER_DIRECTORY}")):
             with suppress(OSError, CommandFailed, ClientError), _locked(left.parent):
-                trio.run(_delete, context, left.parent)
+                trio.run(_delete_cluster, context, left.parent)
         yield base
 
 
@@ -56,7 +56,7 @@ def _locked(directory: Path) -> Iterator[None]:
         os.close(descriptor)
 
 
-async def _delete(context: Context, base: Path) -> None:
+async def _delete_cluster(context: Context, base: Path) -> None:
     """Shut down and delete the cluster. If that fails, the next temporary cluster retries the deletion."""
     directory = base / CLUSTER_DIRECTORY
     if holds_cluster(directory):

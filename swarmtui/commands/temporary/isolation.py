@@ -23,7 +23,7 @@ def isolated(file: ClusterFile, project: Path, allowed_volumes: Collection[str])
     """Return the isolated project, whose directory is `project`. Raises CommandFailed for a shared volume."""
     _refuse_shared_volumes(file, allowed_volumes)
     services = {
-        name: with_container(spec, _without_names(spec.task_template.container_spec))
+        name: with_container(spec, _without_fixed_names(spec.task_template.container_spec))
         for name, spec in file.services.items()
     }
     return attrs.evolve(
@@ -52,13 +52,13 @@ def _refuse_shared_volumes(file: ClusterFile, allowed: Collection[str]) -> None:
         )
 
 
-def _without_names(container: ContainerSpec) -> ContainerSpec:
+def _without_fixed_names(container: ContainerSpec) -> ContainerSpec:
     """Remove the fixed container and network names. `container_name` still resolves as a network alias."""
     labels = {key: value for key, value in container.labels.items() if key != NAME_LABEL}
-    return attrs.evolve(container, labels=labels, networks=tuple(map(_on_own_network, container.networks)))
+    return attrs.evolve(container, labels=labels, networks=tuple(map(_without_network_name, container.networks)))
 
 
-def _on_own_network(attachment: NetworkAttachment) -> NetworkAttachment:
+def _without_network_name(attachment: NetworkAttachment) -> NetworkAttachment:
     """Remove the network's fixed name, or service names would also resolve to other clusters' containers."""
     if attachment.network.external:
         return attachment

@@ -64,19 +64,21 @@ class Reservations:
     def take(self, count: int) -> int:
         """Reserve `count` consecutive free ports and return the first. Raises CommandFailed."""
         try:
-            return free_port(lambda first: not all(is_free(n) and self._lock(n) for n in range(first, first + count)))
+            return free_port(
+                lambda first: not all(is_free(n) and self._try_lock_port(n) for n in range(first, first + count))
+            )
         except CreationFailed as error:
             raise CommandFailed(str(error)) from None
 
     async def wait_for(self, port: int, deadline: float) -> bool:
         """Wait until the port can be reserved. Return False at `deadline`, which is on the monotonic clock."""
-        while not self._lock(port):
+        while not self._try_lock_port(port):
             if time.monotonic() >= deadline:
                 return False
             await trio.sleep(RETRY_S)
         return True
 
-    def _lock(self, port: int) -> bool:
+    def _try_lock_port(self, port: int) -> bool:
         if port in self._own:
             return False
         try:
@@ -105,7 +107,7 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
     for name, spec in file.services.items():
         ports = spec.endpoint_spec.ports
         numbers = [fixed_target_port(port) for port in ports]
-        numbers += [port.published_port for port in ports if not _is_replaced(port, free_ports)]
+        numbers += [port.published_port for port in ports if not _should_replace_port(port, free_ports)]
         numbers += [] if free_ports and not ports else slot_ports(spec)
         fixed |= dict.fromkeys(filter(None, numbers), name)
     return fixed
@@ -125,7 +127,7 @@ def with_own_ports(file: ClusterFile, take: Take, inherited: Mapping[str, str], 
     return attrs.evolve(file, services=readdressed, nodes=nodes)
 
 
-def _is_replaced(port: PortConfig, free_ports: bool) -> bool:
+def _should_replace_port(port: PortConfig, free_ports: bool) -> bool:
     return bool(port.published_range) or (free_ports and fixed_target_port(port) != port.published_port)
 
 
@@ -138,7 +140,7 @@ def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[Se
         return with_container(spec, attrs.evolve(container, env=env)), moves
     ports, moves = [], []
     for port in spec.endpoint_spec.ports:
-        if _is_replaced(port, free_ports):
+        if _should_replace_port(port, free_ports):
             ports.append(attrs.evolve(port, published_port=take(1), published_range=()))
             # No address can refer to a random port.
             if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS:
@@ -157,7 +159,9 @@ def _with_new_addresses(spec: ServiceSpec, moves: list[_PortChange], inherited: 
     changed = partial(_with_ports_replaced, new_ports)
     variables = () if spec.task_template.is_container else (f"{key}={value}" for key, value in inherited.items())
     if (check := container.healthcheck) is not None:
-        check = attrs.evolve(check, test=_probe_at_new_port(spec, check.test, moves) or tuple(map(changed, check.test)))
+        check = attrs.evolve(
+            check, test=_health_check_with_new_ports(spec, check.test, moves) or tuple(map(changed, check.test))
+        )
     container = attrs.evolve(
         container,
         args=tuple(map(changed, container.args)),
@@ -177,7 +181,7 @@ def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], text: str) ->
     return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1].lower(), int(found[2])), found[2])}", text)
 
 
-def _probe_at_new_port(spec: ServiceSpec, test: tuple[str, ...], moves: list[_PortChange]) -> tuple[str, ...]:
+def _health_check_with_new_ports(spec: ServiceSpec, test: tuple[str, ...], moves: list[_PortChange]) -> tuple[str, ...]:
     """Return a `tcp` or `http` health check with the service's ports replaced, or () for other checks."""
     targets = {port.target_port for port in spec.endpoint_spec.ports}
     own = {move.old: move.new for move in moves if move.service.name == spec.name and move.old not in targets}

@@ -45,7 +45,7 @@ async def start_project(context: Context, request: StartRequest, base: Path, res
     Raises CommandFailed with the errors, notes and last task output.
     """
     options = UpOptions(names=request.services, detach=True, quiet_build=True, wait_timeout=request.timeout_s)
-    plan = await _plan(context, request, base, reservations)
+    plan = await _plan_isolated_project(context, request, base, reservations)
     recorder = Recorder()
     context = attrs.evolve(context, out=recorder)
     try:
@@ -58,7 +58,9 @@ async def start_project(context: Context, request: StartRequest, base: Path, res
     return plan.directory
 
 
-async def _plan(context: Context, request: StartRequest, base: Path, reservations: Reservations) -> UpPlan:
+async def _plan_isolated_project(
+    context: Context, request: StartRequest, base: Path, reservations: Reservations
+) -> UpPlan:
     """Read the project, ignoring its existing cluster, and give it its own names and ports."""
     place = context.place
     paths = select(context, Scope.FILES, ProjectOptions(request.files)).files

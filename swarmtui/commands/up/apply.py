@@ -8,7 +8,7 @@ from functools import partial
 
 import trio
 
-from swarmtui.commands.deploy.apply_file import apply_file, differing_nodes, differing_settings
+from swarmtui.commands.deploy.apply_file import apply_file, describe_node_differences, describe_setting_differences
 from swarmtui.commands.deploy.orphans import remove_orphans, stop_left_out
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
@@ -23,7 +23,7 @@ from swarmtui.commands.up.recreate import mark_for_recreation, recreate
 from swarmtui.commands.waiting.cluster import HealthWait, summary
 from swarmtui.commands.waiting.startup import StartupWait
 from swarmtui.commands.waiting.stop_start import (
-    release_held,
+    release_held_services,
     start_if_all_stopped,
     start_lost_services,
     start_or_report_stopped,
@@ -70,8 +70,8 @@ async def apply_and_wait(
         health = HealthWait(context, plan.env_file, deployment.options, progress, awaited, extend_deadline)
         if file is not None:
             read = partial(fetch, context, "node", "cluster", "service", consistent=not deployment.was_running)
-            refused = await _apply(context, deployment, file, await startup.retry_until_reachable(read))
-        await release_held(context)
+            refused = await _apply_project(context, deployment, file, await startup.retry_until_reachable(read))
+        await release_held_services(context)
         applied = True
         on_applied()
         with trio.move_on_after(health_timeout_s):
@@ -97,12 +97,12 @@ async def apply_and_wait(
     )
 
 
-async def _apply(context: Context, deployment: Deployment, file: ClusterFile, tables: Tables) -> int:
+async def _apply_project(context: Context, deployment: Deployment, file: ClusterFile, tables: Tables) -> int:
     """Apply the file and the options of `up`. Return the number of settings and services that were rejected."""
     options, plan = deployment.options, deployment.plan
-    for line in differing_nodes(file, deployment.manifest, tables.nodes):
+    for line in describe_node_differences(file, deployment.manifest, tables.nodes):
         context.out.show(Note(line))
-    settings = differing_settings(file, deployment.manifest)
+    settings = describe_setting_differences(file, deployment.manifest)
     for line in settings:
         context.out.show(Failure(line))
     if not deployment.was_running:

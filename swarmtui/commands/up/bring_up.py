@@ -59,19 +59,19 @@ async def _up_in_foreground(context: Context, deployment: Deployment) -> None:
     from swarmtui.commands.up.foreground import stay_in_foreground
 
     async def apply(context: Context, on_applied: Callable[[], None]) -> int:
-        return await _apply(context, deployment, on_applied)
+        return await _apply_project(context, deployment, on_applied)
 
-    await stay_in_foreground(context, deployment, partial(_start, deployment=deployment), apply)
+    await stay_in_foreground(context, deployment, partial(_start_or_upgrade_host, deployment=deployment), apply)
 
 
 async def _up_with_console(context: Context, deployment: Deployment) -> OpenConsole:
     directory = deployment.plan.directory
     if deployment.was_running:  # an upgrade asks for confirmation, which needs the terminal
-        await _start(context, deployment)
+        await _start_or_upgrade_host(context, deployment)
 
     async def steps(context: Context, health_timeout_s: float, on_applied: Callable[[], None]) -> None:
         if not deployment.was_running:
-            await _start(context, deployment)
+            await _start_or_upgrade_host(context, deployment)
         from swarmtui.commands.up.apply import apply_and_wait
 
         async with context.machine.connect(directory) as cluster:
@@ -81,10 +81,10 @@ async def _up_with_console(context: Context, deployment: Deployment) -> OpenCons
 
 
 async def up_detached(context: Context, deployment: Deployment) -> None:
-    await _start(context, deployment)
+    await _start_or_upgrade_host(context, deployment)
     async with context.machine.connect(deployment.plan.directory) as cluster:
         connected = attrs.evolve(context, found=cluster)
-        failures = await _apply(connected, deployment, lambda: None)
+        failures = await _apply_project(connected, deployment, lambda: None)
         if deployment.options.watch:
             from swarmtui.commands.watch.actions import watch_project
 
@@ -93,10 +93,10 @@ async def up_detached(context: Context, deployment: Deployment) -> None:
         raise SomeFailed(1)
 
 
-async def _apply(context: Context, deployment: Deployment, on_applied: Callable[[], None]) -> int:
+async def _apply_project(context: Context, deployment: Deployment, on_applied: Callable[[], None]) -> int:
     """Apply the project, wait until it is healthy, and return the number of failures."""
     from swarmtui.commands.query.port_notes import show_assigned_ports
-    from swarmtui.commands.up.apply import apply_and_wait  # `_start` has already loaded this
+    from swarmtui.commands.up.apply import apply_and_wait  # `_start_or_upgrade_host` has already loaded this
 
     failures = await apply_and_wait(context, deployment, on_applied=on_applied)
     if not failures:
@@ -104,7 +104,7 @@ async def _apply(context: Context, deployment: Deployment, on_applied: Callable[
     return failures
 
 
-async def _start(context: Context, deployment: Deployment) -> None:
+async def _start_or_upgrade_host(context: Context, deployment: Deployment) -> None:
     """Start the host, or upgrade it if it runs an older version."""
     plan, timeout_s = deployment.plan, deployment.options.timeout_s
     was_running = context.machine.is_running(plan.directory)

@@ -35,8 +35,8 @@ async def check_existing_data(context: Context, file: ClusterFile, existing: Man
             volumes = [await find_volume(engine, mount, manifest) for mount in named_mounts(file.services.values())]
             notes = await _compose_notes(engine, manifest, volumes)
             if existing is None:
-                notes += await _orphan_notes(context, engine, manifest)
-                notes += await _anonymous_notes(engine, manifest)
+                notes += await _orphan_volume_notes(context, engine, manifest)
+                notes += await _anonymous_volume_notes(engine, manifest)
             for note in notes:
                 context.out.show(Note(note))
 
@@ -70,7 +70,7 @@ async def _compose_notes(engine: Engine, manifest: Manifest, volumes: Sequence[N
     return [f"using volumes created by Docker Compose: {', '.join(names)}"] if names else []
 
 
-async def _orphan_notes(context: Context, engine: Engine, manifest: Manifest) -> list[str]:
+async def _orphan_volume_notes(context: Context, engine: Engine, manifest: Manifest) -> list[str]:
     """List the volumes of unknown clusters with this name. They are never reused, because a project that was moved
     looks the same as one that was deleted.
     """
@@ -83,7 +83,7 @@ async def _orphan_notes(context: Context, engine: Engine, manifest: Manifest) ->
     return [f"{earlier}: {', '.join(orphans)}; {HOW_TO_USE}"] if orphans else []
 
 
-async def _anonymous_notes(engine: Engine, manifest: Manifest) -> list[str]:
+async def _anonymous_volume_notes(engine: Engine, manifest: Manifest) -> list[str]:
     project = manifest.compose_project
     containers = await engine.list_containers({COMPOSE_PROJECT: project}) if project else []
     volumes = [

@@ -73,14 +73,14 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     exits = ExitWatcher(context.wall(), options)
 
     async def show_all() -> None:
-        await _run_until(stopping, start, quiet)
+        await _run_until_stopping(stopping, start, quiet)
         if stopping.is_set():
             return
         async with context.machine.connect(directory) as cluster, trio.open_nursery() as nursery:
             inner = attrs.evolve(quiet, found=cluster)
             nursery.start_soon(watch_exits, inner)
             nursery.start_soon(follow_output, inner)
-            succeeded = await _run_until(
+            succeeded = await _run_until_stopping(
                 stopping, partial(_run_showing_errors, lambda one: bring_up(one, applied.set)), inner
             )
             exits.cannot_start = not succeeded
@@ -126,7 +126,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
         raise SomeFailed(code)
 
 
-async def _run_until(stopping: trio.Event, step: Step, context: Context) -> object:
+async def _run_until_stopping(stopping: trio.Event, step: Step, context: Context) -> object:
     """Run `step` and return its result. If `stopping` is set first, cancel the step and return None."""
 
     async def cancel_when_stopping() -> None:

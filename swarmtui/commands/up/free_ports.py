@@ -34,27 +34,27 @@ async def apply_with_free_port(context: Context, services: Mapping[str, ServiceS
     usual, last = config.published_port, config.published_port + PORTS_TRIED_MAX
     same_name = (service for service in (await fetch(context, "service")).services if service.name == spec.name)
     before = [port.published_port for one in same_name for port in (one.file_spec or one.spec).endpoint_spec.ports]
-    port = before[0] if before else await _next_free(context, usual, last)
+    port = before[0] if before else await _next_free_port(context, usual, last)
     async for _ in Poller():
         moved = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))
         refused = await apply_services(context, {**services, spec.name: moved}, reset=reset)
         if refused or port >= last:
             return refused
-        if not await _is_taken(context, port):
+        if not await _is_port_taken(context, port):
             break
-        port = await _next_free(context, port + 1, last)
+        port = await _next_free_port(context, port + 1, last)
     if port != usual:
         context.out.show(Note(f"port {usual} was taken: {spec.name} is at http://127.0.0.1:{port}"))
     return 0
 
 
-async def _next_free(context: Context, port: int, last: int) -> int:
+async def _next_free_port(context: Context, port: int, last: int) -> int:
     while port < last and await context.machine.accepts(port):
         port += 1
     return port
 
 
-async def _is_taken(context: Context, port: int) -> bool:
+async def _is_port_taken(context: Context, port: int) -> bool:
     services = (await fetch(context, "service")).services
     if not any(one.published_port == port for service in services for one in service.spec.endpoint_spec.ports):
         return False  # the user has changed the port by hand

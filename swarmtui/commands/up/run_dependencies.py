@@ -59,15 +59,15 @@ async def dependencies_up(context: Context, options: UpOptions, name: str, plan:
     needs = _Dependencies(context, options, plan, name)
     try:
         with ExitStack() as locks:
-            _lock(marker, fcntl.LOCK_SH, locks)
+            _try_lock(marker, fcntl.LOCK_SH, locks)
             if not await needs.are_met():
                 await _run_until_signal(needs.start)
-                _lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
+                _try_lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
                 await _run_until_signal(needs.wait)
             yield
     finally:
         with ExitStack() as locks, trio.CancelScope(shield=True):
-            if _lock(marker, fcntl.LOCK_EX, locks) and context.machine.is_running(directory):
+            if _try_lock(marker, fcntl.LOCK_EX, locks) and context.machine.is_running(directory):
                 await shut_down(context, directory, context.machine.manifest(directory).name)
 
 
@@ -83,19 +83,19 @@ async def _run_until_signal(step: Callable[[], Awaitable[None]]) -> None:
     handled = [one for one in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(one) is not signal.SIG_IGN]
     listening = trio.CancelScope()
 
-    async def listen() -> None:
+    async def raise_on_signal() -> None:
         if handled:
             with listening, trio.open_signal_receiver(*handled) as signals:
                 raise FailedWith("", SIGNALED + await anext(signals))
 
-    async def work() -> None:
+    async def run_step() -> None:
         await step()
         listening.cancel()
 
-    await gather(listen, work)
+    await gather(raise_on_signal, run_step)
 
 
-def _lock(path: Path, kind: int, held: ExitStack) -> bool:
+def _try_lock(path: Path, kind: int, held: ExitStack) -> bool:
     """Try to lock `path` without blocking. Return False if it is missing or another process's lock conflicts."""
     with suppress(OSError):
         fcntl.flock(held.enter_context(path.open("r+b")), kind | fcntl.LOCK_NB)
@@ -119,7 +119,7 @@ class _Dependencies:
         async with machine.connect(self._directory) as cluster:
             tables = await fetch(attrs.evolve(self._context, found=cluster), "service", "task", "node")
         deployed = [one for one in tables.services if one.name in names and not one.left_out]
-        if len(deployed) < len(names) or self._unmet(tables) or self._find_trouble(tables, self._direct):
+        if len(deployed) < len(names) or self._unmet_dependencies(tables) or self._find_trouble(tables, self._direct):
             return False
         if await self._differ_from_file(deployed):
             return False
@@ -151,7 +151,7 @@ class _Dependencies:
             context = attrs.evolve(self._context, found=cluster)
             async for _ in Poller():
                 tables = await fetch(context, "service", "task", "node", consistent=True)
-                if not (missing := self._unmet(tables)):
+                if not (missing := self._unmet_dependencies(tables)):
                     return
                 if trouble := self._find_trouble(tables, missing):
                     raise CommandFailed(f"{trouble}\n{self._name} depends on it; {self._advice}")
@@ -161,14 +161,14 @@ class _Dependencies:
     def _transitive_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:
         return set(select_services(self._services, [one.service for one in dependencies]))
 
-    def _unmet(self, tables: Tables) -> tuple[Dependency, ...]:
+    def _unmet_dependencies(self, tables: Tables) -> tuple[Dependency, ...]:
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, self._context.wall())
         return unmet_dependencies(self._direct, lookup)
 
     def _find_trouble(self, tables: Tables, dependencies: tuple[Dependency, ...]) -> str:
         """Return why one of the dependencies cannot become ready, or "" if all still can."""
         names, tasks = self._transitive_names(dependencies), tables.tasks_by_service()
-        missing = {one.service for one in self._unmet(tables)}
+        missing = {one.service for one in self._unmet_dependencies(tables)}
         for service in (one for one in tables.services if one.name in names):
             standing = compute_convergence(service, tasks[service.id], tables.nodes)
             if trouble := diagnose_service(service, tasks[service.id], standing, self._context.wall()):

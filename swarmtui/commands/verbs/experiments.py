@@ -13,7 +13,7 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.framework.request_log import UNSET, value_text
-from swarmtui.commands.verbs.kv import KEY, STALE, read_verb, requested_consistency
+from swarmtui.commands.verbs.kv import KEY, STALE, get_command_name, requested_consistency
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, GetKey, GetStatus, Propose
 from swarmtui.wire.rules import NO_QUORUM
@@ -37,14 +37,14 @@ async def run_offer(context: Context, arguments: Arguments) -> None:
                 raise Unknown(outcome.reason)
         return "committed"
 
-    await _send(context, node, write, "not acknowledged")
+    await _send_request(context, node, write, "not acknowledged")
 
 
 async def run_ask(context: Context, arguments: Arguments) -> None:
     node, key = arguments.text("node"), arguments.text("key")
 
     async def read() -> str:
-        with context.request_log.track(read_verb(arguments), key, node=node) as request:
+        with context.request_log.track(get_command_name(arguments), key, node=node) as request:
             response = await context.cluster.ask(node, GetKey(key, requested_consistency(arguments)), RESPONSE_MAX_S)
             if response.refused:
                 raise Refused(NO_QUORUM, response.refused)
@@ -52,10 +52,10 @@ async def run_ask(context: Context, arguments: Arguments) -> None:
             request.value_read = value_text(record)
         return f"{key} is {UNSET}" if record is None else f"{key} = {record.value.decode(errors='replace')}"
 
-    await _send(context, node, read, "not answered")
+    await _send_request(context, node, read, "not answered")
 
 
-async def _send(context: Context, node: str, request: Callable[[], Awaitable[str]], failure: str) -> None:
+async def _send_request(context: Context, node: str, request: Callable[[], Awaitable[str]], failure: str) -> None:
     """Send a request and print its state within RESPONSE_WAIT_S. A lesson then keeps waiting for the response."""
     # This also opens the connection, which on a busy machine may take longer than RESPONSE_WAIT_S.
     if not (await context.cluster.ask(node, GetStatus())).raft_role:

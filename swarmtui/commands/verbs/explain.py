@@ -98,13 +98,13 @@ async def _gather_facts(context: Context) -> tuple[Facts, View]:
         if (answer := await cluster.report(name)) is not None:
             reports.append(answer)
 
-    async def kept_events() -> list[Event]:
+    async def fetch_reports_and_events() -> list[Event]:
         async with trio.open_nursery() as nursery:
             for node in cluster.manifest.nodes:
                 nursery.start_soon(report, node.name)
         return [event async for event in cluster.events(since=0.0, follow=False)]
 
-    (status, tables), events = await gather(lambda: gather(cluster.status, fetch_tables), kept_events)
+    (status, tables), events = await gather(lambda: gather(cluster.status, fetch_tables), fetch_reports_and_events)
     view = View(status, tables.nodes, tables.services, tables.tasks, tables.stale)
     names = node_names(view)
     standings = {
@@ -135,7 +135,7 @@ async def _gather_facts(context: Context) -> tuple[Facts, View]:
 async def _explain_log_entry(context: Context, index: int, facts: Facts) -> Explanation:
     copies: dict[str, Copy] = {}
 
-    async def ask(name: str) -> None:
+    async def fetch_entry(name: str) -> None:
         with trio.move_on_after(RESPONSE_TIMEOUT_S), suppress(ClientError):
             for line in (await context.cluster.ask(name, LogRange(index, index))).lines:
                 copies[name] = Copy(
@@ -145,7 +145,7 @@ async def _explain_log_entry(context: Context, index: int, facts: Facts) -> Expl
     async with trio.open_nursery() as nursery:
         for name, standing in facts.standings.items():
             if standing.role:
-                nursery.start_soon(ask, name)
+                nursery.start_soon(fetch_entry, name)
     return explain_entry(index, copies, facts)
 
 

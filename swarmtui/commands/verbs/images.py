@@ -9,7 +9,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Context, Nee
 from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.output import Column, Listing, Note, Row
 from swarmtui.commands.images.build import image_of, with_built_images
-from swarmtui.commands.images.pull_policy import never_pulled
+from swarmtui.commands.images.pull_policy import never_pulled_images
 from swarmtui.commands.images.transfer import built_images, local_images, pull_images, run_for_images, used_images
 from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.commands.options.compose import SERVICES, parse_pull_policy
@@ -43,11 +43,11 @@ async def run_pull(context: Context, arguments: Arguments) -> None:
     policy, quiet, built = arguments.text("policy"), arguments.flag("quiet"), built_images(file)
     if not arguments.flag("ignore_buildable"):
         await pull_images(
-            context, file, built - local_images(file) - never_pulled(file), policy, quiet=quiet, may_fail=True
+            context, file, built - local_images(file) - never_pulled_images(file), policy, quiet=quiet, may_fail=True
         )
     may_fail = arguments.flag("ignore_pull_failures")
     await pull_images(
-        context, file, used_images(file) - built - never_pulled(file), policy, quiet=quiet, may_fail=may_fail
+        context, file, used_images(file) - built - never_pulled_images(file), policy, quiet=quiet, may_fail=may_fail
     )
 
 

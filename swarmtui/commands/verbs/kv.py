@@ -87,13 +87,13 @@ def requested_consistency(arguments: Arguments) -> Consistency:
     return Consistency.STALE if arguments.flag("stale") else Consistency.LINEARIZABLE
 
 
-def read_verb(arguments: Arguments) -> str:
+def get_command_name(arguments: Arguments) -> str:
     return "get --stale" if arguments.flag("stale") else "get"
 
 
 async def run_get(context: Context, arguments: Arguments) -> None:
     key = arguments.text("key")
-    with context.request_log.track(read_verb(arguments), key) as request:
+    with context.request_log.track(get_command_name(arguments), key) as request:
         record = await context.cluster.kv.get(key, consistency=requested_consistency(arguments))
         request.value_read = value_text(record)
     if record is None:
@@ -129,11 +129,11 @@ async def run_delete(context: Context, arguments: Arguments) -> None:
 async def run_ls(context: Context, arguments: Arguments) -> None:
     prefix = arguments.text("prefix")
     records = await context.cluster.kv.list(prefix, consistency=requested_consistency(arguments))
-    rows = [_row(record, context.wall()) for record in sorted(records, key=lambda record: record.id)]
+    rows = [_key_row(record, context.wall()) for record in sorted(records, key=lambda record: record.id)]
     context.out.show(Listing(KEY_COLUMNS, rows, quiet="key"))
 
 
-def _row(record: KeyValue, now: float) -> Row:
+def _key_row(record: KeyValue, now: float) -> Row:
     text = decode_or_none(record.value)
     shown = f"({len(record.value)} bytes)" if text is None or _UNREADABLE.search(text) else text.replace("\n", "\\n")
     cells = {
@@ -157,7 +157,7 @@ async def run_watch(context: Context, arguments: Arguments) -> None:
             text = f"{change.key} deleted (version {change.version})"
         else:
             value = {**key_json(record), "deleted": False}
-            text = f"{record.id} = {_row(record, 0).cell('value')} (version {record.version})"
+            text = f"{record.id} = {_key_row(record, 0).cell('value')} (version {record.version})"
         context.out.show(Document({**value, "index": change.version, "missed": change.missed}, text))
 
 

@@ -50,11 +50,11 @@ async def run_show(context: Context, arguments: Arguments) -> None:
             ),
             {"{...}": "is filled in from the cluster while the lesson runs."},
         ]
-        text = "\n\n".join("\n".join(_labelled(*pair) for pair in part.items() if pair[1]) for part in parts)
+        text = "\n\n".join("\n".join(_labelled_paragraph(*pair) for pair in part.items() if pair[1]) for part in parts)
     context.out.show(Document({"Text": text}, text))
 
 
-def _labelled(label: str, text: str) -> str:
+def _labelled_paragraph(label: str, text: str) -> str:
     return textwrap.fill(text, SCRIPT_WIDTH, initial_indent=f"{label:9}", subsequent_indent=" " * 9)
 
 

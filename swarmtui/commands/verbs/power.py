@@ -14,7 +14,7 @@ from functools import partial
 import attrs
 import trio
 
-from swarmtui.commands.deploy.restart import Restarts, current_spec
+from swarmtui.commands.deploy.restart import Restarts, spec_for_restart
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -97,7 +97,7 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
         elif isinstance(target, ServiceTarget) and action == "restart" and not target.service.stopped:
             await restarts.request(target.service)
         else:
-            _refuse_for_option(arguments, target)
+            _reject_duration_option(arguments, target)
             await with_stop_timeout(
                 context, timeout_s, partial(_apply_to_service_or_task, context, view, target, action), target.id
             )
@@ -149,7 +149,7 @@ async def _wait_until_started(context: Context, name: str) -> None:
             await trio.sleep(START_POLL_INTERVAL_S)
 
 
-def _refuse_for_option(arguments: Arguments, target: Target) -> None:
+def _reject_duration_option(arguments: Arguments, target: Target) -> None:
     if arguments.get(FOR) is not None:
         raise WrongUsage(f"--for applies only to nodes; {target.name} is a {target.kind}")
 
@@ -169,7 +169,7 @@ async def _apply_to_service_or_task(
             _refuse_during_update(view, tasks[0])
     names = node_names(view)
     if action == "start":
-        _check_started(target, tasks)
+        _require_running_task(target, tasks)
         return
     if not tasks and action in ("pause", "kill", "stop"):
         raise CommandFailed(f"{target.name} has no running task")
@@ -194,12 +194,12 @@ async def _try_service_action(context: Context, view: View, service: Service, ac
         await warn_of_tasks_left(context, service)
         return True
     if action in _START_ACTIONS and (service.stopped or not current_tasks(view, service)):
-        await start_service(context, service, await current_spec(context, service))
+        await start_service(context, service, await spec_for_restart(context, service))
         return True
     return action == "start" and await start_exited_replicas(context, service)
 
 
-def _check_started(target: TaskTarget | ServiceTarget, tasks: Sequence[Task]) -> None:
+def _require_running_task(target: TaskTarget | ServiceTarget, tasks: Sequence[Task]) -> None:
     """Raise an error with advice if none of the tasks is running. Only the managers can start tasks."""
     if any(map(has_process, tasks)):
         return

@@ -75,7 +75,7 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
     slots = await _follow_moves(context, name, tables, [tasks[move.task_id] for move in moves], is_over, timeout_s)
     if left := [slot for slot in slots if slot.mark is not SlotMark.RUNNING]:
         moved = f"{len(slots) - len(left)} of {counted(len(slots), 'move')}"
-        raise CommandFailed(f"the rebalance of {name} stopped after {moved}: {_first_trouble(left)}")
+        raise CommandFailed(f"the rebalance of {name} stopped after {moved}: {_describe_first_blocker(left)}")
 
 
 def _move_rows(service: Service, moves: Sequence[Move], tables: Tables) -> list[Row]:
@@ -150,7 +150,7 @@ async def _follow_moves(
         if over:
             break
         if gives_up:
-            why = "there is no quorum" if tables.stale else _first_trouble(slots)
+            why = "there is no quorum" if tables.stale else _describe_first_blocker(slots)
             raise FailedWith(
                 f"no progress for {timeout_s:g} s: {why}; the operation continues in the background", EXIT_UNKNOWN
             )
@@ -172,7 +172,7 @@ def _move_progress(old: Task, in_slot: Sequence[Task], tables: Tables, now: floa
     return SlotProgress(old.name, SlotMark.FAILED if errors else SlotMark.MOVING, text, trouble=bool(errors))
 
 
-def _first_trouble(slots: Sequence[SlotProgress]) -> str:
+def _describe_first_blocker(slots: Sequence[SlotProgress]) -> str:
     left = sorted((slot for slot in slots if slot.mark is not SlotMark.RUNNING), key=lambda slot: not slot.trouble)
     return f"{left[0].name} {left[0].text}" if left else "tasks are still stopping"
 

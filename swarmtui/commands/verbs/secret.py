@@ -84,7 +84,9 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
         Column("UPDATED", "UpdatedAt"),
         Column("SERVICES", "Services", shrinks=True),
     )
-    rows = [Row({**_row(one, tables.services, context.wall()), **(STALE if tables.stale else {})}) for one in found]
+    rows = [
+        Row({**_listing_row(one, tables.services, context.wall()), **(STALE if tables.stale else {})}) for one in found
+    ]
     context.out.show(Listing(columns, rows))
     for one in found:
         if isinstance(one, Secret) and not one.fingerprint and not arguments.flag("quiet"):
@@ -92,7 +94,7 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
             context.out.show(Note(f"{one.name} was restored without its key; {again}"))
 
 
-def _row(one: Secret | Config, services: Sequence[Service], now: float) -> dict[str, str]:
+def _listing_row(one: Secret | Config, services: Sequence[Service], now: float) -> dict[str, str]:
     users = {
         service.name if reference.id == one.id else f"{service.name} (earlier value)"
         for service in services
@@ -136,7 +138,7 @@ async def run_rm(kind: str, context: Context, arguments: Arguments) -> None:
     await for_each(context, arguments.texts("names"), remove)
 
 
-def _commands(kind: str) -> tuple[Command, ...]:
+def _make_commands(kind: str) -> tuple[Command, ...]:
     names = positional("names", repeated=True, completes=Completes(kind), metavar=kind.upper())
     example = "db_password password.txt" if kind == SECRET else "site nginx.conf"
     return (
@@ -193,4 +195,4 @@ def _commands(kind: str) -> tuple[Command, ...]:
     )
 
 
-COMMANDS: tuple[Command, ...] = tuple(command for kind in KINDS for command in _commands(kind))
+COMMANDS: tuple[Command, ...] = tuple(command for kind in KINDS for command in _make_commands(kind))

@@ -42,7 +42,7 @@ from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import STEADY_S
-from swarmtui.commands.waiting.startup import OFF, is_temporary, try_status, why_node_is_lost
+from swarmtui.commands.waiting.startup import OFF, explain_lost_node, is_temporary, try_status
 from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
 from swarmtui.objects.health import enabled_health_check
@@ -163,7 +163,7 @@ class HealthWait:
         status = await try_status(context)
         if status is None or status.leader is None or not status.quorum.held:
             self.reasons, self._healthy_since = ["no leader"], None
-            self._progress.waits_for_cluster("no leader")
+            self._progress.show_cluster_starting("no leader")
             return None
         report = await context.cluster.host.report()
         tables = await fetch(context, "service", "task", "node")
@@ -181,12 +181,12 @@ class HealthWait:
             all_tasks, status.leader, frozenset(unready), one_shot_runs=is_any_running(one_shots, known)
         )
         self._on_progress(self._poller.progress_at)
-        away = {node.name: why_node_is_lost(node, report, now) for node in report.nodes if node.name in unready}
+        away = {node.name: explain_lost_node(node, report, now) for node in report.nodes if node.name in unready}
         lost_nodes = tuple(filter(None, away.values()))
         troubles = self._find_troubles(states, tables, report)
         nodes = nodes_line(len(status.nodes) - len(unready), len(lost_nodes), len(status.nodes))
         if fatal := tuple(filter(self._is_fatal, troubles)):
-            self._show(nodes, states, fatal)
+            self._show_progress(nodes, states, fatal)
             return HealthOutcome(lost_nodes, fatal)
         waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not away.get(name)])
         recoverable = [one for one in troubles if one.kind in (Kind.CRASHING, Kind.NOT_STARTING)]
@@ -200,7 +200,7 @@ class HealthWait:
             stable = False
         self.reasons = [*waiting, *lost_nodes] if waiting else [] if stable else ["tasks are not stable yet"]
         lasting = tuple(one for one in troubles if one not in recoverable)
-        self._show(nodes, states, lasting if stable else ())
+        self._show_progress(nodes, states, lasting if stable else ())
         if not stable:
             return None
         for text in outdated_env_notes(
@@ -217,9 +217,9 @@ class HealthWait:
 
     def _is_awaited(self, service: Service) -> bool:
         """Whether to wait for the service. Scheduled jobs are excluded, or an earlier failed run would fail `up`."""
-        return self._is_counted(service.name) and not service.schedule
+        return self._is_selected(service.name) and not service.schedule
 
-    def _is_counted(self, name: str) -> bool:
+    def _is_selected(self, name: str) -> bool:
         return self._services is None or name in self._services
 
     def _find_troubles(
@@ -252,7 +252,7 @@ class HealthWait:
         """Return the port problems that have lasted for at least PORT_TAKEN_TIMEOUT_S."""
         now = trio.current_time()
         self._taken_since = {
-            one.text: self._taken_since.get(one.text, now) for one in troubles if self._is_counted(one.service)
+            one.text: self._taken_since.get(one.text, now) for one in troubles if self._is_selected(one.service)
         }
         return [one for one in troubles if now - self._taken_since.get(one.text, now) >= PORT_TAKEN_TIMEOUT_S]
 
@@ -300,12 +300,12 @@ class HealthWait:
         ages = [wall - status.timestamp for status in runs]
         return now - self._healthy_since >= STEADY_S or all(age >= STEADY_S for age in ages)
 
-    def _show(self, nodes: ProgressLine, states: Sequence[_ServiceState], troubles: Sequence[Trouble]) -> None:
-        lines = {one.service.name: self._line(one) for one in states if not one.service.stopped}
+    def _show_progress(self, nodes: ProgressLine, states: Sequence[_ServiceState], troubles: Sequence[Trouble]) -> None:
+        lines = {one.service.name: self._progress_line(one) for one in states if not one.service.stopped}
         lines |= {one.service: trouble_line(one) for one in reversed(troubles)}  # reversed, so the worst trouble wins
         self._progress.update(nodes, lines.values())
 
-    def _line(self, one: _ServiceState) -> ProgressLine:
+    def _progress_line(self, one: _ServiceState) -> ProgressLine:
         name, quiet = one.service.name, self._options.quiet_pull
         if name in self._silent_ports:
             return ProgressLine(

@@ -66,7 +66,7 @@ class StartupWait:
                 reachable = f"{quorum.reachable} of {quorum.voters} managers reachable"
                 self.reasons = [f"{leader}, {reachable}, {quorum.needed} needed"]
                 await _fail_if_quorum_impossible(self._context, status)
-            self._progress.waits_for_cluster("waiting for a leader")
+            self._progress.show_cluster_starting("waiting for a leader")
 
     async def wait_for_registrations(self) -> None:
         """Wait until the nodes have registered and reported the state of their tasks to the leader.
@@ -88,7 +88,7 @@ class StartupWait:
                 if not awaited:
                     break
                 self.reasons = [f"{name} has not registered" for name in awaited]
-                self._progress.waits_for_cluster(f"waiting for {', '.join(awaited)}")
+                self._progress.show_cluster_starting(f"waiting for {', '.join(awaited)}")
             await fetch(self._context, "node", consistent=True)  # ensures that later reads include the registrations
 
 
@@ -105,7 +105,7 @@ async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) ->
     """
     report = await context.cluster.host.report()
     managers = [node for node in report.nodes if node.role == "manager"]
-    off = [why for node in managers if (why := _why_off(node, report))]
+    off = [why for node in managers if (why := _explain_node_off(node, report))]
     can_run = len(managers) - len(off)
     if managers and can_run < (status.quorum.needed if status.term else 1):
         way = await recovery_advice(context.cluster)  # the advice in `off` requires a quorum
@@ -120,7 +120,7 @@ async def try_status(context: Context) -> ClusterStatus | None:
         return None
 
 
-def _why_off(node: NodePower, report: HostReport) -> str:
+def _explain_node_off(node: NodePower, report: HostReport) -> str:
     """Explain why the node needs the user's help to run, and how to fix it. Return "" for temporary faults."""
     if node.power in _LOST:
         retry = f"; try again with: swarmtui start {node.name}" if node.power is Power.EXITED else ""
@@ -132,15 +132,15 @@ def _why_off(node: NodePower, report: HostReport) -> str:
 
 def _is_off_or_cut_off(node: NodePower, report: HostReport) -> bool:
     """Whether the node is off, or a lasting fault may cut it off from the leader."""
-    return bool(_why_off(node, report) or _lasting_faults(node, report, "partition", "cut"))
+    return bool(_explain_node_off(node, report) or _lasting_faults(node, report, "partition", "cut"))
 
 
-def why_node_is_lost(node: NodePower, report: HostReport, now: float) -> str:
+def explain_lost_node(node: NodePower, report: HostReport, now: float) -> str:
     """Explain why an unready node will not recover by itself, and how to fix it. Return "" if it still may."""
     cuts = _lasting_faults(node, report, "partition", "cut")
     if cuts and node.power is Power.RUNNING and not 0 <= now - node.since < NODE_START_S:
         return f"{node.name} is cut off ({cuts[-1].text}); reconnect it with: swarmtui heal"
-    return _why_off(node, report)
+    return _explain_node_off(node, report)
 
 
 def _lasting_faults(node: NodePower, report: HostReport, *kinds: str) -> list[FaultReport]:

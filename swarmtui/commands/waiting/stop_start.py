@@ -36,7 +36,7 @@ REPORT_TIMEOUT_S = 5.0
 
 async def stop_service(context: Context, service: Service) -> None:
     """Stop the service and wait until none of its tasks runs."""
-    await _change(context, service, stopped)
+    await _change_service(context, service, stopped)
     await wait_until_stopped(context, service, see=f"swarmtui service ps {service.name}")
 
 
@@ -75,7 +75,9 @@ async def start_service(context: Context, service: Service, spec: ServiceSpec) -
         dependencies = [one.service for one in service.spec.depends_on]
         needed = select_services({one.name: one.spec for one in services}, dependencies)
         await start_in_order(context, [one.name for one in services if one.left_out and one.name in needed])
-    written = await _change(context, service, lambda now: started(now, spec if now.spec == service.spec else None))
+    written = await _change_service(
+        context, service, lambda now: started(now, spec if now.spec == service.spec else None)
+    )
     if not (service.stopped and service.schedule):  # a stopped scheduled job only resumes its schedule
         await wait_for_written(context, [written])
 
@@ -85,7 +87,7 @@ async def start_exited_replicas(context: Context, service: Service) -> bool:
     tables = await fetch(context, "task", "node", service_id=service.id)
     if service.is_job or not compute_convergence(service, tables.tasks, tables.nodes).ended:
         return False
-    revived = await _change(context, service, lambda now: with_slots_revived(now, tables.tasks))
+    revived = await _change_service(context, service, lambda now: with_slots_revived(now, tables.tasks))
     await wait_for_written(context, [revived])
     return True
 
@@ -116,7 +118,7 @@ async def start_or_report_stopped(context: Context, names: Collection[str], by_n
         return
     for service in services:
         if service.stopped:
-            await _change(context, service, started)
+            await _change_service(context, service, started)
             context.out.show(Line(f"started {service.name}"))
 
 
@@ -136,14 +138,14 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
     }
     for group in topological_groups(services, dependency_graph(one.spec for one in services.values())):
         for name in group:
-            await _change(context, services[name], started)
+            await _change_service(context, services[name], started)
 
 
-async def release_held(context: Context) -> None:
+async def release_held_services(context: Context) -> None:
     """Let the services start that were held back until `up` applied the file, even by an interrupted `up`."""
     for service in (await fetch(context, "service")).services:
         if service.held:
-            await _change(context, service, lambda now: attrs.evolve(now, held=False))
+            await _change_service(context, service, lambda now: attrs.evolve(now, held=False))
 
 
 async def start_lost_services(context: Context, names: Collection[str]) -> set[str]:
@@ -162,7 +164,7 @@ async def start_lost_services(context: Context, names: Collection[str]) -> set[s
     }
     for group in topological_groups(lost, dependency_graph(one.spec for one in lost.values())):
         for name in group:
-            await _change(context, lost[name], started)
+            await _change_service(context, lost[name], started)
             context.out.show(Line(f"started {name}"))
     return set(lost)
 
@@ -179,7 +181,7 @@ async def _has_live_tasks(context: Context, service_id: str) -> bool:
     return any(not task.status.state.is_terminal and task.node_id not in down for task in tables.tasks if task.node_id)
 
 
-async def _change(context: Context, service: Service, change: Callable[[Service], Service]) -> Service:
+async def _change_service(context: Context, service: Service, change: Callable[[Service], Service]) -> Service:
     from swarmtui.client.changes import change_service
 
     return await change_service(context.cluster, service, change)

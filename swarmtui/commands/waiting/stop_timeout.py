@@ -32,12 +32,12 @@ async def with_stop_timeout(
         with killing:
             await trio.sleep(timeout_s)
             async for _ in Poller():
-                await _kill(context, service_id)
+                await _kill_stopping_tasks(context, service_id)
 
     await gather(stop_and_cancel, kill_later)
 
 
-async def _kill(context: Context, service_id: str) -> None:
+async def _kill_stopping_tasks(context: Context, service_id: str) -> None:
     """Kill the service's tasks that are stopping. Killing any other task would count as a failure and restart it."""
     try:
         tables = await fetch(context, "task", "node", service_id=service_id)

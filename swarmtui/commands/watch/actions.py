@@ -63,26 +63,26 @@ async def watch_files(
     )
     loops = LoopDetector()
 
-    def matching(name: str, rule: WatchRule, changed: Iterable[Path]) -> list[Path]:
+    def changed_files_for_rule(name: str, rule: WatchRule, changed: Iterable[Path]) -> list[Path]:
         return list(WatchedFiles(rule, base, file.builds.get(name)).matching_files(changed))
 
     async def on_changes(changed: list[Path]) -> None:
         for name, own in rules.items():
-            found = {rule: matching(name, rule, changed) for rule in own}
+            found = {rule: changed_files_for_rule(name, rule, changed) for rule in own}
             due = [rule for rule in own if rule.restarts and found[rule]]
             build, copies = file.builds.get(name), all(rule.target for rule in due)
             if name in containers and (copies or build is None):
                 for rule in own:
-                    await _sync(context, name, found[rule], rule, base)
+                    await _sync_files(context, name, found[rule], rule, base)
             if files := sorted({path for rule in due for path in found[rule]}):
-                await _restart(context, name, files, base, build, copies)
+                await _rebuild_and_restart(context, name, files, base, build, copies)
                 for path in loops.record(name, files, trio.current_time()):
                     context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
 
     async def initial_sync_all() -> None:
         for name in sorted(containers & rules.keys()):
             for rule in (rule for rule in rules[name] if rule.initial_sync):
-                await _sync(context, name, matching(name, rule, [base / rule.path]), rule, base)
+                await _sync_files(context, name, changed_files_for_rule(name, rule, [base / rule.path]), rule, base)
 
     await gather(partial(_follow_rules, base, rules, file.builds, on_changes), initial_sync_all)
 
@@ -132,7 +132,7 @@ class LoopDetector:
         return new
 
 
-async def _restart(
+async def _rebuild_and_restart(
     context: Context, name: str, files: Sequence[Path], base: Path, build: Build | None, copied: bool
 ) -> None:
     """Rebuild the image if needed and restart the service. The leader restarts the dependents that ask for it.
@@ -153,7 +153,7 @@ async def _restart(
         context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
 
 
-async def _sync(context: Context, name: str, files: Sequence[Path], rule: WatchRule, base: Path) -> None:
+async def _sync_files(context: Context, name: str, files: Sequence[Path], rule: WatchRule, base: Path) -> None:
     """Copy the files into the service's containers. Directories are skipped, to preserve their owners and links."""
     if rule.target and files:
         with _showing_errors(context, name):

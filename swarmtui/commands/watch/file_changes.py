@@ -42,7 +42,7 @@ async def follow_changes(
         return await run_in_thread(lambda: WatchedDirectories.scan(paths, read_filter()))
 
     _check_readable(paths)
-    async with aclosing(_batches(scan)) as batches:
+    async with aclosing(_change_batches(scan)) as batches:
         async for changed in batches:
             if changed:
                 await on_changes(sorted(changed))
@@ -99,7 +99,7 @@ class _Watcher:
         await self._events.aclose()
 
 
-async def _start(scan: Callable[[], Awaitable[WatchedDirectories]]) -> tuple[_Watcher, set[Path]]:
+async def _start_watcher(scan: Callable[[], Awaitable[WatchedDirectories]]) -> tuple[_Watcher, set[Path]]:
     """Start a watcher and return it with its first batch."""
     retries = 0
     while True:
@@ -112,15 +112,15 @@ async def _start(scan: Callable[[], Awaitable[WatchedDirectories]]) -> tuple[_Wa
                 raise
 
 
-async def _batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> AsyncGenerator[set[Path], None]:
+async def _change_batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> AsyncGenerator[set[Path], None]:
     try:
-        watcher, changed = await _start(scan)
+        watcher, changed = await _start_watcher(scan)
         try:
             while True:
                 needs_scan, watcher.needs_scan = watcher.needs_scan, False
                 if watcher.lost_directory or (needs_scan and await scan() != watcher.watched):
                     async with aclosing(watcher) as old:
-                        watcher, first = await _start(scan)
+                        watcher, first = await _start_watcher(scan)
                         changed |= first | await old.read() | watcher.watched.changed_since(old.watched)
                     changed |= await watcher.read()  # both watchers saw the latest changes; report them once
                 yield changed

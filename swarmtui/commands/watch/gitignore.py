@@ -64,17 +64,17 @@ def parse_patterns(*lines: str) -> tuple[Pattern, ...]:
     for line in lines:
         if line and not line.startswith("#"):
             with suppress(ValueError):
-                patterns.append(_parse(re.sub(r"(\\.)| +$", r"\1", line)))
+                patterns.append(_parse_pattern(re.sub(r"(\\.)| +$", r"\1", line)))
     return tuple(patterns)
 
 
-def _parse(line: str) -> Pattern:
+def _parse_pattern(line: str) -> Pattern:
     glob = line.removeprefix("!").removesuffix("/")
     glob = glob.removeprefix("/") if "/" in glob else f"**/{glob}"
-    return Pattern(re.compile(_TOKEN.sub(_translate, glob), re.DOTALL), line.startswith("!"), line.endswith("/"))
+    return Pattern(re.compile(_TOKEN.sub(_token_to_regex, glob), re.DOTALL), line.startswith("!"), line.endswith("/"))
 
 
-def _translate(token: re.Match[str]) -> str:
+def _token_to_regex(token: re.Match[str]) -> str:
     match token.lastgroup:
         case "literal":
             return re.escape(token["literal"])
@@ -123,7 +123,7 @@ class GitIgnore:
         """Whether the path itself is ignored. The last matching pattern of the nearest file decides."""
         for file in self.files_for(path):
             name = path.relative_to(file.parent)
-            for pattern in reversed(self._read(file)):
+            for pattern in reversed(self._read_patterns(file)):
                 if pattern.matches(name, is_directory):
                     return not pattern.negated
         return False
@@ -134,7 +134,7 @@ class GitIgnore:
             path = path.parent
             yield path / IGNORE_FILE
 
-    def _read(self, file: Path) -> tuple[Pattern, ...]:
+    def _read_patterns(self, file: Path) -> tuple[Pattern, ...]:
         if file not in self._patterns:
             self._patterns[file] = ()
             with suppress(OSError):

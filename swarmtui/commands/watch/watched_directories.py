@@ -28,7 +28,7 @@ class Root:
 def resolve_roots(paths: Iterable[Path]) -> dict[Path, Root]:
     roots = {}
     for path in paths:
-        real = _real(path)
+        real = _real_path(path)
         roots[path] = Root(real, next(filter(_is_readable_directory, (real, real.parent)), None))
     return roots
 
@@ -77,7 +77,7 @@ def _walk(top: Path, real_top: Path, enters: DirectoryFilter) -> Iterator[tuple[
         for child in (child for child in children if enters(name / child.name)):
             target = Path(child)
             if child.is_symlink():
-                target = _real(target)
+                target = _real_path(target)
                 if child.path in followed or real.is_relative_to(target):
                     continue
                 followed.add(child.path)
@@ -92,5 +92,5 @@ def _is_readable_directory(path: Path) -> bool:
     return os.path.isdir(path) and os.access(path, os.R_OK)
 
 
-def _real(path: Path) -> Path:
+def _real_path(path: Path) -> Path:
     return Path(os.path.realpath(path))  # Path.resolve raises for a link to itself

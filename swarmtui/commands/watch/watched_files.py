@@ -30,7 +30,7 @@ class WatchedFiles:
 
     def __init__(self, rule: WatchRule, base: Path, build: Build | None = None) -> None:
         self._root = base / rule.path
-        self._ignore, self._include = _patterns(rule.ignore), _patterns(rule.include)
+        self._ignore, self._include = _parse_rule_patterns(rule.ignore), _parse_rule_patterns(rule.include)
         self._git = GitIgnore(self._root if GitIgnore(base).ignores(self._root) else base)
         self.paths = [self._root, *self._git.files_for(self._root)]  # the paths to watch; ignore files may be missing
         self._docker, self._in_context = DockerIgnore(()), Path()
@@ -90,5 +90,5 @@ class WatchedFiles:
         return False
 
 
-def _patterns(lines: Iterable[str]) -> tuple[Pattern, ...]:
+def _parse_rule_patterns(lines: Iterable[str]) -> tuple[Pattern, ...]:
     return parse_patterns(*(re.sub(r"^(!?)\./", r"\1/", line) for line in lines))

@@ -8,7 +8,7 @@ import pytest
 from swarmtui.commands.deploy.apply_file import (
     COUNT_LABEL,
     FILE_LABEL,
-    differing_nodes,
+    describe_node_differences,
     plan_changes,
     with_digest_label,
 )
@@ -40,7 +40,7 @@ def test_only_node_settings_written_in_the_file_are_compared(of_nodes, expected)
         ),  # as after `swarm join --availability drain`
     )
     manifest = Manifest(id="c", name="test", profile="fast", created_at=0.0, nodes=nodes)
-    assert differing_nodes(file, manifest, []) == expected
+    assert describe_node_differences(file, manifest, []) == expected
 
 
 def test_the_file_digest_of_the_first_release_is_unchanged() -> None:
